@@ -23,6 +23,7 @@
         'Get-WiberConsumerGroup'
         'Get-WiberDeadLetter'
         'Get-WiberHandler'
+        'Get-WiberJob'
         'Get-WiberLog'
         'Get-WiberMessage'
         'Get-WiberNode'
@@ -56,6 +57,7 @@
         'Remove-WiberTopic'
         'Reset-WiberConsumerGroup'
         'Restart-WiberCluster'
+        'Restart-WiberJob'
         'Restart-WiberNode'
         'Restore-WiberCluster'
         'Restore-WiberDeadLetter'
@@ -68,6 +70,7 @@
         'Clear-WiberUsage'
         'Send-WiberMessage'
         'Send-WiberReply'
+        'Set-WiberConsumerGroup'
         'Set-WiberTopic'
         'Show-WiberDashboard'
         'Show-WiberMonitor'
@@ -75,6 +78,7 @@
         'Start-WiberNode'
         'Start-WiberSchedule'
         'Stop-WiberCluster'
+        'Stop-WiberJob'
         'Stop-WiberNode'
         'Stop-WiberTransaction'
         'Suspend-WiberConsumerGroup'
@@ -93,6 +97,7 @@
         'Update-WiberService'
         'Wait-WiberCluster'
         'Wait-WiberConsumerGroup'
+        'Wait-WiberJob'
     )
     FunctionsToExport    = @()
     VariablesToExport    = @()

@@ -271,7 +271,7 @@ public sealed record Message
     /// Postpones this job of a queue: when its handler succeeds, the job is not acknowledged, but runs again after the delay. That
     /// does not count as an attempt. Later jobs with the same key wait.
     /// </summary>
-    /// <exception cref="ArgumentException">The delay is negative, or longer than one day.</exception>
+    /// <exception cref="ArgumentException">The delay is negative, or longer than 366 days.</exception>
     /// <exception cref="InvalidOperationException">The message is not a running job of a queue.</exception>
     public void Postpone(TimeSpan delay) => (Job ?? throw new InvalidOperationException(
         "only a job of a queue can be postponed; in a consumer group, fail the message or publish it again with a delay"))

@@ -151,7 +151,7 @@ internal sealed class AttemptCounter(
         }
 
         AttemptAnswer? answer = await CountAsync(failed, attempt, error.Reason, cancellationToken).ConfigureAwait(false);
-        return new MessageFailure(failed.Message, error.Reason, answer?.Attempt ?? attempt)
+        return new MessageFailure(failed.Message, error.Describe(answer?.DeadLetterError), answer?.Attempt ?? attempt)
         {
             // Without an answer the partition is another member's, who tries it next.
             Pause = answer is null ? TimeSpan.Zero : answer.PauseMs is { } pauseMs ? TimeSpan.FromMilliseconds(pauseMs) : null,

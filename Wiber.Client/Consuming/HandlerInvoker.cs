@@ -37,8 +37,17 @@ internal sealed record AttemptError(string Reason, Exception? Exception = null)
 {
     private const string DetailKey = "Wiber.Detail";
 
+    /// <summary>Leaves space for the detail within the 4,000 characters of a reported failure.</summary>
+    private const int ReasonCharsMax = 1_500;
+
     /// <summary>The reason, followed by the source line and the end of standard error if they are known.</summary>
-    public string JobError => $"{Reason}\n{Exception?.Data[DetailKey] ?? FindSourceLine()}".TrimEnd();
+    public string JobError => (Exception?.Data[DetailKey] ?? FindSourceLine()) is string { Length: > 0 } detail
+        ? $"{Reason[..Math.Min(Reason.Length, ReasonCharsMax)]}\n{detail}"
+        : Reason;
+
+    /// <summary>Returns the reason, and why the node could not store the dead letter.</summary>
+    public string Describe(string? deadLetterError) =>
+        deadLetterError is null ? Reason : $"{Reason}; its dead letter was rejected: {deadLetterError}";
 
     /// <summary>Attaches the lines that follow the reason in a job's last error.</summary>
     public static Exception WithDetail(Exception error, string detail)

@@ -43,6 +43,7 @@ internal sealed class MembershipKeeper(
 
         _assignment = assignment;
         queue?.BeginSession(assignment.JoinedAt);
+        queue?.Cancellations.Update(assignment.Cancelled);
         foreach (OwnedPartition begun in partitions.Take(assignment, stopping))
         {
             begun.Fetching = Task.Run(() => fetcher.FetchAsync(begun), CancellationToken.None);

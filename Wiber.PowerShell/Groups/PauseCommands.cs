@@ -49,7 +49,7 @@ public sealed class ResumeWiberConsumerGroupCommand : GroupPauseCommand
         client.ResumeGroupAsync(name, cancellationToken);
 }
 
-/// <summary>The base class of the cmdlets that pause and resume groups.</summary>
+/// <summary>The base class of the cmdlets that pause, resume and limit groups.</summary>
 public abstract class GroupPauseCommand : ClusterCommand
 {
     /// <summary>Specifies the names of the groups or queues.</summary>

@@ -39,6 +39,21 @@ public sealed class WiberConsumerGroup
     /// <summary>The jobs that a queue dead-lettered and that were not sent back; null for other groups.</summary>
     public long? Dead => _group.Jobs?.Dead;
 
+    /// <summary>The jobs of a queue that succeeded; null for other groups.</summary>
+    public long? Done => _group.Jobs?.Done;
+
+    /// <summary>The jobs of a queue that were cancelled or deleted; null for other groups.</summary>
+    public long? Cancelled => _group.Jobs?.Cancelled;
+
+    /// <summary>The messages that retention removed before they were finished.</summary>
+    public long? Expired => _group.Jobs?.Expired;
+
+    /// <summary>The limit of a queue's running jobs, or null. See Set-WiberConsumerGroup.</summary>
+    public int? MaxRunning => _group.Jobs?.MaxRunning;
+
+    /// <summary>Whether the last five or more attempts of a queue all failed.</summary>
+    public bool Failing => _group.Jobs is { Failing: true };
+
     /// <summary>Messages that are not done, in all partitions.</summary>
     public long Lag => _group.Lag;
 

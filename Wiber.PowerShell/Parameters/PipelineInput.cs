@@ -85,7 +85,7 @@ internal sealed class PipelineInput
     {
         "Id" => ObjectKind.Node,
         "Topic" => ObjectKind.Topic,
-        "Group" => ObjectKind.Group,
+        "Group" or "Queue" => ObjectKind.Group,
         "Name" when selector.DeclaringType!.Namespace == "Wiber.PowerShell.Schedules" => ObjectKind.Schedule,
         "Name" => ObjectKind.Token,
         _ => ObjectKind.Other,

@@ -138,7 +138,7 @@ internal static class WiberCommandLine
             IsolationVerbs.CreateCut, IsolationVerbs.CreateSlow, IsolationVerbs.CreateHeal,
             MemberVerbs.Create, StatusVerb.Create, MonitorVerb.Create, GatewayVerb.Create,
             SendVerb.Create, ReceiveVerb.Create, HistoryVerb.Create, RequestVerb.Create, RunVerb.Create, DeadVerb.Create, TopicsVerb.Create,
-            GroupsVerb.Create, ScheduleVerb.Create, TransactionsVerb.Create, MirrorVerb.Create, TimeVerb.Create,
+            GroupsVerb.Create, JobsVerb.Create, ScheduleVerb.Create, TransactionsVerb.Create, MirrorVerb.Create, TimeVerb.Create,
             LogsVerb.Create, DiagnosticsVerb.Create,
             DoctorVerb.Create, ReclaimVerb.Create, BackupVerbs.CreateBackup, BackupVerbs.CreateRestore,
             BenchVerb.Create, DemoVerb.Create, InitVerb.Create,

@@ -78,6 +78,7 @@ internal static class GroupsVerb
                       wiber groups resume billing
                     """),
                 (client, group, cancellationToken) => client.ResumeGroupAsync(group, cancellationToken)),
+            CreateLimit(runner, verbs),
             CreateReset(runner, verbs),
             verbs.CreateDelete(
                 "Delete a group and its committed offsets.",
@@ -102,6 +103,33 @@ internal static class GroupsVerb
         {
             using WiberClient client = await context.ConnectAsync();
             verbs.Print(context, await change(client, context.Arguments.GetRequiredValue(group), context.CancellationToken));
+            return ExitCode.Done;
+        });
+        return verb;
+    }
+
+    private static Verb CreateLimit(CommandRunner runner, NamedVerbs<GroupDescription> verbs)
+    {
+        var verb = new Verb("limit", "Limit the running jobs of a queue across all workers.", $"""
+            Creates the queue if it does not exist. Jobs that are already running finish.
+            {ResultNote}
+
+            Examples:
+              wiber groups limit render 4
+            """);
+        Argument<string> group = verbs.AddName(verb);
+        var max = new Argument<long?>("N")
+        {
+            Description = "The maximum number of running jobs, or 0 for no limit.",
+            Arity = ArgumentArity.ExactlyOne,
+            CustomParser = NumberRule.Whole("N", 0, int.MaxValue),
+        };
+        verb.Arguments.Add(max);
+        runner.Bind(verb, async context =>
+        {
+            using WiberClient client = await context.ConnectAsync();
+            (string name, int limit) = (context.Arguments.GetRequiredValue(group), (int)context.Arguments.GetValue(max)!);
+            verbs.Print(context, await client.LimitQueueAsync(name, limit, context.CancellationToken));
             return ExitCode.Done;
         });
         return verb;

@@ -44,9 +44,14 @@ internal sealed class JobBuffer(int slots)
         }
     }
 
+    /// <summary>Whether the queue limits its running jobs. A prefetched job would then keep another worker idle.</summary>
+    public bool IsLimited { get; set; }
+
+    private int Prefetch => IsLimited ? 0 : _prefetch.Count;
+
     /// <summary>Refills only below half of the prefetch limit, so that leases stay large.</summary>
-    private int Demand => !_isCompleted && _jobs.Count + _expected < _freeSlots + ((_prefetch.Count + 1) / 2)
-        ? _freeSlots + _prefetch.Count - _jobs.Count - _expected
+    private int Demand => !_isCompleted && _jobs.Count + _expected < _freeSlots + ((Prefetch + 1) / 2)
+        ? _freeSlots + Prefetch - _jobs.Count - _expected
         : 0;
 
     /// <summary>Waits for a job that may start. The caller counts as a free slot meanwhile.</summary>
@@ -227,7 +232,7 @@ internal sealed class JobBuffer(int slots)
 /// <param name="Session">The session that holds the lease.</param>
 /// <param name="TopicNumber">Distinguishes the topic from a later one with the same name.</param>
 /// <param name="Attempt">The number of this attempt, starting at 1.</param>
-/// <param name="IsSuspect">Whether a worker crashed while it held the job, which the node therefore leased alone.</param>
+/// <param name="IsSuspect">Whether the job is suspected of crashing workers, so that its start must be reported.</param>
 internal sealed record LeasedJob(Message Message, QueueSession Session, int TopicNumber, int Attempt, bool IsSuspect)
 {
     /// <summary>Whether it is certain that no other worker has received the job, so that it may start.</summary>

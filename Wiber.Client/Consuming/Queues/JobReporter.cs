@@ -31,6 +31,7 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
     {
         Acknowledged,
         Released,
+        Postponed,
         Started,
         Failed,
         Flush,
@@ -40,6 +41,10 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
 
     /// <summary>Returns a job to the queue without counting an attempt.</summary>
     public void Release(LeasedJob job) => _pending.Writer.TryWrite(new JobResult(ResultKind.Released, job));
+
+    /// <summary>Returns a job to the queue for a later time, without counting an attempt.</summary>
+    public void Postpone(LeasedJob job, TimeSpan delay) =>
+        _pending.Writer.TryWrite(new JobResult(ResultKind.Postponed, job) { DelayMs = (long)delay.TotalMilliseconds });
 
     /// <summary>Waits until the cluster has confirmed all earlier results.</summary>
     /// <exception cref="WiberApiException">The session has ended, or the results were not confirmed in time.</exception>
@@ -166,7 +171,12 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
                 + "because this worker does not hold its lease; the job may be delivered again");
         }
 
-        // Failures are sent separately: the node rejects the whole request if the dead-letter topic is unusable.
+        foreach (JobResult[] postponed in batch.Where(each => each.Kind == ResultKind.Postponed).Chunk(FailuresMax))
+        {
+            await PostponeAsync(postponed).ConfigureAwait(false);
+        }
+
+        // Failures are sent separately: an older node rejects the whole request if the dead-letter topic is unusable.
         foreach (JobResult[] failures in batch.Where(each => each.Kind == ResultKind.Failed).Chunk(FailuresMax))
         {
             try
@@ -182,6 +192,23 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
         }
 
         batch.ForEach(each => each.Confirmed?.TrySetResult(null));
+    }
+
+    private async Task PostponeAsync(JobResult[] jobs)
+    {
+        LeaseRequest request = session.CreateRequest();
+        try
+        {
+            JobRange[] ranges = Array.ConvertAll(jobs, job => ToRanges([job], job.Kind)![0] with { DelayMs = job.DelayMs });
+            await SendUntilConfirmedAsync(request with { Released = ranges }).ConfigureAwait(false);
+        }
+        catch (WiberApiException error)
+        {
+            // Until all nodes are upgraded, a backoff that cannot dead-letter the jobs replaces the delay.
+            string reason = $"cannot postpone the job: {error.Message}";
+            JobFailure[] failures = Array.ConvertAll(jobs, job => ToFailure(job with { Reason = reason }));
+            await SendUntilConfirmedAsync(request with { Failed = failures, Attempts = null }).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Repeats the request unchanged, so that it cannot apply to a later lease of the same jobs.</summary>
@@ -207,6 +234,8 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
 
     private readonly record struct JobResult(ResultKind Kind, LeasedJob? Job, string? Reason = null)
     {
+        public long DelayMs { get; init; }
+
         /// <summary>Completed when the result is confirmed; for a failure, with the response.</summary>
         public TaskCompletionSource<LeaseResponse?>? Confirmed { get; init; }
     }

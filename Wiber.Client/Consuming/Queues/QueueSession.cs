@@ -75,6 +75,11 @@ internal sealed class QueueSession
 
     public JobReporter Results { get; }
 
+    public JobCancellations Cancellations { get; } = new();
+
+    /// <summary>Half the time from the end of the session's confirmation to its earliest expiry.</summary>
+    public TimeSpan Margin => _timeout * ((1 - ConfirmedShare) / 2);
+
     /// <summary>Completes when the session has ended and has no request in flight.</summary>
     public Task Completion { get; }
 
@@ -106,13 +111,14 @@ internal sealed class QueueSession
             if (lease.Lease > _lastLease)
             {
                 Volatile.Write(ref _lastLease, lease.Lease);
+                _buffer.IsLimited = lease.Limited;
                 _receiver.Receive(lease, duration, wait);
             }
         }
 
         foreach (FailedJob failed in lease.Failed)
         {
-            if (failed.Dead is not null && request.Failed?.Any(each => IsSameJob(each, failed)) != true)
+            if (failed is not { Dead: null, DeadLetterError: null } && request.Failed?.Any(each => IsSameJob(each, failed)) != true)
             {
                 await _reportCrashed(failed, Ended).ConfigureAwait(false);
             }

@@ -13,6 +13,7 @@ internal sealed class QueueWorker(
     WiberClient client, MemberRequests requests, GroupConsumerOptions options, StallWatch stalls, Action<MessageFailure> report)
 {
     private const string SessionLost = "the worker's session expired, so the job was returned to the queue";
+    private const string Cancelled = "the job was cancelled";
     private const string Unconfirmed = "the cluster was unreachable for the session timeout, so the job was canceled to keep key order";
 
     private readonly JobBuffer _buffer = new(options.Parallel);
@@ -25,6 +26,8 @@ internal sealed class QueueWorker(
 
     /// <summary>The timer of the latest session, which heartbeats confirm.</summary>
     public SessionTimer Timer => _session!.Timer;
+
+    public JobCancellations Cancellations => _session!.Cancellations;
 
     /// <summary>Starts a session, unless one is open. Do not call it concurrently with <see cref="EndSession"/>.</summary>
     public void BeginSession(long joinedAt)
@@ -143,25 +146,33 @@ internal sealed class QueueWorker(
             // Once the session may have expired, another worker may run this job again, and then the next one with its key.
             CancellationToken unconfirmed = job.Message is { Key: null, KeyBytes: null } ? default : job.Session.Timer.Elapsed;
             using var cancel = CancellationTokenSource.CreateLinkedTokenSource(abort, job.Session.Ended, unconfirmed);
+            job.Session.Cancellations.Add(cancel, job);
             AttemptError? error;
             try
             {
                 error = await handler.InvokeAsync(job.Message, cancel.Token).ConfigureAwait(false);
             }
-            catch (Exception) when (abort.IsCancellationRequested)
+            catch (Exception stopped) when (abort.IsCancellationRequested || stopped is AttemptInterruptedException)
             {
                 job.Session.Results.Release(job);
                 throw;
             }
             catch (Exception canceled) when (!job.Session.Ended.IsCancellationRequested)
             {
+                MessageFailure failure = job.Session.Cancellations.Contains(job) || !unconfirmed.IsCancellationRequested
+                    ? new(job.Message, Cancelled, job.Attempt)
+                    : new(job.Message, Unconfirmed, job.Attempt) { Pause = TimeSpan.Zero, Exception = canceled };
                 job.Session.Results.Release(job);
-                report(new MessageFailure(job.Message, Unconfirmed, job.Attempt) { Pause = TimeSpan.Zero, Exception = canceled });
+                report(failure);
                 continue;
             }
             catch (Exception canceled)
             {
                 error = new AttemptError(SessionLost, canceled);
+            }
+            finally
+            {
+                job.Session.Cancellations.Remove(cancel);
             }
 
             if (error is null)
@@ -179,9 +190,14 @@ internal sealed class QueueWorker(
     {
         while (await _buffer.TakeAsync(cancellationToken).ConfigureAwait(false) is { } job)
         {
-            if (!job.IsSuspect || await TryStartSuspectAsync(job, cancellationToken).ConfigureAwait(false))
+            if (job.Session.Cancellations.Contains(job))
+            {
+                job.Session.Results.Release(job);
+            }
+            else if (!job.IsSuspect || await TryStartSuspectAsync(job, cancellationToken).ConfigureAwait(false))
             {
                 var running = new RunningJob(job);
+                (job.Message.Origin, job.Message.Attempt) = (running, job.Attempt);
                 _manual?.Track(running);
                 return running;
             }
@@ -229,7 +245,15 @@ internal sealed class QueueWorker(
     private void Acknowledge(RunningJob running)
     {
         _buffer.RecordDuration(running.Duration);
-        running.Job.Session.Results.Acknowledge(running.Job);
+        running.IsSettled = true;
+        if (running.Postponement is { } delay)
+        {
+            running.Job.Session.Results.Postpone(running.Job, delay);
+        }
+        else
+        {
+            running.Job.Session.Results.Acknowledge(running.Job);
+        }
     }
 
     private async Task<MessageFailure> FailAsync(RunningJob running, AttemptError error, CancellationToken cancellationToken)
@@ -239,7 +263,7 @@ internal sealed class QueueWorker(
         FailedJob? outcome = null;
         try
         {
-            outcome = await job.Session.Results.FailAsync(job, error.Reason, cancellationToken).ConfigureAwait(false);
+            outcome = await job.Session.Results.FailAsync(job, error.JobError, cancellationToken).ConfigureAwait(false);
         }
         catch (WiberApiException ended) when (GroupErrors.IsOfEndedSession(ended))
         {
@@ -248,7 +272,7 @@ internal sealed class QueueWorker(
 
         // This includes the request, because the slot was occupied until now.
         _buffer.RecordDuration(Stopwatch.GetElapsedTime(running.StartedAt));
-        var failure = new MessageFailure(job.Message, error.Reason, outcome?.Attempt ?? job.Attempt)
+        var failure = new MessageFailure(job.Message, error.Describe(outcome?.DeadLetterError), outcome?.Attempt ?? job.Attempt)
         {
             Pause = outcome is null ? TimeSpan.Zero : outcome.PauseMs is { } pauseMs ? TimeSpan.FromMilliseconds(pauseMs) : null,
             DeadLetter = outcome?.Dead,
@@ -274,19 +298,9 @@ internal sealed class QueueWorker(
         }
 
         message ??= new Message { Topic = job.Topic, Partition = job.Partition, Offset = job.Offset, IsPayloadNull = true };
-        report(new MessageFailure(message, AttemptCounter.Abandoned, job.Attempt) { DeadLetter = job.Dead });
+        string reason = new AttemptError(job.Dead is null ? "the job has no attempts left" : AttemptCounter.Abandoned)
+            .Describe(job.DeadLetterError);
+        TimeSpan? pause = job.Dead is null ? TimeSpan.FromMilliseconds(job.PauseMs ?? 0) : null;
+        report(new MessageFailure(message, reason, job.Attempt) { DeadLetter = job.Dead, Pause = pause });
     }
-}
-
-/// <summary>A job that was delivered to the application.</summary>
-internal sealed class RunningJob(LeasedJob job)
-{
-    public LeasedJob Job => job;
-
-    public long StartedAt { get; } = Stopwatch.GetTimestamp();
-
-    public TimeSpan Duration { get; set; }
-
-    /// <summary>Whether the job has a result. Only <see cref="ManualAcknowledgements"/> uses it, under its lock.</summary>
-    public bool IsSettled { get; set; }
 }

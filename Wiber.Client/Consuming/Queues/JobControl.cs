@@ -1,0 +1,73 @@
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Client.Consuming.Queues;
+
+/// <summary>Cancels, retries and awaits jobs for the CLI and the module, and verifies the effect on each job.</summary>
+/// <param name="client">The client.</param>
+/// <param name="queue">The queue name.</param>
+/// <param name="progress">Receives the progress of a wait.</param>
+internal sealed class JobControl(WiberClient client, string queue, Action<ProgressReport> progress) : IProgress<IReadOnlyList<QueueJob>>
+{
+    private string _summary = "the cluster has not responded";
+
+    /// <summary>Why a job was left unchanged, for each such job.</summary>
+    public Dictionary<QueueJob, string> Errors { get; } = [];
+
+    public static string PositionOf(QueueJob job) => $"{job.Topic}[{job.Partition}]@{job.Offset}";
+
+    /// <summary>Counts jobs by state, as in "2 dead, 40 done".</summary>
+    public static string Summarize(IEnumerable<QueueJob> jobs) => string.Join(
+        ", ", jobs.GroupBy(job => job.State).OrderBy(each => each.Key, StringComparer.Ordinal).Select(each => $"{each.Count()} {each.Key}"));
+
+    public async Task<IReadOnlyList<QueueJob>> CancelAsync(IReadOnlyList<JobRange> jobs, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<QueueJob> states = await client.CancelJobsAsync(queue, jobs, cancellationToken).ConfigureAwait(false);
+        foreach (QueueJob job in states.Where(each => each.State is not ("cancelled" or "cancelling")))
+        {
+            Errors[job] = $"cannot cancel job {PositionOf(job)}, because its state is {job.State}";
+        }
+
+        return states;
+    }
+
+    public async Task<IReadOnlyList<QueueJob>> RetryAsync(IReadOnlyList<JobRange> jobs, CancellationToken cancellationToken)
+    {
+        // A retried job can end before the response, so its state afterward does not show whether it was retried.
+        IReadOnlyList<QueueJob> before = await client.SendJobsAsync(queue, "status", jobs, cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<QueueJob> states = await client.RetryJobsAsync(queue, jobs, cancellationToken).ConfigureAwait(false);
+        for (int i = 0; i < states.Count; i++)
+        {
+            QueueJob job = states[i];
+            if ((before[i].HasEnded && job.HasEnded && job.Offset == before[i].Offset) || job.State == "cancelling")
+            {
+                Errors[job] = $"cannot retry job {PositionOf(job)}, because "
+                    + (job.State == "dead" ? "its dead letter was removed" : $"its state is {job.State}") + "; publish it again";
+            }
+        }
+
+        return states;
+    }
+
+    /// <exception cref="TimeoutException">A job has not ended within the timeout.</exception>
+    public async Task<IReadOnlyList<QueueJob>> WaitAsync(
+        IReadOnlyList<JobRange> jobs, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(timeout ?? Timeout.InfiniteTimeSpan);
+        try
+        {
+            return await client.WaitForJobsAsync(queue, jobs, this, limit.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new TimeoutException($"the jobs of queue {queue} did not end within {timeout?.TotalSeconds:0.###} s: {_summary}");
+        }
+    }
+
+    public void Report(IReadOnlyList<QueueJob> value)
+    {
+        int ended = value.Count(job => job.HasEnded);
+        _summary = Summarize(value);
+        progress(new ProgressReport($"{ended} of {value.Count} jobs ended: {_summary}", (int)(100L * ended / Math.Max(1, value.Count))));
+    }
+}

@@ -1,0 +1,176 @@
+using System.Management.Automation;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
+using Wiber.PowerShell.Completion;
+using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Parameters;
+
+namespace Wiber.PowerShell.Jobs;
+
+/// <summary>Cancels jobs of a queue, even while they run.</summary>
+/// <remarks>
+/// A running job is Cancelling until its worker has stopped it. Other queues and groups still receive its message. A job that has
+/// ended in another state causes an error.
+/// </remarks>
+/// <example>
+/// <code>Get-WiberJob render -State Postponed | Stop-WiberJob -WhatIf</code>
+/// Shows which jobs would be cancelled.
+/// </example>
+/// <example>
+/// <code>Get-WiberJob render | Stop-WiberJob -PassThru | Wait-WiberJob</code>
+/// Cancels all unfinished jobs, and waits until the running ones have stopped.
+/// </example>
+[Cmdlet(VerbsLifecycle.Stop, "WiberJob", SupportsShouldProcess = true)]
+[OutputType(typeof(WiberJob))]
+public sealed class StopWiberJobCommand : JobCommand
+{
+    /// <summary>Returns the jobs with their new states.</summary>
+    [Parameter]
+    public SwitchParameter PassThru { get; set; }
+
+    internal override string Operation => "Cancel";
+
+    internal override bool ReturnsJobs => PassThru;
+
+    internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
+        control.CancelAsync(jobs, token);
+}
+
+/// <summary>Runs retrying, postponed or dead jobs of a queue now.</summary>
+/// <remarks>
+/// A dead job is sent back, and gets a new offset and new attempts. A waiting or running job is not affected. A job that is done,
+/// cancelled or expired causes an error.
+/// </remarks>
+/// <example>
+/// <code>Get-WiberJob render -State Retrying, Postponed | Restart-WiberJob</code>
+/// Ends the backoff or delay of jobs.
+/// </example>
+/// <example>
+/// <code>Get-WiberJob render -State Dead | Restart-WiberJob -PassThru | Wait-WiberJob</code>
+/// Runs the dead jobs again, and returns their outcomes.
+/// </example>
+[Cmdlet(VerbsLifecycle.Restart, "WiberJob", SupportsShouldProcess = true)]
+[OutputType(typeof(WiberJob))]
+public sealed class RestartWiberJobCommand : JobCommand
+{
+    /// <summary>Returns the jobs with their new states and offsets.</summary>
+    [Parameter]
+    public SwitchParameter PassThru { get; set; }
+
+    internal override string Operation => "Retry";
+
+    internal override bool ReturnsJobs => PassThru;
+
+    internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
+        control.RetryAsync(jobs, token);
+}
+
+/// <summary>Waits until jobs of a queue have ended, and returns them.</summary>
+/// <remarks>
+/// Pipe in jobs, or the results of Send-WiberMessage -PassThru. The cmdlet shows its progress, and continues through node failures. Each
+/// returned job is Done, Dead, Cancelled or Expired, or Unknown if the queue has no record of it. A delayed message is not a job until
+/// it is delivered.
+/// </remarks>
+/// <example>
+/// <code>'a.mp4', 'b.mp4' | Send-WiberMessage videos -PassThru | Wait-WiberJob render | Where-Object State -ne Done</code>
+/// Publishes jobs, waits for them, and returns those that did not succeed.
+/// </example>
+/// <example>
+/// <code>Wait-WiberJob render -Topic videos -Offset 0 -Timeout 10m</code>
+/// Waits up to ten minutes for one job.
+/// </example>
+[Cmdlet(VerbsLifecycle.Wait, "WiberJob")]
+[OutputType(typeof(WiberJob))]
+public sealed class WaitWiberJobCommand : JobCommand
+{
+    /// <summary>Specifies how long to wait for each queue, in seconds or as a duration such as 90s or 2h. Default: no timeout.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(1, 604_800_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object? Timeout { get; set; }
+
+    internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
+        control.WaitAsync(jobs, (TimeSpan?)Timeout, token);
+}
+
+/// <summary>The base class of the cmdlets that act on given jobs. It collects them first, so that they share requests.</summary>
+public abstract class JobCommand : ClusterCommand
+{
+    private readonly List<(ClusterConnection Connection, string Queue, JobRange Job)> _jobs = [];
+
+    /// <summary>Specifies the queue. A piped job supplies its own.</summary>
+    [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
+    [ArgumentCompleter(typeof(GroupCompleter))]
+    [ValidateNotNullOrEmpty]
+    public string Queue { get; set; } = "";
+
+    /// <summary>Specifies the topic of the job.</summary>
+    [Parameter(Mandatory = true, ValueFromPipelineByPropertyName = true)]
+    [ArgumentCompleter(typeof(TopicCompleter))]
+    [ValidateNotNullOrEmpty]
+    public string Topic { get; set; } = "";
+
+    /// <summary>Specifies the partition of the job.</summary>
+    [Parameter(ValueFromPipelineByPropertyName = true)]
+    [ValidateRange(0, int.MaxValue)]
+    [NotBlank]
+    public int Partition { get; set; }
+
+    /// <summary>Specifies the offset of the job.</summary>
+    [Parameter(Mandatory = true, ValueFromPipelineByPropertyName = true)]
+    [ValidateRange(0, long.MaxValue)]
+    [NotBlank]
+    public long Offset { get; set; }
+
+    /// <summary>The action to confirm, or null if the cmdlet changes nothing.</summary>
+    internal virtual string? Operation => null;
+
+    internal virtual bool ReturnsJobs => true;
+
+    internal abstract Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token);
+
+    internal override void ProcessInput()
+    {
+        ClusterConnection connection = ConnectToLeader();
+        if (Piped?.Find("DeliverAt") is not null)
+        {
+            throw CommandException.InvalidArgument(
+                "a delayed message is not a job until it is delivered", "Cancel it with Remove-WiberMessage.", Piped.Current);
+        }
+
+        if (Operation is null
+            || ShouldProcess($"job {Topic}[{Partition}]@{Offset} of queue {Queue}, cluster of {connection.ConfigOrAddresses}", Operation))
+        {
+            int? topicNumber = LanguagePrimitives.ConvertTo<int?>(Piped?.Find(nameof(WiberJob.TopicNumber)));
+            _jobs.Add((connection, Queue, new() { Topic = Topic, TopicNumber = topicNumber, Partition = Partition, Offset = Offset }));
+        }
+    }
+
+    internal override void End()
+    {
+        foreach (var jobs in _jobs.GroupBy(each => (each.Connection, each.Queue), each => each.Job))
+        {
+            Guard(jobs.Key.Queue, () => Apply(jobs.Key.Connection, jobs.Key.Queue, [.. jobs]));
+        }
+    }
+
+    private void Apply(ClusterConnection connection, string queue, JobRange[] jobs)
+    {
+        var control = new JobControl(connection.Client, queue, ProgressOf($"Waiting for queue {queue}"));
+        foreach (QueueJob state in Await(token => ApplyAsync(control, jobs, token)))
+        {
+            var job = new WiberJob(state, connection.ConfigOrAddresses);
+            if (control.Errors.TryGetValue(state, out string? error))
+            {
+                var failure = new Failure("JobEnded", ErrorCategory.InvalidOperation, "Select the jobs with -State.", EndsPipeline: false);
+                Tell(new CommandException(failure, error), failure, job);
+            }
+            else if (ReturnsJobs)
+            {
+                WriteObject(job);
+            }
+        }
+    }
+}

@@ -1,0 +1,88 @@
+using System.CommandLine;
+using System.Text.RegularExpressions;
+using Wiber.Client;
+using Wiber.Client.Api.Groups;
+using Wiber.Tui.CommandLine;
+
+namespace Wiber.Tui.Verbs;
+
+/// <summary>The filters and positions that select jobs in <c>wiber jobs</c>.</summary>
+internal sealed partial class JobSelection
+{
+    private readonly Option<string?> _state = new("--state")
+    {
+        Description = "Select the jobs in this state: waiting, running, cancelling, retrying, postponed, done, dead, cancelled or expired.",
+        HelpName = "STATE",
+    };
+
+    private readonly Option<string?> _key = new("--key", "-k") { Description = "Select the jobs with this key.", HelpName = "KEY" };
+    private readonly Option<string?> _id = new("--id") { Description = "Select the jobs with this message ID.", HelpName = "ID" };
+
+    private readonly Argument<string[]> _positions = new("JOB")
+    {
+        Description = "Jobs as TOPIC[PARTITION]@OFFSET, which wiber send prints, or TOPIC@OFFSET in partition 0.",
+        Arity = ArgumentArity.ZeroOrMore,
+    };
+
+    public JobSelection(Verb verb) => Array.ForEach(Filters, verb.Options.Add);
+
+    private Option[] Filters => [_state, _key, _id];
+
+    /// <summary>Also accepts positions, as an alternative to the filters.</summary>
+    public void AddPositions(Verb verb, bool isRequired)
+    {
+        verb.Arguments.Add(_positions);
+        verb.Validators.Add(result =>
+        {
+            bool hasFilter = Filters.Any(filter => result.GetResult(filter) is not null);
+            if (result.GetResult(_positions) is { Tokens.Count: > 0 } ? hasFilter : isRequired && !hasFilter)
+            {
+                result.AddError("specify either the positions of the jobs, or --state, --key or --id");
+            }
+        });
+    }
+
+    /// <summary>Lists the jobs that match the filters.</summary>
+    public async IAsyncEnumerable<QueueJob> ListAsync(WiberClient client, CommandContext context, string queue, long max)
+    {
+        ParseResult arguments = context.Arguments;
+        for (JobPage? page = null; max > 0 && page is not { Next: null }; max -= page.Jobs.Count)
+        {
+            page = await client.GetJobsAsync(
+                queue,
+                arguments.GetValue(_state),
+                arguments.GetValue(_key),
+                arguments.GetValue(_id),
+                page?.Next,
+                (int)Math.Min(max, WiberClient.JobsPerRequest),
+                context.CancellationToken);
+            foreach (QueueJob job in page.Jobs)
+            {
+                yield return job;
+            }
+        }
+    }
+
+    /// <summary>Returns the specified positions, or else those of the jobs that match the filters.</summary>
+    /// <exception cref="CommandException">A position is invalid, or no job has the specified ID.</exception>
+    public async Task<JobRange[]> FindAsync(WiberClient client, CommandContext context, string queue)
+    {
+        JobRange[] jobs = context.Arguments.GetValue(_positions) is [_, ..] positions
+            ? [.. positions.Select(Parse).Distinct()]
+            : await ListAsync(client, context, queue, long.MaxValue).Select(job => job.ToRange()).ToArrayAsync();
+        return jobs.Length == 0 && context.Arguments.GetValue(_id) is { } id
+            ? throw new CommandException(ExitCode.Failed, $"queue {queue} has no matching job with the ID \"{id}\"")
+            : jobs;
+    }
+
+    /// <summary>Whether the command names single jobs. A key or state can also match jobs that have ended.</summary>
+    public bool IsExact(ParseResult arguments) => arguments.GetValue(_positions) is [_, ..] || arguments.GetValue(_id) is not null;
+
+    private static JobRange Parse(string text) => Position().Match(text) is { Success: true, Groups: var parts }
+        ? new JobRange { Topic = parts[1].Value, Partition = int.Parse($"0{parts[2]}", null), Offset = long.Parse(parts[3].Value, null) }
+        : throw new CommandException(
+            ExitCode.Usage, $"JOB must be a position such as videos[0]@41 or videos@41, not \"{text}\"; for a message ID, use --id");
+
+    [GeneratedRegex(@"^([^\[@]+)(?:\[([0-9]{1,9})\])?@([0-9]{1,18})$")]
+    private static partial Regex Position();
+}

@@ -1,0 +1,203 @@
+using System.CommandLine;
+using Wiber.Client;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
+using Wiber.Client.Consuming.Queues;
+using Wiber.Tui.CommandLine;
+using Wiber.Tui.Formatting;
+using Wiber.Tui.Terminal;
+
+namespace Wiber.Tui.Verbs;
+
+/// <summary><c>wiber jobs</c>: lists, cancels, retries and awaits the jobs of queues.</summary>
+internal static class JobsVerb
+{
+    private const int TableRows = 100;
+
+    private delegate Task<int> JobAction(CommandContext context, WiberClient client, string queue, JobRange[] jobs, bool isExact);
+
+    public static Verb Create(CommandRunner runner)
+    {
+        var verb = new Verb("jobs", "List, cancel, retry and wait for the jobs of queues.", """
+            Without a subcommand, lists the unfinished jobs. With --key or --id, it also lists jobs that have ended.
+            With --json, prints one line per job: {"queue", "topic", "topicNumber", "partition", "offset", "state", "id", "key",
+            "preview", "attempts", "worker", "since", "nextRetry", "lastError"}.
+
+            Examples:
+              wiber jobs render
+              wiber jobs render --state dead
+              wiber jobs show render videos@41
+              wiber jobs cancel render --id intro.mp4
+              wiber jobs retry render --state dead
+              wiber jobs wait render
+            """);
+        var queue = new Argument<string?>("QUEUE") { Description = "The queue. Default: all queues.", Arity = ArgumentArity.ZeroOrOne };
+        var max = new Option<long?>("--max", "-n")
+        {
+            Description = "List at most N jobs. Default: 100 in a terminal, otherwise all.",
+            HelpName = "N",
+            CustomParser = NumberRule.Whole("--max", 1, int.MaxValue),
+        };
+        verb.Arguments.Add(queue);
+        var selection = new JobSelection(verb);
+        verb.Options.Add(max);
+        runner.Bind(verb, context => ListAsync(context, selection, context.Arguments.GetValue(queue), context.Arguments.GetValue(max)));
+        AddShow(runner, verb);
+        AddChanges(runner, verb);
+        AddWait(runner, verb);
+        return verb;
+    }
+
+    private static async Task<int> ListAsync(CommandContext context, JobSelection selection, string? queue, long? max)
+    {
+        using WiberClient client = await context.ConnectToLeaderAsync();
+        IEnumerable<string> queues = queue is not null
+            ? [queue]
+            : (await client.GetGroupsAsync(context.CancellationToken)).Where(each => each.Kind == "queue").Select(each => each.Group);
+        int limit = (int?)max ?? (context.Streams.IsOutputTerminal ? TableRows : int.MaxValue);
+        IAsyncEnumerable<QueueJob> jobs =
+            queues.ToAsyncEnumerable().SelectMany(name => selection.ListAsync(client, context, name, limit)).Take(limit);
+        var rows = new List<QueueJob>();
+        int count = 0;
+        await foreach (QueueJob job in jobs)
+        {
+            count++;
+            if (context.IsJson)
+            {
+                Print(context, [job]);
+            }
+            else
+            {
+                rows.Add(job);
+            }
+        }
+
+        Print(context, rows);
+        if (max is null && count == limit)
+        {
+            context.Error.WriteLine($"wiber: these are the first {limit} jobs; use --max to list more");
+        }
+
+        return ExitCode.Done;
+    }
+
+    private static void AddShow(CommandRunner runner, Verb parent)
+    {
+        var verb = new Verb("show", "Show jobs with their whole last error.", """
+            Examples:
+              wiber jobs show render videos@41
+              wiber jobs show render --state retrying
+            """);
+        Add(runner, parent, verb, needsSelection: true, async (context, client, queue, jobs, _) =>
+        {
+            foreach (QueueJob job in await client.SendJobsAsync(queue, "status", jobs, context.CancellationToken))
+            {
+                context.Output.WriteLine(context.IsJson ? JobsText.ToJson(job) : string.Join('\n', JobsText.ToDetails(job)));
+            }
+
+            return ExitCode.Done;
+        });
+    }
+
+    private static void AddChanges(CommandRunner runner, Verb parent)
+    {
+        var cancel = new Verb("cancel", "Cancel jobs, even while they run.", """
+            A running job is cancelling until its worker has stopped it. Other queues and groups still receive its message. The
+            command fails if a job that you specify by position or ID has ended in another state, or if every selected job has.
+
+            Examples:
+              wiber jobs cancel render videos@41 videos@42
+              wiber jobs cancel render --state retrying
+            """);
+        var retry = new Verb("retry", "Run retrying, postponed or dead jobs now.", """
+            A dead job is sent back, and gets a new offset and new attempts. A job that is done, cancelled or expired cannot be retried.
+
+            Examples:
+              wiber jobs retry render --id intro.mp4
+              wiber jobs retry render --state dead
+            """);
+        foreach (Verb verb in (Verb[])[cancel, retry])
+        {
+            Add(runner, parent, verb, needsSelection: true, async (context, client, queue, jobs, isExact) =>
+            {
+                var control = new JobControl(client, queue, _ => { });
+                IReadOnlyList<QueueJob> states = verb == cancel
+                    ? await control.CancelAsync(jobs, context.CancellationToken)
+                    : await control.RetryAsync(jobs, context.CancellationToken);
+                Print(context, states.Except(control.Errors.Keys));
+                return control.Errors.Count > 0 && (isExact || control.Errors.Count == states.Count)
+                    ? throw new CommandException(ExitCode.Failed, string.Join("\nwiber: ", control.Errors.Values))
+                    : ExitCode.Done;
+            });
+        }
+    }
+
+    private static void AddWait(CommandRunner runner, Verb parent)
+    {
+        var verb = new Verb("wait", "Wait until jobs have ended, and show the progress.", """
+            Without positions or filters, waits for the jobs that are unfinished now. Prints the counts and the jobs that did not
+            succeed, or with --json every job. Exits with 0 if all are done, 1 if not, and 3 after --within.
+
+            Examples:
+              wiber jobs wait render
+              wiber jobs wait render --id intro.mp4 --within 10m
+            """);
+        var within = new Option<long?>("--within")
+        {
+            Description = "Stop waiting after this time, up to 7d. Default: 0, no limit.",
+            HelpName = "TIME",
+            CustomParser = QuantityRule.Time("--within", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
+        };
+        verb.Options.Add(within);
+        Add(runner, parent, verb, needsSelection: false, async (context, client, queue, jobs, _) =>
+        {
+            TimeSpan? timeout = context.Arguments.GetValue(within) is > 0 and { } ms ? TimeSpan.FromMilliseconds(ms) : null;
+            IReadOnlyList<QueueJob> ended = await ProgressLine.RunAsync(
+                context.Streams, show => new JobControl(client, queue, show).WaitAsync(jobs, timeout, context.CancellationToken));
+            QueueJob[] unsuccessful = [.. ended.Where(job => job.State != "done")];
+            if (!context.IsJson)
+            {
+                context.Output.WriteLine(ended.Count == 0 ? "no jobs to wait for" : JobControl.Summarize(ended));
+            }
+
+            if (context.IsJson || unsuccessful.Length > 0)
+            {
+                Print(context, context.IsJson ? ended : unsuccessful);
+            }
+
+            return unsuccessful.Length == 0 ? ExitCode.Done : ExitCode.Failed;
+        });
+    }
+
+    private static void Add(CommandRunner runner, Verb parent, Verb verb, bool needsSelection, JobAction run)
+    {
+        var queue = new Argument<string>("QUEUE") { Description = "The queue." };
+        verb.Arguments.Add(queue);
+        var selection = new JobSelection(verb);
+        selection.AddPositions(verb, needsSelection);
+        verb.Validators.Add(result =>
+        {
+            // A filter of the list would be ignored, so the command would act on more jobs than intended.
+            if (parent.Options.Concat<Symbol>(parent.Arguments).Any(each => result.GetResult(each) is { Tokens.Count: > 0 }))
+            {
+                result.AddError($"specify the queue and the filters after \"{verb.Name}\"");
+            }
+        });
+        runner.Bind(verb, async context =>
+        {
+            string name = context.Arguments.GetRequiredValue(queue);
+            using WiberClient client = await context.ConnectToLeaderAsync();
+            JobRange[] jobs = await selection.FindAsync(client, context, name);
+            return await run(context, client, name, jobs, selection.IsExact(context.Arguments));
+        });
+        parent.Subcommands.Add(verb);
+    }
+
+    private static void Print(CommandContext context, IEnumerable<QueueJob> jobs)
+    {
+        foreach (string line in context.IsJson ? jobs.Select(JobsText.ToJson) : JobsText.ToTable(jobs, context.Palette))
+        {
+            context.Output.WriteLine(line);
+        }
+    }
+}
