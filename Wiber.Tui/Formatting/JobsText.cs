@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
@@ -10,8 +9,6 @@ namespace Wiber.Tui.Formatting;
 internal static class JobsText
 {
     private const int ErrorCharsMax = 120;
-
-    public static string ToJson(QueueJob job) => JsonSerializer.Serialize(job, WiberJsonContext.Default.QueueJob);
 
     public static IEnumerable<string> ToTable(IEnumerable<QueueJob> jobs, Palette palette)
     {

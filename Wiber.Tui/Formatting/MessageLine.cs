@@ -77,6 +77,8 @@ internal static class JsonLine
 
     public static string Of(GroupList groups) => Write(groups, Api.GroupList);
 
+    public static string Of(QueueJob job) => Write(job, Api.QueueJob);
+
     public static string Of(GroupDescription group) => Write(group, Api.GroupDescription);
 
     public static string Of(MemberList members) => Write(members, Api.MemberList);

@@ -92,7 +92,7 @@ internal static class JobsVerb
         {
             foreach (QueueJob job in await client.SendJobsAsync(queue, "status", jobs, context.CancellationToken))
             {
-                context.Output.WriteLine(context.IsJson ? JobsText.ToJson(job) : string.Join('\n', JobsText.ToDetails(job)));
+                context.Output.WriteLine(context.IsJson ? JsonLine.Of(job) : string.Join('\n', JobsText.ToDetails(job)));
             }
 
             return ExitCode.Done;
@@ -195,7 +195,7 @@ internal static class JobsVerb
 
     private static void Print(CommandContext context, IEnumerable<QueueJob> jobs)
     {
-        foreach (string line in context.IsJson ? jobs.Select(JobsText.ToJson) : JobsText.ToTable(jobs, context.Palette))
+        foreach (string line in context.IsJson ? jobs.Select(JsonLine.Of) : JobsText.ToTable(jobs, context.Palette))
         {
             context.Output.WriteLine(line);
         }

@@ -229,7 +229,7 @@ Describe 'A handler' {
     It 'leaves a message that Unregister-WiberHandler interrupts to the group, without counting an attempt' {
         $state = [hashtable]::Synchronized(@{})
         'long' | Send-WiberMessage interrupted
-        Register-WiberHandler interrupted { ($using:state).Started = $true; Start-Sleep 600 } -Group interrupted -Attempts 1 | Out-Null
+        Register-WiberHandler interrupted { ($using:state).Started = $true; Start-Sleep 600 } -Group interrupted -Attempts 1 -ShutdownGrace 50ms | Out-Null
         Wait-Until { $state.Started } -For 'the script block to start'
         Unregister-WiberHandler interrupted
 

@@ -90,6 +90,14 @@ BeforeAll {
                 Register-WiberHandler orders { } -Group handling | Out-Null
             }
         }
+        elseif ($Name -like '*-WiberJob') {
+            Register-WiberHandler videos -Queue render -Attempts 1 {
+                if ($_.Payload -eq 'bad') { throw 'no codec' } elseif ($_.Payload -eq 'later') { $_.Postpone('1h') }
+            } | Out-Null
+            'bad' | Send-WiberMessage videos -PassThru | Wait-WiberJob render -Timeout 60 | Out-Null
+            $later = 'later' | Send-WiberMessage videos -PassThru
+            Wait-Until { (Get-WiberJob render -Topic videos -Offset $later.Offset).State -eq 'Postponed' } -For 'a postponed job'
+        }
         elseif ($Name -like '*-WiberDeadLetter') {
             Register-WiberHandler orders { throw 'no price' } -Group failing -Attempts 1 | Out-Null
             Wait-Until { Get-WiberDeadLetter orders.dead -ErrorAction Ignore } -For 'a dead letter'
@@ -188,6 +196,7 @@ Describe 'An example' {
         }
         finally {
             $env:WIBER_CONFIG = $null
+            Get-WiberHandler videos | Unregister-WiberHandler
             if (Test-Path node/cluster.toml) {
                 Stop-WiberNode n1 -Force -Config node/cluster.toml
                 Remove-Item node -Recurse -Force

@@ -249,3 +249,91 @@ Describe 'Import-Module -Force' {
         Stop-Pipeline $session | Out-Null
     }
 }
+
+Describe 'A job' {
+    It 'is postponed without using an attempt, retried now, and cancelled while it runs' {
+        $runs = [Collections.Concurrent.ConcurrentQueue[int]]::new()
+        Set-WiberConsumerGroup steered -MaxRunning 2
+        Register-WiberHandler steered -Queue steered -SessionTimeout 2m {
+            ($using:runs).Enqueue($_.Attempt)
+            if (($using:runs).Count -eq 1) { return $_.Postpone('1h') }
+            Start-Sleep 600
+        } | Out-Null
+        $sent = Send-WiberMessage steered x -Key k -PassThru
+        Wait-Until { Get-WiberJob steered -State Postponed } -For 'the postponement'
+        Get-WiberConsumerGroup steered | Get-WiberJob | Out-String -Width 200 | Should -Match 'steered\[0\]@0 +Postponed'
+        { $sent | Wait-WiberJob steered -Timeout 50ms -ErrorAction Stop } | Should -Throw '*did not end*'
+        { [pscustomobject]@{ Topic = 'steered'; Offset = '' } | Stop-WiberJob steered -ErrorAction Stop } | Should -Throw
+        $sent | Stop-WiberJob steered -WhatIf
+
+        Get-WiberJob steered -Key k | Restart-WiberJob
+        Wait-Until { $runs.Count -eq 2 } -For 'the second run'
+        ($sent | Stop-WiberJob steered -PassThru | Wait-WiberJob -Timeout 60).State | Should -Be Cancelled
+
+        $runs | Should -Be 1, 1
+        { $sent | Restart-WiberJob steered -ErrorAction Stop } | Should -Throw -ErrorId 'JobEnded*'
+        $queue = Get-WiberConsumerGroup steered
+        $queue.Done, $queue.Cancelled, $queue.MaxRunning, $queue.Members[0].SessionTimeoutMs | Should -Be 0, 1, 2, 120000
+        Unregister-WiberHandler steered
+    }
+
+    It 'has the script, the line and standard error in its last error' -Skip:$IsWindows {
+        $block = { sh -c 'echo no price >&2; exit 3' }
+        Register-WiberHandler located $block -Queue located -Attempts 1 | Out-Null
+        $jobs = 1..5 | Send-WiberMessage located -PassThru | Wait-WiberJob located -Timeout 60
+
+        $jobs[0].LastError | Should -BeLike "*exit code: 3*Queues.Tests.ps1: line $($block.StartPosition.StartLine)`nno price"
+        Get-WiberConsumerGroup located | Out-String | Should -Match Failing
+        Unregister-WiberHandler located
+    }
+
+    It 'notifies its program before the kill, and does not continue after it' -Skip:$IsWindows {
+        $file = Join-Path $TestDrive 'notified'
+        Register-WiberHandler notified -Queue notified -ShutdownGrace 0 {
+            try {
+                sh -c 'trap "sleep 0.1; echo term >> $0; exit 0" TERM; : > $0; sleep 60 & wait' $using:file
+                [IO.File]::AppendAllText($using:file, "continued`n")
+            }
+            finally { [IO.File]::AppendAllText($using:file, 'finally') }
+        } | Out-Null
+        Send-WiberMessage notified x
+        Wait-Until { Test-Path $file } -For 'the program'
+        Unregister-WiberHandler notified
+
+        Get-Content $file | Should -Be 'term', 'finally'
+        (Get-WiberConsumerGroup notified).Lag | Should -Be 1
+    }
+}
+
+Describe 'The guide to nightly jobs' {
+    It 'imports 2,000 rows, and lists and reruns the failures, in under 25 lines' {
+        $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'guides' 'jobs.md') -Raw
+        $blocks = [regex]::Matches($page, '(?ms)^```powershell\r?\n(.*?)^```').ForEach({ $_.Groups[1].Value.Trim() })
+        ($blocks -split '\n').Count | Should -BeLessThan 25
+        $workers, $install, $watch, $list, $rerun = $blocks
+        $ErrorActionPreference = 'Stop'
+        $PSDefaultParameterValues = $PSDefaultParameterValues.Clone()
+        $PSDefaultParameterValues['Wait-WiberJob:Timeout'] = 120
+
+        # A paused schedule cannot add a run if the test happens to run at two o'clock.
+        $PSDefaultParameterValues['New-WiberSchedule:Paused'] = $true
+        Push-Location $TestDrive
+        try {
+            Set-Content workers.ps1 $workers
+            Set-Content customers.csv (@('Customer,Amount') + (1..2000).ForEach({ "c$_,$_" }))
+            Set-Content Import-Row.ps1 'param([object] $Row)', 'if ($Row.Amount % 500 -eq 0 -and -not (Test-Path fixed)) { throw "no account" }'
+
+            # The guest suite installs the service.
+            Invoke-Expression ($install -replace 'Install-WiberWorker nightly') | Out-Null
+            Invoke-Expression $watch | Out-String | Should -Match '1996 +4 +0 +0'
+            Invoke-Expression $list | Out-String -Width 300 | Should -Match '(?s)/c500.*no account.*Import-Row.ps1: line 2'
+            Set-Content fixed ''
+            (Invoke-Expression $rerun).State | Should -Be (@('Done') * 4)
+            $queue = Get-WiberConsumerGroup import
+            $queue.Done, $queue.Dead | Should -Be 2000, 0
+        }
+        finally {
+            Pop-Location
+        }
+    }
+}

@@ -143,11 +143,17 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
             $received = Receive-WiberMessage numbers
             "$($received.Count) $($received[0].Payload) $($received[-1].Payload)"
 
-            # The time limit kills the child of a program too.
-            $null = Register-WiberHandler numbers { & $env:ComSpec /c ping.exe -n 600 127.0.0.1 } -Group tree -From Earliest -TimeLimit 15s
-            while (-not ($child = [Diagnostics.Process]::GetProcessesByName('ping'))) { Start-Sleep -Milliseconds 200 }
-            $child[0].WaitForExit()
+            # Stopping a handler kills the child of a program, and the orphan of a process from Start-Process.
+            Set-Content orphan.cmd ':wait', '@if not exist started goto wait', '@start /b ping.exe -n 600 127.0.0.1'
+            $null = Register-WiberHandler numbers -Group tree -ShutdownGrace 0 {
+                $parent = Start-Process $env:ComSpec '/c orphan.cmd' -NoNewWindow -RedirectStandardOutput orphan.txt -PassThru
+                Set-Content started ''
+                $parent.WaitForExit()
+                & $env:ComSpec /c ping.exe -n 600 127.0.0.1
+            }
+            while (($children = [Diagnostics.Process]::GetProcessesByName('ping')).Count -lt 2) { Start-Sleep -Milliseconds 200 }
             Get-WiberHandler | Unregister-WiberHandler
+            foreach ($child in $children) { $child.WaitForExit() }
             Stop-WiberCluster -Force
             """);
 

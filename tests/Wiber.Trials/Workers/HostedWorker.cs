@@ -26,7 +26,7 @@ internal static class HostedWorker
         builder.Services.AddWiberConsumer<Job>(
             JobPlan.Topic,
             JobPlan.Group,
-            (job, _, cancellationToken) => RunJobAsync(folder, worker, job, cancellationToken),
+            (job, context, cancellationToken) => RunJobAsync(folder, worker, job, context, cancellationToken),
             new WiberConsumerOptions
             {
                 Queue = mode == WorkersOptions.QueueMode,
@@ -38,9 +38,17 @@ internal static class HostedWorker
         return 0;
     }
 
-    private static async Task RunJobAsync(string folder, string worker, Job job, CancellationToken cancellationToken)
+    private static async Task RunJobAsync(string folder, string worker, Job job, MessageContext context, CancellationToken cancellationToken)
     {
         string record = $"{worker} {job.Number} {JobHistory.Now}";
+        string marker = Path.Combine(folder, $"{job.Number}.postponed");
+        if (job.PostponeMs > 0 && !File.Exists(marker))
+        {
+            File.WriteAllText(marker, record);
+            context.Message.Postpone(TimeSpan.FromMilliseconds(job.PostponeMs));
+            return;
+        }
+
         Write(record);
         await Task.Delay(job.Ms, cancellationToken);
         string? failure = Enumerable.Range(0, job.Failures)

@@ -1,7 +1,8 @@
 namespace Wiber.Trials.Workers;
 
 /// <summary>A job that sleeps for <paramref name="Ms"/> and whose first <paramref name="Failures"/> attempts fail.</summary>
-internal sealed record Job(int Number, int Ms, int Failures);
+/// <remarks>If <paramref name="PostponeMs"/> is positive, it first postpones itself once.</remarks>
+internal sealed record Job(int Number, int Ms, int Failures, int PostponeMs = 0);
 
 /// <summary>Generates the jobs of a run, and holds the settings that all workers share.</summary>
 internal static class JobPlan

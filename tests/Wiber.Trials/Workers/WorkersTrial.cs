@@ -62,7 +62,9 @@ internal sealed class WorkersTrial(WorkersOptions options, TestCluster cluster, 
             async () => (await cluster.Client.GetGroupsAsync()).Any(group => group.MemberCount > WorkerPool.Size / 2),
             "most workers to join");
         var elapsed = Stopwatch.StartNew();
-        await Task.WhenAll(PublishAsync(), InjectFaultsAsync(pool));
+        QueueSteering? steering = options.IsQueue ? new QueueSteering(cluster, folder) : null;
+        Task publishing = steering?.RunAsync(PublishAsync, BurstInterval * (1 + (options.Jobs / 3.0 / BurstJobs))) ?? PublishAsync();
+        await Task.WhenAll(publishing, InjectFaultsAsync(pool, publishing));
         List<string> findings = pool.StopAll();
         await stop.CancelAsync();
         await watching;
@@ -72,13 +74,16 @@ internal sealed class WorkersTrial(WorkersOptions options, TestCluster cluster, 
         PrintSummary(history, elapsed.Elapsed);
         findings.AddRange(WorkerPool.FindIdleKinds(history));
         findings.AddRange(JobChecker.Check(history).Select(finding => $"job {finding.Job} {finding.Text}"));
+        findings.AddRange(steering is null ? [] : await steering.CheckAsync(history));
         return findings;
     }
 
     /// <summary>Publishes in bursts, so that there is both a backlog and work throughout the run.</summary>
     private async Task PublishAsync()
     {
-        foreach ((Job Job, string? Key)[] burst in JobPlan.Generate(options.Jobs, options.Seed).Chunk(BurstJobs))
+        IEnumerable<(Job, string?)> jobs = JobPlan.Generate(options.Jobs, options.Seed)
+            .Select(each => (options.IsQueue ? QueueSteering.Plan(each.Job) : each.Job, each.Key));
+        foreach ((Job Job, string? Key)[] burst in jobs.Chunk(BurstJobs))
         {
             await Task.Delay(BurstInterval);
             long now = JobHistory.Now;
@@ -90,12 +95,13 @@ internal sealed class WorkersTrial(WorkersOptions options, TestCluster cluster, 
     }
 
     /// <summary>Injects a fault every 2 to 8 seconds until all jobs are acknowledged, or none has been for too long.</summary>
-    private async Task InjectFaultsAsync(WorkerPool pool)
+    private async Task InjectFaultsAsync(WorkerPool pool, Task publishing)
     {
         var random = new Random(options.Seed);
         var stalled = Stopwatch.StartNew();
         int acknowledged = 0;
-        while (acknowledged < options.Jobs && stalled.Elapsed < StallTimeout)
+        while (stalled.Elapsed < StallTimeout && !publishing.IsFaulted
+            && (!publishing.IsCompleted || acknowledged < (await cluster.Client.GetTopicAsync(JobPlan.Topic)).MessageCount))
         {
             Fault[] faults = Enum.GetValues<Fault>();
             random.Shuffle(faults);

@@ -1,7 +1,13 @@
-# One job of the workers trial, for `wiber run`: bash job.sh FOLDER WORKER. Standard input is {"Number":N,"Ms":N,"Failures":N}.
+# One job of the workers trial, for `wiber run`: bash job.sh FOLDER WORKER. Standard input is {"Number":N,"Ms":N,"Failures":N,"PostponeMs":N}.
 folder=$1 worker=$2
 began=${EPOCHREALTIME/[.,]/}
-IFS=':,}' read -r _ job _ ms _ failures _
+IFS=':,}' read -r _ job _ ms _ failures _ postpone _
+if ((postpone > 0)) && [[ ! -e $folder/$job.postponed ]]; then
+    echo -n "$worker $job $began" > "$folder/$job.postponed"
+    echo "${postpone}ms" > "$WIBER_MESSAGE_POSTPONE_FILE"
+    exit
+fi
+
 echo "$worker $job $began" >> "$folder/$worker.records"
 
 printf -v seconds '%d.%03d' $((ms / 1000)) $((ms % 1000))

@@ -19,6 +19,11 @@ $null = Register-WiberHandler $Topic @options -ScriptBlock {
     $began = [long] (([datetime]::UtcNow - [datetime]::UnixEpoch).Ticks / 10d)
     $job = $_.Payload | ConvertFrom-Json
     $record = "$using:Worker $($job.Number) $began"
+    $marker = "$using:Folder/$($job.Number).postponed"
+    if ($job.PostponeMs -and -not [IO.File]::Exists($marker)) {
+        [IO.File]::WriteAllText($marker, $record)
+        return $_.Postpone("$($job.PostponeMs)ms")
+    }
 
     # .NET does not append atomically, so each runspace has its own file.
     $file = "$using:Folder/$using:Worker.$([runspace]::DefaultRunspace.Id).records"

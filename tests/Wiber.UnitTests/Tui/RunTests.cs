@@ -5,6 +5,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
+using Wiber.Client.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Handlers;
 using Wiber.UnitTests.Api.OpenApi;
@@ -161,6 +162,115 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         Assert.Contains("attempt 1, time limit of 2s exceeded; dead-lettered", run.Error, StringComparison.Ordinal);
         string child = $"/proc/{(await File.ReadAllTextAsync(Out)).Trim()}/cwd";
         await ScriptedGroupNode.WaitAsync(() => !Directory.Exists(child), "the child to exit");
+    }
+
+    [Fact]
+    public async Task After_the_grace_a_program_is_notified_and_its_exit_code_0_commits_nothing()
+    {
+        await _client.PublishAsync("deploy", OutgoingMessage.Text("x"));
+        using var interrupt = new CancellationTokenSource();
+        Task<ConsoleRun> running = RunAsync(
+            interrupt.Token, "deploy", "--shutdown-grace", "10ms", "--session-timeout", "2m", "--attempts", "1", "--", "sh", "-c",
+            "(trap 'echo child >> $0; exit' TERM; : > $0; sleep 60 & wait) & trap 'exit 0' TERM; : > $0.2; wait", Out);
+        await ScriptedGroupNode.WaitAsync(() => File.Exists(Out) && File.Exists($"{Out}.2"), "the traps");
+        Assert.Equal(120_000, (await _client.GetGroupAsync("g")).Members.Single().SessionTimeoutMs);
+
+        await interrupt.CancelAsync();
+
+        Assert.Equal(ExitCode.Interrupted, (await running).ExitCode);
+        Assert.Equal("child\n", await File.ReadAllTextAsync(Out));
+        Assert.Equal(1, (await _client.GetGroupAsync("g")).Partitions.Single(each => each.Topic == "deploy").Lag);
+    }
+
+    [UnixFact]
+    public async Task A_program_in_its_own_session_is_killed_if_it_ignores_the_notification()
+    {
+        using RunningProgram program = SessionStarter.Start(
+            new ProcessStartInfo("sh", ["-c", "trap '' TERM; kill -0 -$$ && cat >&2; sleep 60"]), "leads a group\n"u8.ToArray());
+        using StreamReader error = program.Error;
+        Assert.Equal("leads a group", await error.ReadLineAsync());
+
+        await program.StopAsync(() => TimeSpan.FromMilliseconds(50));
+
+        Assert.Equal(137, await program.Exit);
+    }
+
+    [Fact]
+    public async Task Ctrl_C_on_a_terminal_lets_the_program_finish()
+    {
+        if (!OperatingSystem.IsLinux() || !File.Exists("/usr/bin/script"))
+        {
+            return;
+        }
+
+        await _client.PublishAsync("typed", OutgoingMessage.Text($": > {Out}; while [ -e {Out} ]; do sleep 0.05; done"));
+        ProcessStartInfo start = ConsoleExecutable.CreateStart();
+        string wiber = string.Join(' ', start.ArgumentList.Prepend(start.FileName).Select(word => $"'{word}'"));
+        string command = $"exec env --default-signal {wiber} run typed --queue typed --shutdown-grace 1m -c {_config} -- sh";
+        start.ArgumentList.Clear();
+        (start.FileName, start.Arguments) = ("script", $"-qc \"{command}\" /dev/null");
+        (start.RedirectStandardInput, start.RedirectStandardOutput, start.Environment["SHELL"]) = (true, true, "/bin/sh");
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        using Process terminal = Process.Start(start)!;
+        try
+        {
+            while (!File.Exists(Out))
+            {
+                await Task.Delay(20, deadline.Token);
+            }
+
+            await terminal.StandardInput.WriteAsync('\x03');
+            while (await terminal.StandardOutput.ReadLineAsync(deadline.Token) is { } line)
+            {
+                if (line.Contains("waiting up to 1m", StringComparison.Ordinal))
+                {
+                    File.Delete(Out);
+                }
+            }
+        }
+        finally
+        {
+            terminal.Kill(entireProcessTree: true);
+        }
+
+        Assert.Equal(1, (await _client.GetGroupAsync("typed")).Jobs!.Done);
+    }
+
+    [Fact]
+    public async Task Jobs_are_listed_cancelled_retried_and_awaited()
+    {
+        // Each job is a shell script, and the one slot runs them in order.
+        string[] scripts =
+        [
+            "echo no price in attempt $WIBER_MESSAGE_ATTEMPT >&2; [ $WIBER_MESSAGE_ATTEMPT = 2 ]",
+            $"[ -e {Out}.1 ] || echo 1h > $WIBER_MESSAGE_POSTPONE_FILE; echo $WIBER_MESSAGE_ATTEMPT >> {Out}.1",
+            $"trap 'exit 0' TERM; : > {Out}; sleep 600 & wait",
+        ];
+        await _client.PublishAsync("steer", [.. scripts.Select((script, i) => OutgoingMessage.Text(script) with { Id = $"job{i}" })]);
+        Assert.Contains("\"maxRunning\":1", await SucceedAsync("groups", "limit", "steer", "1", "--json"), StringComparison.Ordinal);
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        Task<ConsoleRun> worker = ConsoleRun.OfAsync(
+            ["run", "steer", "-c", _config, "--queue", "steer", "--pause", "1h", "--max", "3", "--", "sh"],
+            cancellationToken: deadline.Token);
+        await ScriptedGroupNode.WaitAsync(() => File.Exists(Out), "the last job");
+
+        Assert.Matches(@"@0 +retrying +1 +job0 .* no price in attempt 1\n.*@1 +postponed .*\n.*@2 +running", await SucceedAsync("jobs", "steer"));
+        Assert.Contains("error     exit code 1: no", await SucceedAsync("jobs", "show", "steer", "steer@0"), StringComparison.Ordinal);
+        Assert.Equal(ExitCode.NoLeader, await ExitCodeAsync("wait", "steer", "--within", "50ms"));
+        Assert.Equal(ExitCode.Usage, await ExitCodeAsync("cancel", "steer"));
+        Assert.Equal(ExitCode.Usage, await ExitCodeAsync("--key", "k", "cancel", "steer", "--state", "running"));
+
+        await SucceedAsync("jobs", "cancel", "steer", "--id", "job2");
+        await SucceedAsync("jobs", "retry", "steer", "steer[0]@0", "steer@1");
+
+        Assert.Equal("2 done\n", await SucceedAsync("jobs", "wait", "steer", "steer@0", "steer@1", "--within", "1m"));
+        Assert.Equal(ExitCode.Done, (await worker).ExitCode);
+        Assert.Equal("1\n1\n", await File.ReadAllTextAsync($"{Out}.1"));
+        Assert.Equal(ExitCode.Failed, await ExitCodeAsync("wait", "steer", "steer@2"));
+        Assert.Equal(ExitCode.Failed, await ExitCodeAsync("cancel", "steer", "steer@0"));
+        Assert.Equal(ExitCode.Failed, await ExitCodeAsync("retry", "steer", "steer@0"));
+
+        async Task<int> ExitCodeAsync(params string[] args) => (await ConsoleRun.OfAsync(["jobs", .. args, "-c", _config])).ExitCode;
     }
 
     [Fact]

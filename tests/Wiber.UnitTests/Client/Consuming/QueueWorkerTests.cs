@@ -225,6 +225,60 @@ public sealed class QueueWorkerTests(SingleNode node) : IClassFixture<SingleNode
         Assert.Equal(1, notices);
     }
 
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 1)]
+    [InlineData(false, 2)]
+    public async Task A_handler_knows_its_attempt_and_can_finish_within_the_shutdown_grace(bool isQueue, int parallel)
+    {
+        string name = $"grace-{isQueue}-{parallel}";
+        await SendAsync(name, ["job"]);
+        await using (GroupConsumer worker = await JoinAsync(name, options => options with
+        {
+            Queue = isQueue,
+            Parallel = parallel,
+            ShutdownGrace = TimeSpan.FromHours(1),
+            Retry = new RetryOptions { FirstPause = TimeSpan.Zero },
+        }))
+        {
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => worker.HandleAsync(
+                async (message, stop) =>
+                {
+                    await (message.Attempt == 3 ? _deadline.CancelAsync() : throw new MessageFailedException("not yet"));
+                    await Task.Delay(10, stop);
+                },
+                _deadline.Token));
+        }
+
+        Assert.Equal((2, 0L), (_failures.Count, (await _client.GetGroupAsync(name)).Lag));
+    }
+
+    [Fact]
+    public async Task A_handler_that_outlasts_the_shutdown_grace_is_canceled()
+    {
+        await SendAsync("overdue", ["job"]);
+        await using GroupConsumer worker = await JoinAsync("overdue", options => options with { ShutdownGrace = TimeSpan.Zero });
+
+        Task handling = worker.HandleAsync(
+            (_, stop) => Task.WhenAll(_deadline.CancelAsync(), Task.Delay(Timeout.Infinite, stop)), _deadline.Token);
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => handling.WaitAsync(TimeSpan.FromMinutes(1)));
+        Assert.Empty(_failures);
+    }
+
+    [Fact]
+    public async Task A_rejected_dead_letter_is_reported_and_the_worker_continues()
+    {
+        await _client.CreateTopicAsync(new NewTopic { Topic = "large.dead", MessageBytesMax = 1_024 });
+        await SendAsync("large", [new string('x', 2_000), "good"]);
+        await using GroupConsumer worker = await JoinAsync("large", options => options with { Retry = new() { Attempts = 1 } });
+
+        _ = worker.HandleAsync((job, _) => job.Offset == 0 ? throw new IOException("no") : RecordAsync(job), _deadline.Token);
+
+        await WaitAsync(() => !_finished.IsEmpty, "the second job");
+        Assert.Contains("its dead letter was rejected", _failures.First().Reason, StringComparison.Ordinal);
+    }
+
     private static string[] Numbers(int count) => [.. Enumerable.Range(0, count).Select(number => $"{number}")];
 
     private static Task WaitAsync(Func<bool> condition, string what) => ScriptedGroupNode.WaitAsync(condition, what);

@@ -88,6 +88,30 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
     }
 
     [Fact]
+    public async Task The_shutdown_grace_outlasts_the_timeout_of_the_host()
+    {
+        await SendAsync("graceful", "1");
+        var finish = new TaskCompletionSource();
+        using IHost host = await StartAsync(services => services.AddWiberConsumer<int>(
+            "graceful",
+            "graceful",
+            async (_, context, stop) =>
+            {
+                await Task.WhenAll(RecordAsync("begun"), finish.Task);
+                await Task.Delay(10, stop);
+                context.Message.Postpone(TimeSpan.FromHours(context.Message.Attempt));
+            },
+            new() { Queue = true, ShutdownGrace = TimeSpan.FromHours(1) }));
+        await WaitAsync(() => !_handled.IsEmpty, "the job");
+
+        Task stopping = host.StopAsync(new CancellationToken(canceled: true));
+        finish.SetResult();
+        await stopping;
+
+        Assert.Equal("postponed", Assert.Single((await _client.GetJobsAsync("graceful")).Jobs).State);
+    }
+
+    [Fact]
     public async Task Baggage_reaches_the_handler()
     {
         using IHost host = await StartAsync(services => services.AddWiberConsumer<int>(
