@@ -86,10 +86,11 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
     private static IEnumerable<string> ListTopics(FailedMessage failed, string deadTopic) =>
         new[] { deadTopic, failed.Attempt.Topic + FallbackSuffix }.Distinct().Where(name => TopicName.TryValidate(name, out _));
 
-    /// <summary>An older cluster cannot record a rejection, so there the request fails.</summary>
+    /// <summary>Throttling is transient. An older cluster cannot record a rejection, so there the request fails.</summary>
     private bool IsRejection(ProblemException error) =>
         error.Problem.Status is (>= StatusCodes.Status400BadRequest and < StatusCodes.Status500InternalServerError)
             or StatusCodes.Status507InsufficientStorage
+        && error.Problem.Code != ProblemCode.Overloaded
         && broker.Supports(ClusterFeature.JobControl);
 
     /// <exception cref="ProblemException">The caller may not publish to the topic, or it cannot be created.</exception>

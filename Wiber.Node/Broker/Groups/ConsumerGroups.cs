@@ -34,7 +34,7 @@ internal sealed partial class ConsumerGroups
     /// <summary>Members in <see cref="WaitForAssignmentAsync"/>.</summary>
     public int WaiterCount => _waiters.Count;
 
-    public OutcomeTotals Totals => Read(_ => _table.Totals);
+    public GroupTotals Totals => Read(_ => _table.Totals);
 
     /// <summary>The limit on groups at the current cluster version.</summary>
     public int CountMax => Read(_ => _table.CountMax);
