@@ -155,7 +155,7 @@ internal static class DaemonFiles
     private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
     private const UnixFileMode Usable = Readable | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    /// <summary>The files of a daemon.</summary>
+    /// <summary>The files of a program, or of the module with this manifest.</summary>
     public static IEnumerable<string> List(string program)
     {
         string folder = Path.GetDirectoryName(program)!;
@@ -164,7 +164,8 @@ internal static class DaemonFiles
             file == program
             || Path.GetFileName(file) == $"{name}.deps.json"
             || Path.GetFileName(file) == $"{name}.runtimeconfig.json"
-            || Path.GetExtension(file) is ".dll" or ".so" or ".dylib");
+            || Path.GetExtension(file) is ".dll" or ".so" or ".dylib"
+            || (Path.GetExtension(program), Path.GetExtension(file)) is (".psd1", ".ps1xml"));
         string libraries = Path.Combine(folder, Libraries);
         return Directory.Exists(libraries) ? own.Concat(Directory.EnumerateFiles(libraries, "*", SearchOption.AllDirectories)) : own;
     }

@@ -19,6 +19,11 @@ internal sealed record SystemdPlace(string Folder, string Programs, bool IsForUs
     /// <summary>The directory of systemctl and the other tools; empty to search the PATH.</summary>
     public string Tools { get; init; } = "";
 
+    /// <summary>Why the caller may not change units, with the remedy; null if it may.</summary>
+    public string? MissingPrivileges => IsForUser || Environment.IsPrivilegedProcess
+        ? null
+        : "changing system services requires root; run the command with sudo";
+
     /// <summary>An instance of a manually installed template has no file of its own, only the link that enables it.</summary>
     private string[] UnitFolders => [Folder, Path.Combine(Folder, "multi-user.target.wants")];
 
@@ -56,10 +61,12 @@ internal sealed record SystemdPlace(string Folder, string Programs, bool IsForUs
         }
     }
 
-    public IEnumerable<InstalledService> ReadAll(string prefix) => UnitFolders
+    public IEnumerable<InstalledService> ReadAll(string prefix) => ListServices(prefix).Select(Read).OfType<InstalledService>();
+
+    public IEnumerable<string> ListServices(string prefix) => UnitFolders
         .SelectMany(folder => ListFiles(folder, $"{prefix}?*.service"))
-        .Select(path => Read(Path.GetFileNameWithoutExtension(path)))
-        .OfType<InstalledService>();
+        .Select(path => Path.GetFileNameWithoutExtension(path))
+        .Distinct();
 
     /// <summary>Ignores the umask, because the commands of all users read the units.</summary>
     public void Write(string file, string text)

@@ -24,9 +24,7 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
     internal override string DataDirectory =>
         place.IsForUser || IsInStateFolder ? Config.DataDirectory : Path.Combine(StateFolder, Config.Name);
 
-    internal override string? MissingPrivileges => place.IsForUser || Environment.IsPrivilegedProcess
-        ? null
-        : "changing system services requires root; run the command with sudo";
+    internal override string? MissingPrivileges => place.MissingPrivileges;
 
     /// <summary>What system units may write (StateDirectory=).</summary>
     private string StateFolder => $"{place.Root}/var/lib/wiber";

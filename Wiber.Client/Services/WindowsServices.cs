@@ -11,6 +11,8 @@ namespace Wiber.Client.Services;
 [SupportedOSPlatform("windows")]
 internal sealed partial class WindowsServices(ClusterConfig config) : ServiceManager(config)
 {
+    internal const string NotElevated = "changing services requires administrator rights; run the command in an elevated terminal";
+
     private const string Control = "sc.exe";
     private const string Rights = "icacls.exe";
     private const string Stopped = "STOPPED";
@@ -30,9 +32,7 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
     private static readonly TimeSpan StatePoll = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(30);
 
-    internal override string? MissingPrivileges => Environment.IsPrivilegedProcess
-        ? null
-        : "changing services requires administrator rights; run the command in an elevated terminal";
+    internal override string? MissingPrivileges => Environment.IsPrivilegedProcess ? null : NotElevated;
 
     public override string Describe(NodeConfig node) => $"rem {DescribeCopy(ProgramsOf(node))}\n" + string.Concat(
         ListCommands(node, isNew: true).Append([Control, .. RestartsOf(node)]).Select(command => $"{CommandLineOf(command)}\n"));
@@ -88,20 +88,21 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
         return true;
     }
 
-    public override async Task<string?> FindStateAsync(NodeConfig node, CancellationToken cancellationToken)
-    {
-        // The words before the colons are in the language of the system, the state is not.
-        ServiceTool query = await ServiceTool.RunAsync(Control, ["query", NameOf(node)], cancellationToken).ConfigureAwait(false);
-        return query.ExitCode == 0 && State().Match(query.Text) is { Success: true } match ? match.Groups[1].Value : null;
-    }
+    public override async Task<string?> FindStateAsync(NodeConfig node, CancellationToken cancellationToken) =>
+        (await QueryAsync(NameOf(node), cancellationToken).ConfigureAwait(false)).State;
 
-    internal override async Task<string?> FindFailureAsync(NodeConfig node, CancellationToken cancellationToken)
-    {
-        ServiceTool query = await ServiceTool.RunAsync(Control, ["query", NameOf(node)], cancellationToken).ConfigureAwait(false);
-        return State().Match(query.Text).Groups[1].Value == Stopped
-            && ExitCode().Match(query.Text).Groups[1].Value is not ("" or "0" or NeverStarted)
+    internal override async Task<string?> FindFailureAsync(NodeConfig node, CancellationToken cancellationToken) =>
+        (await QueryAsync(NameOf(node), cancellationToken).ConfigureAwait(false)).HasFailed
             ? $"{NameOf(node)} has failed: {LastWords.Of(node.DataDirectory)}"
             : null;
+
+    /// <summary>The state is null if there is no such service.</summary>
+    internal static async Task<(string? State, bool HasFailed)> QueryAsync(string service, CancellationToken cancellationToken)
+    {
+        // The words before the colons are in the language of the system, the state is not.
+        ServiceTool query = await ServiceTool.RunAsync(Control, ["query", service], cancellationToken).ConfigureAwait(false);
+        string? state = query.ExitCode == 0 && State().Match(query.Text) is { Success: true } match ? match.Groups[1].Value : null;
+        return (state, state == Stopped && ExitCode().Match(query.Text).Groups[1].Value is not ("" or "0" or NeverStarted));
     }
 
     internal override void RequireInstallable(NodeConfig node)

@@ -16,8 +16,17 @@ internal sealed class CliProcess
 
     /// <exception cref="CommandException">The CLI is not installed, or the cluster is a Kafka cluster.</exception>
     public CliProcess(ClusterConnection connection, string command)
+        : this(command, "--config", connection.Kafka is null ? connection.ConfigOrAddresses : connection.RequireConfig().FilePath)
     {
-        string cluster = connection.Kafka is null ? connection.ConfigOrAddresses : connection.RequireConfig().FilePath;
+        if (connection.Options.Token is { } token)
+        {
+            _start.Environment[ApiToken.Variable] = token;
+        }
+    }
+
+    /// <exception cref="CommandException">The CLI is not installed.</exception>
+    public CliProcess(params string[] arguments)
+    {
         try
         {
             _start = ConsoleExecutable.CreateStart();
@@ -29,11 +38,13 @@ internal sealed class CliProcess
                 error.Message);
         }
 
-        AddIf(true, command, "--config", cluster);
-        if (connection.Options.Token is { } token)
-        {
-            _start.Environment[ApiToken.Variable] = token;
-        }
+        AddIf(true, arguments);
+    }
+
+    public string WorkingDirectory
+    {
+        get => _start.WorkingDirectory;
+        init => _start.WorkingDirectory = value;
     }
 
     public void AddIf(bool condition, params string[] arguments)

@@ -143,7 +143,7 @@ internal static class WiberCommandLine
             DoctorVerb.Create, ReclaimVerb.Create, BackupVerbs.CreateBackup, BackupVerbs.CreateRestore,
             BenchVerb.Create, DemoVerb.Create, InitVerb.Create,
             SetupVerbs.CreateSetup, SetupVerbs.CreateBundle, SetupVerbs.CreateInstall,
-            ServiceVerb.Create, CertVerb.Create, TokenVerb.Create, QuotasVerb.Create,
+            ServiceVerb.Create, WorkerVerb.Create, CertVerb.Create, TokenVerb.Create, QuotasVerb.Create,
         ];
         foreach (Func<CommandRunner, Verb> create in verbs)
         {

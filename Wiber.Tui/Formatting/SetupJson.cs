@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 using Wiber.Client.Setup;
+using Wiber.Tui.Workers;
 
 namespace Wiber.Tui.Formatting;
 
@@ -11,6 +12,8 @@ namespace Wiber.Tui.Formatting;
 [JsonSerializable(typeof(WrittenBundle))]
 [JsonSerializable(typeof(InstalledNode))]
 [JsonSerializable(typeof(RenewedCertificate))]
+[JsonSerializable(typeof(WorkerDefinition))]
+[JsonSerializable(typeof(WorkerStatus))]
 internal sealed partial class SetupJson : JsonSerializerContext
 {
     public static string Of<T>(T value) => JsonSerializer.Serialize(value, typeof(T), Default);

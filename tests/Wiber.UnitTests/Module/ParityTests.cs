@@ -81,6 +81,10 @@ public sealed class ParityTests
         ["service upgrade"] = "Update-WiberService",
         ["service uninstall"] = "Uninstall-WiberService",
         ["service status"] = "Get-WiberService",
+        ["worker install"] = "Install-WiberWorker Register-WiberHandler PROGRAM=Path --latest=From --dead-topic=DeadLetterTopic "
+            + "--reply=Send-WiberReply",
+        ["worker status"] = "Get-WiberWorker",
+        ["worker uninstall"] = "Uninstall-WiberWorker",
         ["cert"] = "New-WiberCertificate --write=EnableTls",
         ["cert node"] = "New-WiberCertificate --host=HostName",
         ["cert gateway"] = "New-WiberCertificate --host=HostName",

@@ -1,15 +1,15 @@
 using System.Net.Sockets;
 using System.Text;
 
-namespace Wiber.Node.Host;
+namespace Wiber.Client.Processes;
 
-/// <summary>Tells systemd how the node is, if that started it and wants to know (sd_notify(3)).</summary>
+/// <summary>Reports the state of a service to systemd, if that started it (sd_notify(3)).</summary>
 internal static class SystemdNotice
 {
-    /// <summary>The node is up.</summary>
+    /// <summary>The service is up.</summary>
     public const string Ready = "READY=1";
 
-    /// <summary>The node is about to end.</summary>
+    /// <summary>The service is about to end.</summary>
     public const string Stopping = "STOPPING=1";
 
     private const string SocketVariable = "NOTIFY_SOCKET";

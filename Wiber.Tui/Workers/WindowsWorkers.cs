@@ -1,0 +1,113 @@
+using System.Runtime.Versioning;
+using Wiber.Client;
+using Wiber.Client.Security;
+using Wiber.Client.Services;
+
+namespace Wiber.Tui.Workers;
+
+/// <summary>Runs workers as Windows services. Each has a virtual account, because LocalService can read the nodes' data and keys.</summary>
+[SupportedOSPlatform("windows")]
+internal sealed class WindowsWorkers : IWorkerServices
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
+    public string Root => Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.ProgramFiles), "Wiber", "services");
+
+    public void RequirePrivileges()
+    {
+        if (!Environment.IsPrivilegedProcess)
+        {
+            throw new SetupException(WindowsServices.NotElevated);
+        }
+    }
+
+    public Task<string?> ChooseAccountAsync(WorkerFiles files, string? requested, CancellationToken cancellationToken) =>
+        Task.FromResult<string?>(requested ?? WindowsServiceRegistry.Read(files.Service)?.Account ?? $@"NT SERVICE\{files.Service}");
+
+    public async Task<WorkerServiceState?> FindAsync(WorkerFiles files, CancellationToken cancellationToken)
+    {
+        string? state = await WindowsServices.QueryAsync(files.Service, cancellationToken) switch
+        {
+            (null, _) => null,
+            (_, true) => "failed",
+            ("STOPPED", _) => "stopped",
+            ("STOP_PENDING", _) => "stopping",
+
+            // Only administrators can see the marker.
+            ("RUNNING", _) when File.Exists(files.ReadyMarker) || !Environment.IsPrivilegedProcess => "running",
+            _ => "starting",
+        };
+        return state is null ? null : new WorkerServiceState(state, WindowsServiceRegistry.Read(files.Service)?.Account, files.Log);
+    }
+
+    public async Task<string?> StartAsync(WorkerFiles files, string[] host, string? account, CancellationToken cancellationToken)
+    {
+        // An unchanged account is omitted, so that it keeps the password that an administrator has entered.
+        InstalledService? installed = WindowsServiceRegistry.Read(files.Service);
+        if (installed is null || installed.Account != account || !installed.Command.SequenceEqual(host))
+        {
+            string[] logon = installed?.Account == account ? [] : ["obj=", account!];
+            await ControlAsync(
+                [installed is null ? "create" : "config", files.Service, "binPath=", WindowsServices.CommandLineOf(host), "start=", "auto", .. logon],
+                cancellationToken);
+        }
+
+        await GrantAsync(files, account!, cancellationToken);
+        await ControlAsync(["failure", files.Service, "reset=", "60", "actions=", "restart/5000"], cancellationToken);
+        File.Delete(files.ReadyMarker);
+        ServiceTool start = await ServiceTool.RunAsync("sc.exe", ["start", files.Service], cancellationToken);
+
+        // The host exits if its worker is not ready in time.
+        string? state;
+        while ((state = (await FindAsync(files, cancellationToken))?.State) == "starting")
+        {
+            await Task.Delay(PollInterval, cancellationToken);
+        }
+
+        return state == "running" ? null : start.ExitCode != 0 ? start.Text : new WorkerLog(files.Log).ReadEnd();
+    }
+
+    public async Task StopAsync(WorkerFiles files, CancellationToken cancellationToken)
+    {
+        // The host kills a worker that exceeds its shutdown grace.
+        while ((await WindowsServices.QueryAsync(files.Service, cancellationToken)).State is { } state and not "STOPPED")
+        {
+            if (state == "RUNNING" && await ServiceTool.RunAsync("sc.exe", ["stop", files.Service], cancellationToken) is { ExitCode: not 0 } stop
+                && (await WindowsServices.QueryAsync(files.Service, cancellationToken)).State == state)
+            {
+                throw new SetupException($"cannot stop {files.Service}: {stop.Text}");
+            }
+
+            await Task.Delay(PollInterval, cancellationToken);
+        }
+    }
+
+    public async Task RemoveAsync(WorkerFiles files, CancellationToken cancellationToken)
+    {
+        await StopAsync(files, cancellationToken);
+        await ControlAsync(["delete", files.Service], cancellationToken);
+    }
+
+    private static Task<string> ControlAsync(string[] arguments, CancellationToken cancellationToken) =>
+        ServiceTool.SucceedAsync("sc.exe", arguments, cancellationToken);
+
+    private static async Task GrantAsync(WorkerFiles files, string account, CancellationToken cancellationToken)
+    {
+        // icacls knows neither the service manager's names of built-in accounts, nor its prefix for local ones.
+        string trustee = account.ToUpperInvariant() switch
+        {
+            "LOCALSYSTEM" => "*S-1-5-18",
+            @"NT AUTHORITY\LOCALSERVICE" => "*S-1-5-19",
+            @"NT AUTHORITY\NETWORKSERVICE" => "*S-1-5-20",
+            ['.', '\\', ..] => Environment.MachineName + account[1..],
+            _ => account,
+        };
+        Directory.CreateDirectory(files.Logs);
+        WindowsAcl.RemoveAllUsers(files.Logs);
+        await ServiceTool.SucceedAsync("icacls.exe", [files.Logs, "/grant", $"{trustee}:(OI)(CI)M", "/Q"], cancellationToken);
+        if (File.Exists(files.Token))
+        {
+            await ServiceTool.SucceedAsync("icacls.exe", [files.Token, "/grant", $"{trustee}:R", "/Q"], cancellationToken);
+        }
+    }
+}
