@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Tui.Monitor.Keys;
 
 namespace Wiber.Tui.Monitor.Actions;
@@ -18,6 +19,10 @@ internal abstract record Effect
     public sealed record StopAll(string? Leader) : Effect;
 
     public sealed record Publish(string Topic, OutgoingMessage Message) : Effect;
+
+    public sealed record SteerJob(MonitorCommand Command, QueueJob Job) : Effect;
+
+    public sealed record LoadJobs(int Request, string Queue, string? State, string? Key, string? Id, string? After) : Effect;
 
     public sealed record LoadTopics(int Request) : Effect;
 

@@ -52,6 +52,12 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
             case Effect.Publish publish:
                 Start(token => ActAsync(null, () => PublishAsync(publish, token), token));
                 break;
+            case Effect.SteerJob job:
+                Start(token => ActAsync(null, () => JobEffects.SteerAsync(client, job, token), token));
+                break;
+            case Effect.LoadJobs load:
+                Start(token => LoadAsync(load.Request, () => JobEffects.LoadAsync(client, load, token), token));
+                break;
             case Effect.LoadTopics load:
                 Start(token => LoadAsync(load.Request, async () => new MonitorEvent.TopicsLoaded(
                     load.Request, await client.GetTopicsAsync(token)), token));
@@ -219,13 +225,15 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
     private async Task<MonitorEvent> LoadGroupsAsync(Effect.LoadGroups load, CancellationToken cancellationToken)
     {
         var groups = new List<GroupDescription>();
-        IEnumerable<GroupSummary> matching = (await client.GetGroupsAsync(cancellationToken))
-            .Where(summary => summary.Group.Contains(load.Filter, StringComparison.OrdinalIgnoreCase));
-        foreach (GroupSummary summary in matching.Take(GroupsPage.GroupsMax))
+        IReadOnlyList<GroupSummary> matching =
+            await client.FindGroupsAsync(load.Filter.Length == 0 ? null : load.Filter, GroupsPage.GroupsMax, cancellationToken);
+
+        // Active groups are preferred, so the opened one can drop out of the first ones.
+        foreach (string name in matching.Select(each => each.Group).Append(load.Opened).OfType<string>().Distinct().Order(StringComparer.Ordinal))
         {
             try
             {
-                groups.Add(await client.GetGroupAsync(summary.Group, cancellationToken));
+                groups.Add(await client.GetGroupAsync(name, cancellationToken));
             }
             catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup)
             {

@@ -75,6 +75,8 @@ internal abstract record MonitorEvent
     /// <param name="IsOlder">True for one in front of those that were loaded before.</param>
     public sealed record MessagesLoaded(int Request, FetchAnswer Answer, bool IsOlder) : MonitorEvent;
 
+    public sealed record JobsLoaded(int Request, GroupDescription Queue, JobPage Jobs) : MonitorEvent;
+
     public sealed record MessageArrived(int Request, Message Message) : MonitorEvent;
 
     /// <summary>What a page asked for did not come.</summary>

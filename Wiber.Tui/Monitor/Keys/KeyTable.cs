@@ -33,6 +33,12 @@ internal enum KeyScope
     /// <summary>The publish form.</summary>
     Form = 256,
 
+    /// <summary>A <see cref="List"/> in which a group is selected.</summary>
+    Groups = 512,
+
+    /// <summary>A <see cref="List"/> of jobs.</summary>
+    Jobs = 1024,
+
     /// <summary>Wherever characters are text instead of commands.</summary>
     Input = Line | Form | Commands,
 
@@ -108,8 +114,15 @@ internal static class KeyTable
         new(Logs, KeyScope.Logs, MonitorCommand.ScrollLeft, "Scroll left", "scroll truncated lines left", null, KeyCode.Left),
         new(Logs, KeyScope.Logs, MonitorCommand.ScrollRight, "Scroll right", "scroll truncated lines right", null, KeyCode.Right),
 
+        new(Lists, KeyScope.Groups, MonitorCommand.BrowseJobs, null, "list the selected queue's jobs", "jobs", 'J'),
+        new(Lists, KeyScope.Jobs, MonitorCommand.CancelJob, null, "cancel the selected job", "cancel", 'x'),
+        new(Lists, KeyScope.Jobs, MonitorCommand.RetryJob, null, "retry the selected job now", "retry", 'r'),
+        new(Lists, KeyScope.Jobs, MonitorCommand.NextJobState, null, "list the jobs of the next state", "state", KeyCode.Tab),
+        new(Lists, KeyScope.Jobs, MonitorCommand.PreviousJobState, null, "list the jobs of the previous state", null, KeyCode.BackTab),
+        new(Lists, KeyScope.Jobs, MonitorCommand.NextJobs, null, "show the next page of jobs", null, 'n'),
+        new(Lists, KeyScope.Jobs, MonitorCommand.FirstJobs, null, "show the first page of jobs", null, 'N'),
         new(Lists, KeyScope.List | KeyScope.Topic, MonitorCommand.OpenSelected, null,
-            "open the selected topic, group or message", "open", KeyCode.Enter),
+            "open the selected row", "open", KeyCode.Enter),
         new(Lists, KeyScope.List | KeyScope.Events | KeyScope.Topic, MonitorCommand.Filter, null,
             "filter the list", "filter", '/', 'f'),
         new(Lists, KeyScope.Topic, MonitorCommand.ToggleFollow, null, "pause or follow a topic's messages", "follow", ' '),

@@ -18,6 +18,13 @@ internal enum MonitorCommand
     StartAll,
     StopAll,
     Publish,
+    CancelJob,
+    RetryJob,
+    BrowseJobs,
+    NextJobState,
+    PreviousJobState,
+    NextJobs,
+    FirstJobs,
     BrowseTopics,
     BrowseGroups,
     ShowEvents,
@@ -63,5 +70,5 @@ internal static class MonitorCommands
 {
     /// <summary>True for the commands that <c>--read-only</c> disables.</summary>
     public static bool ChangesCluster(this MonitorCommand command) =>
-        command is >= MonitorCommand.KillNode and <= MonitorCommand.Publish;
+        command is >= MonitorCommand.KillNode and <= MonitorCommand.RetryJob;
 }

@@ -52,7 +52,7 @@ internal sealed record TopicsPage(IReadOnlyList<TopicDescription> Topics) : Filt
 }
 
 /// <summary>The consumer groups.</summary>
-internal sealed record GroupsPage(IReadOnlyList<GroupDescription> Groups) : FilterablePage(KeyScope.List)
+internal sealed record GroupsPage(IReadOnlyList<GroupDescription> Groups) : FilterablePage(KeyScope.List | KeyScope.Groups)
 {
     /// <summary>Each group's lag takes a request, so only this many of the matching groups are loaded.</summary>
     public const int GroupsMax = 50;
@@ -73,7 +73,7 @@ internal sealed record GroupsPage(IReadOnlyList<GroupDescription> Groups) : Filt
 }
 
 /// <summary>The offsets of a consumer group in each partition.</summary>
-internal sealed record GroupPage(GroupDescription Group) : FilterablePage(KeyScope.List)
+internal sealed record GroupPage(GroupDescription Group) : FilterablePage(KeyScope.List | KeyScope.Groups)
 {
     public IReadOnlyList<GroupPartition> Rows =>
         [.. Group.Partitions.Where(partition => Matches(partition.Topic) || Matches(partition.Member))];
@@ -88,7 +88,7 @@ internal sealed record GroupPage(GroupDescription Group) : FilterablePage(KeySco
 
     protected override string NoRowsText => "The group has no partitions.";
 
-    public static string StateOf(GroupDescription group) => group.Paused ? "paused" : group.State;
+    public static string StateOf(GroupDescription group) => group.Paused ? "paused" : group.Jobs is { Failing: true } ? "failing" : group.State;
 
     public GroupPage Show(GroupDescription group, Message? oldest)
     {

@@ -1,3 +1,4 @@
+using Wiber.Client.Api.Groups;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.State;
 
@@ -110,6 +111,9 @@ internal sealed record QuestionPage(string Question, Outlook Outlook, MonitorCom
 {
     /// <summary>When the prompt was first on the screen; null until it has been drawn.</summary>
     public DateTimeOffset? ShownAt { get; init; }
+
+    /// <summary>The job to act on instead of a node, even if its row moves while the prompt is open.</summary>
+    public QueueJob? Job { get; init; }
 }
 
 /// <summary>What a written line is for.</summary>

@@ -42,6 +42,8 @@ internal static class BrowseReducer
                 });
             case GroupPage { Count: > 0 } opened:
                 return OpenTopic(state, opened.Rows[opened.Place].Topic, "");
+            case JobsPage { Chosen: { } job }:
+                return state.Open(new JobDetailPage(job));
             case TopicPage { Chosen: { } message }:
                 return state.Open(new MessagePage(message)) with { LastCommand = CommandTexts.Message(state.Cluster, message) };
             default:
@@ -56,7 +58,12 @@ internal static class BrowseReducer
     public static Step Filter(MonitorState state, FilterablePage list, string text)
     {
         MonitorState filtered = state.ReplaceTop(list.WithFilter(text));
-        return list is GroupsPage ? LoadGroups(filtered) : filtered;
+        return filtered.Top switch
+        {
+            GroupsPage => LoadGroups(filtered),
+            JobsPage jobs => JobReducer.Show(filtered, jobs.IsSearch || jobs.Filter.Length == 0 ? jobs with { After = null } : jobs),
+            _ => filtered,
+        };
     }
 
     /// <summary>Stands still, or begins anew at the end.</summary>
@@ -76,6 +83,7 @@ internal static class BrowseReducer
         {
             TopicsPage { IsLoading: false } => Ask(state, request => new Effect.LoadTopics(request)),
             GroupsPage { IsLoading: false } or GroupPage => LoadGroups(state),
+            JobsPage { Pending: null } jobs => JobReducer.Refresh(state, jobs),
             NotesPage notes => state.ReplaceTop(notes.Show(state.Notes)),
             _ => state,
         };
@@ -91,10 +99,14 @@ internal static class BrowseReducer
                 loaded.Groups.FirstOrDefault(group => group.Group == view.Group.Group) is { } group
                     ? view.Show(group, loaded.Oldest)
                     : view with { Problem = "the group no longer exists" }),
+        MonitorEvent.JobsLoaded loaded =>
+            state.Update<JobsPage>(view => view.Pending == loaded.Request ? view.Show(loaded.Queue, loaded.Jobs) : view),
         MonitorEvent.MessagesLoaded loaded => Take(state, loaded),
         MonitorEvent.MessageArrived arrived => state.Update<TopicPage>(view =>
             view.Request == arrived.Request && view.IsFollowing ? view.Add(arrived.Message) : view),
         MonitorEvent.LoadFailed failed => state
+            .Update<JobsPage>(view =>
+                view.Pending == failed.Request ? view with { Problem = failed.Text, IsLoading = false, Pending = null } : view)
             .Update<TopicPage>(view =>
                 view.Request == failed.Request
                     ? view with { Problem = failed.Text, IsLoading = false, IsLoadingOlder = false }

@@ -39,6 +39,7 @@ internal static class KeyReducer
         MonitorCommand.FocusNext => Focus(state, (state.Focus + 1) % state.Nodes.Length),
         MonitorCommand.FocusPrevious => Focus(state, (state.Focus + state.Nodes.Length - 1) % state.Nodes.Length),
         >= MonitorCommand.KillNode and <= MonitorCommand.StopAll => SteerReducer.Ask(state, command),
+        >= MonitorCommand.CancelJob and <= MonitorCommand.FirstJobs => JobReducer.Do(state, command),
         MonitorCommand.Publish => state.Open(new PublishPage(state.LastTopic)),
         MonitorCommand.BrowseTopics or MonitorCommand.BrowseGroups or MonitorCommand.ShowEvents =>
             BrowseReducer.Open(state, command),

@@ -31,7 +31,7 @@ internal static class MonitorReducer
         MonitorEvent.LogRead read => LogReducer.Read(state, read),
         MonitorEvent.ActionEnded ended => End(state, ended),
         MonitorEvent.TopicsLoaded or MonitorEvent.GroupsLoaded or MonitorEvent.MessagesLoaded or MonitorEvent.MessageArrived
-            or MonitorEvent.LoadFailed => BrowseReducer.Take(state, happened),
+            or MonitorEvent.JobsLoaded or MonitorEvent.LoadFailed => BrowseReducer.Take(state, happened),
         MonitorEvent.Told told => state.Tell(told.Tone, told.Text),
         _ => state,
     };

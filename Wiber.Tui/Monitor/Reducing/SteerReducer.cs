@@ -38,14 +38,19 @@ internal static class SteerReducer
             return state;
         }
 
-        if (state.Find(question.Node) is not { } node)
-        {
-            return state.Close().Tell(Tone.Warning, $"{question.Node} is no longer in the cluster");
-        }
-
         if (question.ShownAt is not { } shownAt || IsTooSoon(state, shownAt))
         {
             return state.Tell(Tone.Warning, "y was typed too early; read the prompt and press y again");
+        }
+
+        if (question.Job is { } job)
+        {
+            return JobReducer.Carry(state.Close(), question.Command, job);
+        }
+
+        if (state.Find(question.Node) is not { } node)
+        {
+            return state.Close().Tell(Tone.Warning, $"{question.Node} is no longer in the cluster");
         }
 
         // The cluster may have changed while the prompt was open. The user has confirmed only what the prompt stated.

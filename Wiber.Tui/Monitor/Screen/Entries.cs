@@ -2,6 +2,7 @@ using System.Globalization;
 using Terminal.Gui.ViewBase;
 using Terminal.Gui.Views;
 using Wiber.Tui.Formatting;
+using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
@@ -129,7 +130,9 @@ internal sealed class QuestionEntry : Entry
             : "No majority will remain: publishing will fail.";
         Add(
             Line(question.Question, 0, Tone.Warning),
-            Line(left, 1, outlook.IsEnough ? Tone.Plain : Tone.Strong),
+            question.Job is { } job
+                ? Line(ActionText.Line($"{job.State}: {job.Preview}"), 1, Tone.Plain)
+                : Line(left, 1, outlook.IsEnough ? Tone.Plain : Tone.Strong),
             Line($"{question.Text.Shell}   {question.Text.Cmdlet}", 2, Tone.Faint),
             Choice("Yes (y)", Pos.AnchorEnd(26), MonitorCommand.Accept),
             Choice("No (n)", Pos.AnchorEnd(12), MonitorCommand.Decline));

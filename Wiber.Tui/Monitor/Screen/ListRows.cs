@@ -30,6 +30,12 @@ internal static class ListRows
         new("RETRYING", true), new("DEAD", true), new("TOPICS"),
     ];
 
+    private static readonly GridColumn[] JobColumns =
+    [
+        new("JOB"), new("STATE"), new("ATTEMPTS", true), new("KEY", false, 3), new("ID", false, 4), new("WORKER", false, 2),
+        new("RETRY IN", true, 1), new("LAST ERROR OR PAYLOAD", Least: 28),
+    ];
+
     private static readonly GridColumn[] Partitions =
         [new("TOPIC"), new("PARTITION", true), new("OFFSET", true), new("END", true), new("LAG", true), new("MEMBER")];
 
@@ -46,6 +52,7 @@ internal static class ListRows
             Rows(GroupsAndQueues, groups.Rows, group => Group(group, Jobs(group.Jobs))),
         GroupsPage groups => Rows(Groups, groups.Rows, group => Group(group, [])),
         GroupPage group => Rows(Partitions, group.Rows, Partition),
+        JobsPage jobs => Rows(JobColumns, jobs.Rows, job => Job(job, state.Now)),
         CommandsPage commands => Rows(Commands, commands.Commands, binding => Command(binding, state)),
         _ => Rows(Notes, ((NotesPage)list).Rows, Note),
     };
@@ -55,16 +62,45 @@ internal static class ListRows
     {
         if (page is not GroupPage group)
         {
-            return [];
+            return page is JobsPage jobs ? [.. Counts(jobs.Queue)] : [];
         }
 
         string oldest = "oldest unfinished job: " + (group.Oldest is { } job
             ? $"{TerminalText.Escape(job.Topic)}[{job.Partition}]@{job.Offset}, {ShortText.Of(now - job.Timestamp)} old"
             : group.Group.Lag == 0 ? "none" : "-");
-        return group.Group.Jobs is { } jobs
-            ? [$"jobs: {jobs.Waiting} waiting, {jobs.Running} running, {jobs.Retrying} retrying, {jobs.Dead} dead", oldest]
-            : [oldest];
+        return [.. Counts(group.Group), oldest];
     }
+
+    private static IEnumerable<string> Counts(GroupDescription group)
+    {
+        if (group.Jobs is { } jobs)
+        {
+            string limit = jobs.MaxRunning is { } max ? $" (limit {max})" : "";
+            yield return $"jobs: {jobs.Waiting} waiting, {jobs.Running} running{limit}, {jobs.Retrying} retrying, {jobs.Dead} dead";
+            yield return $"      {jobs.Done} done, {jobs.Cancelled} cancelled, {jobs.Expired} expired";
+        }
+        else if (group.Expired > 0)
+        {
+            yield return $"unfinished messages that retention removed: {group.Expired}";
+        }
+
+        if (group.Partitions.Sum(partition => partition.Blocked) is > 0 and var blocked)
+        {
+            yield return $"messages that an open transaction blocks: {blocked}";
+        }
+    }
+
+    private static Cell[] Job(QueueJob job, DateTimeOffset now) =>
+    [
+        new Cell(JobsPage.NameOf(job)),
+        new Cell(Short(job.State), job.State is "dead" or "expired" ? Tone.Bad : job.State == "retrying" ? Tone.Warning : Tone.Plain),
+        new Cell(job.Attempts == 0 ? "-" : ShortText.Of(job.Attempts)),
+        new Cell(Short(job.Key)),
+        new Cell(Short(job.Id)),
+        new Cell(Short(job.Worker)),
+        new Cell(ShortText.Of(job.NextRetry < now ? TimeSpan.Zero : job.NextRetry - now)),
+        new Cell(ActionText.Line(job.LastError ?? job.Preview ?? "-"), job.LastError is null ? Tone.Faint : Tone.Plain),
+    ];
 
     private static GridRows Rows<TRow>(GridColumn[] columns, IReadOnlyList<TRow> rows, Func<TRow, Cell[]> cells) =>
         new(columns, rows.Count, row => cells(rows[row]));
@@ -105,7 +141,9 @@ internal static class ListRows
     private static Cell[] Group(GroupDescription group, Cell[] jobs) =>
     [
         new Cell(TerminalText.Escape(group.Group)),
-        new Cell(GroupPage.StateOf(group), group.Paused || group.State == "rebalancing" ? Tone.Warning : Tone.Plain),
+        new Cell(
+            GroupPage.StateOf(group),
+            group.Jobs is { Failing: true } ? Tone.Bad : group.Paused || group.State == "rebalancing" ? Tone.Warning : Tone.Plain),
         new Cell(ShortText.Of(group.Members.Count)),
         Lag(group.Lag),
         .. jobs,

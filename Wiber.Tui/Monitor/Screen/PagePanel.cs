@@ -88,6 +88,7 @@ internal sealed class PagePanel : View
             string standing = list switch
             {
                 { Problem: { } problem, Count: > 0 } => $"{problem}, ",
+                JobsPage jobs => (jobs.After is null ? "" : "N first page, ") + (jobs.Loaded.Next is null ? "" : "n next page, "),
                 TopicPage { IsLoadingOlder: true } => "loading older, ",
                 TopicPage topic => (topic.IsFollowing ? "following, " : "paused, ") + (topic.Before is null ? "" : "older above, "),
                 _ => "",

@@ -116,7 +116,7 @@ internal sealed record MonitorState
     public string? FindRejection(MonitorCommand command) =>
         !command.ChangesCluster() ? null
         : Cluster.IsReadOnly ? "this command is disabled by --read-only"
-        : command == MonitorCommand.Publish || Scope == KeyScope.Logs ? null
+        : command is MonitorCommand.Publish or MonitorCommand.CancelJob or MonitorCommand.RetryJob || Scope == KeyScope.Logs ? null
         : "this command works only in the log view";
 
     public NodeState? Find(string id) => Nodes.FirstOrDefault(node => node.Id == id);

@@ -16,15 +16,13 @@ internal sealed class DeadLetterCounter(WiberClient client)
     private const int ReasonCharsMax = 200;
 
     private readonly ConcurrentDictionary<string, (string Content, DeadTopic Counted)> _known = new();
+    private readonly DeadTopicFinder _finder = new(client);
 
     /// <summary>All topics with dead letters, those with the most first.</summary>
     public async Task<DeadLetterSummary> CountAsync(CancellationToken cancellationToken)
     {
-        IReadOnlyList<TopicDescription> topics = await client.GetTopicsAsync(cancellationToken);
-        TopicDescription[] dead = [.. topics
-            .Where(topic => topic.MessageCount > 0 && topic.Topic.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal))
-            .OrderByDescending(topic => topic.MessageCount)
-            .Take(TopicsMax)];
+        (TopicDescription[] topics, int remaining) = await _finder.FindAsync(cancellationToken);
+        TopicDescription[] dead = [.. topics.OrderByDescending(topic => topic.MessageCount).Take(TopicsMax)];
         foreach (string gone in _known.Keys.Except(dead.Select(topic => topic.Topic)))
         {
             _known.TryRemove(gone, out _);
@@ -36,7 +34,7 @@ internal sealed class DeadLetterCounter(WiberClient client)
             dead.Length,
             new ParallelOptions { MaxDegreeOfParallelism = ReadingMax, CancellationToken = cancellationToken },
             async (i, token) => counted[i] = await CountAsync(dead[i], token));
-        return new DeadLetterSummary(counted);
+        return new DeadLetterSummary(counted, remaining);
     }
 
     private async Task<DeadTopic> CountAsync(TopicDescription topic, CancellationToken cancellationToken)
@@ -47,7 +45,17 @@ internal sealed class DeadLetterCounter(WiberClient client)
             return known.Counted;
         }
 
-        List<GivenUp> letters = await ReadAsync(topic.Topic, cancellationToken);
+        List<GivenUp> letters;
+        try
+        {
+            letters = await ReadAsync(topic.Topic, cancellationToken);
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.Forbidden)
+        {
+            // A token may see a topic that it cannot read.
+            letters = [];
+        }
+
         DeadLetterGroup[] groups = [.. letters
             .GroupBy(letter => (letter.Group, letter.From))
             .Select(each => new DeadLetterGroup(
@@ -68,6 +76,7 @@ internal sealed class DeadLetterCounter(WiberClient client)
     {
         var letters = new List<GivenUp>();
         string? before = null;
+        int read = 0;
         do
         {
             FetchAnswer answer = await client.FetchAsync(
@@ -75,8 +84,9 @@ internal sealed class DeadLetterCounter(WiberClient client)
             letters.AddRange(answer.Messages.Reverse().Select(DeadLetter.Find).OfType<DeadLetter>()
                 .Select(letter => new GivenUp(letter.Group, letter.Topic, letter.Reason, letter.Message.Timestamp)));
             before = answer.Before;
+            read += answer.Messages.Count;
         }
-        while (before is not null && letters.Count < LettersMax);
+        while (before is not null && read < LettersMax);
         return letters;
     }
 

@@ -5,7 +5,9 @@ using Wiber.Gateway.Live.Documents;
 namespace Wiber.Gateway.DeadLetters;
 
 /// <summary>The answer to <c>GET /cluster/dead-letters</c>.</summary>
-internal sealed record DeadLetterSummary(IReadOnlyList<DeadTopic> Topics);
+/// <param name="Topics">The dead-letter topics.</param>
+/// <param name="Unchecked">The number of topics that later requests will check for dead letters.</param>
+internal sealed record DeadLetterSummary(IReadOnlyList<DeadTopic> Topics, int Unchecked);
 
 /// <summary>A topic with dead letters.</summary>
 /// <param name="Topic">Its name.</param>

@@ -1,5 +1,6 @@
 using System.Net;
 using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Measuring;
@@ -19,10 +20,13 @@ internal sealed class GatewayContext : IAsyncDisposable
     /// <summary>How often a page that follows a topic gets more of it, at most.</summary>
     private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(50);
 
-    private readonly CancellationTokenSource _ending = new();
+    private readonly CancellationTokenSource _ending;
 
     public GatewayContext(GatewayOptions options, GatewaySecurity security)
     {
+        _ending = new CancellationTokenSource();
+        Ending = _ending.Token;
+        RequestBytes = new ResourceLimit(GatewayLimits.RequestBytesMax);
         Security = security;
         Cluster = options.Cluster;
         Client = new WiberClient(options.Cluster, options.Client);
@@ -31,10 +35,27 @@ internal sealed class GatewayContext : IAsyncDisposable
         Follower = new WiberClient(options.Cluster, options.Client with { ReceiveInterval = FollowInterval });
     }
 
+    /// <summary>Creates the context of a limited login, which shares the gateway's connections and ends with either of them.</summary>
+    public GatewayContext(GatewayContext gateway, string tokenName, string token, CancellationToken loginEnded)
+    {
+        _ending = CancellationTokenSource.CreateLinkedTokenSource(gateway.Ending, loginEnded);
+        Ending = _ending.Token;
+        (Security, Cluster, RequestBytes, LimitedToken) = (gateway.Security, gateway.Cluster, gateway.RequestBytes, tokenName);
+        (Client, Poller, Follower) = (gateway.Client.WithToken(token), gateway.Poller.WithToken(token), gateway.Follower.WithToken(token));
+    }
+
+    /// <summary>The name of the caller's token, or null if the caller has all rights.</summary>
+    public string? LimitedToken { get; }
+
+    /// <summary>Why the caller may not use the nodes' files and processes, or null.</summary>
+    public string? Denial => LimitedToken is null
+        ? null
+        : $"token \"{LimitedToken}\" cannot control nodes or see their logs and clients; log in with an unrestricted admin token";
+
     public ClusterConfig Cluster { get; }
 
     /// <summary>Bytes of all requests' bodies.</summary>
-    public ResourceLimit RequestBytes { get; } = new(GatewayLimits.RequestBytesMax);
+    public ResourceLimit RequestBytes { get; }
 
     /// <summary>For what people and pages ask for.</summary>
     public WiberClient Client { get; }
@@ -49,7 +70,11 @@ internal sealed class GatewayContext : IAsyncDisposable
     public GatewaySecurity Security { get; }
 
     /// <summary>Cancelled when the gateway ends.</summary>
-    public CancellationToken Ending => _ending.Token;
+    public CancellationToken Ending { get; }
+
+    /// <exception cref="WiberApiException">The caller's token is limited.</exception>
+    public GatewayContext RequireAdmin() =>
+        Denial is { } denial ? throw new WiberApiException(WiberErrorCodes.Forbidden, (int)HttpStatusCode.Forbidden, denial) : this;
 
     /// <summary>A node of cluster.toml.</summary>
     /// <exception cref="ProblemException">There is none of this id.</exception>
@@ -67,7 +92,10 @@ internal sealed class GatewayContext : IAsyncDisposable
         Poller.Dispose();
         Follower.Dispose();
         _ending.Dispose();
-        await Security.DisposeAsync();
+        if (LimitedToken is null)
+        {
+            await Security.DisposeAsync();
+        }
     }
 }
 

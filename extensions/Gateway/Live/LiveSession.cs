@@ -76,6 +76,12 @@ internal sealed class LiveSession : IAsyncDisposable
 
     private async Task FollowAsync(string id, LiveCommand command, CancellationToken cancellationToken)
     {
+        if (command.Node is not null && _gateway.Denial is { } denial)
+        {
+            await TellAsync(id, denial, cancellationToken);
+            return;
+        }
+
         Func<CancellationToken, Task>? run =
             command.Topic is { Length: > 0 } ? new TopicStream(_gateway, _outbox, id, command).RunAsync
             : command.Node is { } node && _gateway.Cluster.FindNode(node) is { } found
@@ -114,14 +120,20 @@ internal sealed class LiveHub
     public LiveHub(GatewayContext gateway, GroupLags lags, ILogger<LiveHub> logger)
     {
         var topics = new TopicWatch(gateway.Poller, gateway.Ending);
+        Topics = new TopicsFeed(topics);
+        Groups = new GroupsFeed(gateway, lags);
         ILiveFeed[] feeds =
         [
-            new StateFeed(gateway, topics), new TopicsFeed(topics), new GroupsFeed(gateway, lags), new TimeFeed(gateway),
+            new StateFeed(gateway, topics), Topics, Groups, new TimeFeed(gateway),
             new OrderingFeed(gateway), new DeliveriesFeed(gateway, topics), new PeerMessagesFeed(gateway),
             new ClientsFeed(gateway),
         ];
         _feeds = feeds.ToDictionary(feed => feed.Name, feed => new FeedLoop(feed, logger, gateway.Ending));
     }
+
+    public TopicsFeed Topics { get; }
+
+    public GroupsFeed Groups { get; }
 
     /// <summary>Begins to remember what pages show of the past.</summary>
     public void Start()

@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
+using Wiber.Gateway.Hosting;
 
 namespace Wiber.Gateway.Security;
 
@@ -50,7 +52,7 @@ internal sealed class GatewayLogins : IAsyncDisposable
         }
 
         return await CheckAsync(token, null, aborted) is { } description
-            ? _logins.GetOrAdd(token, new GatewayLogin(description))
+            ? _logins.GetOrAdd(token, new GatewayLogin(description, token))
             : null;
     }
 
@@ -58,6 +60,7 @@ internal sealed class GatewayLogins : IAsyncDisposable
     {
         await _stop.CancelAsync();
         await _checking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_logins.Values.Select(login => login.EndAsync()));
         _stop.Dispose();
         _client.Dispose();
         if (_file is not null)
@@ -89,6 +92,12 @@ internal sealed class GatewayLogins : IAsyncDisposable
         }
         catch (WiberApiException error)
         {
+            // Nodes that do not require tokens would not enforce the limits of one.
+            if (error.Status == StatusCodes.Status409Conflict && (known ?? ofFile) is { IsUnrestricted: false })
+            {
+                return null;
+            }
+
             // The nodes are down, do not require tokens, or run a release in which the file alone decides.
             if (known is not null && (known.Source == TokenDescription.InCluster || _file is null))
             {
@@ -117,19 +126,24 @@ internal sealed class GatewayLogins : IAsyncDisposable
     private async Task CheckAgainAsync(string token, GatewayLogin login)
     {
         TokenDescription? now = login.IsIdleFor(IdleTimeout) ? null : await CheckAsync(token, login.Token, _stop.Token);
-        if (now is null || now.IsUnrestricted != login.IsAdmin)
+
+        // A login caches what its rights let it see.
+        if (now is null || now.IsUnrestricted != login.IsAdmin
+            || (!login.IsAdmin && (now.Role != login.Token.Role || !(now.Rules ?? []).SequenceEqual(login.Token.Rules ?? []))))
         {
             _logins.TryRemove(token, out _);
-            await login.EndAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await login.EndAsync();
         }
     }
 }
 
 /// <summary>A valid token that is in use at the gateway.</summary>
-internal sealed class GatewayLogin(TokenDescription token)
+internal sealed class GatewayLogin(TokenDescription token, string secret)
 {
     // Never disposed: it has no timer, and requests may still hold its token.
     private readonly CancellationTokenSource _ended = new();
+    private readonly Lock _sync = new();
+    private GatewayScope? _scope;
     private long _usedAt = Environment.TickCount64;
     private int _requests;
 
@@ -140,7 +154,30 @@ internal sealed class GatewayLogin(TokenDescription token)
     public bool IsIdleFor(TimeSpan time) =>
         Volatile.Read(ref _requests) == 0 && Environment.TickCount64 - Volatile.Read(ref _usedAt) > time.TotalMilliseconds;
 
-    public Task EndAsync() => _ended.CancelAsync();
+    /// <summary>Returns the scope of a limited token, which is created on first use.</summary>
+    public GatewayScope OpenScope(GatewayContext gateway, ILoggerFactory loggers)
+    {
+        lock (_sync)
+        {
+            _ended.Token.ThrowIfCancellationRequested();
+            return _scope ??= new GatewayScope(new GatewayContext(gateway, token.Name, secret, _ended.Token), loggers);
+        }
+    }
+
+    public async Task EndAsync()
+    {
+        await _ended.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        GatewayScope? scope;
+        lock (_sync)
+        {
+            scope = _scope;
+        }
+
+        if (scope is not null)
+        {
+            await scope.Gateway.DisposeAsync();
+        }
+    }
 
     /// <summary>Runs a request, and aborts it if the token ends.</summary>
     public async Task RunAsync(HttpContext context, RequestDelegate next)

@@ -1,20 +1,18 @@
 using System.Net.Http.Headers;
 using System.Text;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Security;
 using Wiber.Gateway.Problems;
 
 namespace Wiber.Gateway.Security;
 
 /// <summary>
-/// Where the cluster has tokens, whoever uses the gateway must show one of an admin: the gateway does all that it is asked to
-/// with its own token, and with the rights of whoever runs it. Programs send it as Bearer; browsers ask the user and send it as the
-/// password, whatever the name.
+/// Requires a valid token, and adds its <see cref="GatewayLogin"/> to the request. Programs send a Bearer token, and browsers a
+/// password with any user name.
 /// </summary>
 internal sealed class TokenGate(RequestDelegate next, GatewayLogins logins)
 {
     private const string HealthPath = "/healthz";
-    private const string Challenge = "Basic realm=\"Wiber: an admin's API token as password\", charset=\"UTF-8\"";
+    private const string Challenge = "Basic realm=\"Wiber: an API token as password\", charset=\"UTF-8\"";
 
     public async Task InvokeAsync(HttpContext context)
     {
@@ -29,23 +27,13 @@ internal sealed class TokenGate(RequestDelegate next, GatewayLogins logins)
             context.Response.Headers.WWWAuthenticate = Challenge;
             await new GatewayProblem(
                 StatusCodes.Status401Unauthorized, "unauthorized",
-                "this gateway requires an API token with the role admin; "
+                "this gateway requires an API token; "
                 + "send it as a Bearer token, or as the password of Basic authentication")
                 .WriteAsync(context);
             return;
         }
 
-        if (!login.IsAdmin)
-        {
-            throw new ProblemException(new GatewayProblem(
-                StatusCodes.Status403Forbidden,
-                "forbidden",
-                "the gateway requires a token with the role admin, "
-                + (login.Token.Role == TokenFile.NameOf(ApiRole.Admin)
-                    ? $"but token \"{login.Token.Name}\" is limited to some topics, groups or operations"
-                    : $"but token \"{login.Token.Name}\" has the role {login.Token.Role}")));
-        }
-
+        context.Features.Set(login);
         await login.RunAsync(context, next);
     }
 

@@ -6,6 +6,7 @@ import { Live } from './core/live.js';
 import { History } from './core/history.js';
 import { schedule } from './core/frame.js';
 import { Router } from './core/router.js';
+import { feedSearch } from './core/search.js';
 import { showFacts } from './core/facts.js';
 import { showLink } from './core/link.js';
 import { bindKeys } from './core/keys.js';
@@ -25,7 +26,7 @@ import { consensusSection } from './consensus/section.js';
 import { logsSection } from './logs/section.js';
 
 const live = new Live(urlOf('/live').replace(/^http/, 'ws'));
-const app = { live, history: new History(), state: null, stateSeen: 0, topics: [], topicCount: 0, topicsState: 'loading', topicsFailure: '' };
+const app = { live, history: new History(), state: null, stateSeen: 0, topics: [], topicCount: 0, topicsState: 'loading', topicsFailure: '', topicsNote: '' };
 
 document.getElementById('zone').textContent = `times in ${zoneName()}`;
 bindTheme(document.getElementById('theme'));
@@ -64,8 +65,14 @@ live.on('state', frame => {
   app.history.add(frame.point);
   schedule(draw);
 });
+const topicSearch = feedSearch('topic', (topics, note) => {
+  app.topics = topics;
+  app.topicsNote = note;
+  schedule(draw);
+});
+addEventListener('input', ({ target }) => target.list?.id.endsWith('topics') && topicSearch.find(target.value));
 live.on('topics', frame => {
-  app.topics = frame.topics;
+  topicSearch.update(frame);
   app.topicCount = frame.count;
   app.topicsState = 'known';
   schedule(draw);
@@ -84,7 +91,12 @@ document.querySelector('.skip').addEventListener('click', event => {
   document.getElementById('main').focus();
 });
 /** What the address says of whichever section is shown. */
-const followAddress = () => followSpan(app, parseAddress(location.hash).query);
+function followAddress() {
+  const { section, parts, query } = parseAddress(location.hash);
+  followSpan(app, query);
+  topicSearch.find(['topics', 'messages'].includes(section) ? parts[0] ?? query.get('filter') ?? '' : '');
+}
+
 addEventListener('hashchange', followAddress);
 followAddress();
 router.start();

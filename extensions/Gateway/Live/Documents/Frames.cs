@@ -148,6 +148,9 @@ internal sealed record StateFrame
 {
     public string Type => "state";
 
+    /// <inheritdoc cref="Hosting.GatewayContext.LimitedToken"/>
+    public string? LimitedToken { get; init; }
+
     public string? Cluster { get; init; }
 
     /// <summary>Id of the node that calls itself leader, of the highest term if several do; null if none does.</summary>

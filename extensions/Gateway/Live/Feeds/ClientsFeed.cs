@@ -19,6 +19,7 @@ internal sealed class ClientsFeed(GatewayContext gateway) : ILiveFeed
 
     public async Task<byte[]?> LookAsync(CancellationToken cancellationToken)
     {
+        gateway.RequireAdmin();
         NodeClients[] nodes = await Task.WhenAll(gateway.Cluster.Nodes.Select(node => AskAsync(node, cancellationToken)));
         (TokenHolder[]? tokens, string? problem) = await ListTokensAsync(cancellationToken);
         return JsonSerializer.SerializeToUtf8Bytes(

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Gateway.Hosting;
@@ -19,6 +20,7 @@ internal sealed class DeliveriesFeed(GatewayContext gateway, TopicWatch watch) :
     private const long Unseen = -1;
 
     private readonly Dictionary<string, long> _seen = [];
+    private readonly ConcurrentDictionary<string, bool> _forbidden = new();
     private IReadOnlyList<MessageHead> _messages = [];
 
     public string Name => "deliveries";
@@ -27,7 +29,7 @@ internal sealed class DeliveriesFeed(GatewayContext gateway, TopicWatch watch) :
 
     public async Task<byte[]?> LookAsync(CancellationToken cancellationToken)
     {
-        IReadOnlyList<WatchedTopic> topics = (await watch.LookAsync(cancellationToken)).Topics;
+        WatchedTopic[] topics = [.. (await watch.LookAsync(cancellationToken)).Topics.Where(each => !_forbidden.ContainsKey(each.Topic.Topic))];
         WatchedTopic[] changed = [.. topics.Where(topic => topic.EndOffset != _seen.GetValueOrDefault(topic.Topic.Topic))];
         (IReadOnlyList<MessageHead> newest, _) = _seen.Count == 0 && changed.Length > TopicsMax
             ? await ReadAllAsync(changed.Take(FirstTopicsMax), 1, cancellationToken)
@@ -95,6 +97,12 @@ internal sealed class DeliveriesFeed(GatewayContext gateway, TopicWatch watch) :
         }
         catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownTopic)
         {
+            return null;
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.Forbidden && gateway.LimitedToken is not null)
+        {
+            // Asking again would flood the audit log. A token whose rights change gets a new feed.
+            _forbidden[topic] = true;
             return null;
         }
     }

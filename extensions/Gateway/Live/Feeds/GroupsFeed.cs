@@ -23,8 +23,22 @@ internal sealed class GroupsFeed(GatewayContext gateway, GroupLags lags) : ILive
 
     public async Task<byte[]?> LookAsync(CancellationToken cancellationToken)
     {
-        IReadOnlyList<GroupSummary> all = await gateway.Poller.GetGroupsAsync(cancellationToken);
-        string[] names = [.. all.Select(group => group.Group).Order(StringComparer.Ordinal).Take(GroupsMax)];
+        GroupsFrame frame = await FindAsync(null, cancellationToken);
+        lags.Add(frame.Groups, DateTimeOffset.UtcNow);
+        return JsonSerializer.SerializeToUtf8Bytes(frame, GatewayJsonContext.Default.GroupsFrame);
+    }
+
+    /// <summary><c>GET /cluster/groups?contains=</c>.</summary>
+    public async Task HandleSearchAsync(HttpContext context) => await JsonAnswer.WriteAsync(
+        context,
+        await FindAsync(context.Request.Query["contains"].ToString() is { Length: > 0 } text ? text : null, context.RequestAborted),
+        GatewayJsonContext.Default.GroupsFrame);
+
+    /// <summary>The count stops at one more than the list holds, because a list of all groups can take megabytes.</summary>
+    private async Task<GroupsFrame> FindAsync(string? text, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<GroupSummary> all = await gateway.Poller.FindGroupsAsync(text, GroupsMax + 1, cancellationToken);
+        string[] names = [.. all.Select(group => group.Group).Take(GroupsMax).Order(StringComparer.Ordinal)];
         var groups = new GroupHead?[names.Length];
         await Parallel.ForAsync(
             0,
@@ -32,9 +46,7 @@ internal sealed class GroupsFeed(GatewayContext gateway, GroupLags lags) : ILive
             new ParallelOptions { MaxDegreeOfParallelism = AskingMax, CancellationToken = cancellationToken },
             async (i, token) => groups[i] = await DescribeAsync(names[i], token));
         GroupHead[] found = [.. groups.OfType<GroupHead>()];
-        lags.Add(found, DateTimeOffset.UtcNow);
-        return JsonSerializer.SerializeToUtf8Bytes(
-            new GroupsFrame(found, all.Count), GatewayJsonContext.Default.GroupsFrame);
+        return new GroupsFrame(found, all.Count > GroupsMax ? all.Count : found.Length);
     }
 
     private async Task<GroupHead?> DescribeAsync(string group, CancellationToken cancellationToken)

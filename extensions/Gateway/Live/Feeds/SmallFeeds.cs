@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Microsoft.AspNetCore.Http;
 using Wiber.Client.Api;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Live.Documents;
@@ -43,13 +44,22 @@ internal sealed class TopicsFeed(TopicWatch watch) : ILiveFeed
 
     public TimeSpan Interval => TimeSpan.FromSeconds(1.5);
 
-    public async Task<byte[]?> LookAsync(CancellationToken cancellationToken)
+    public async Task<byte[]?> LookAsync(CancellationToken cancellationToken) => JsonSerializer.SerializeToUtf8Bytes(
+        Select(await watch.LookAsync(cancellationToken), ""), GatewayJsonContext.Default.TopicsFrame);
+
+    /// <summary><c>GET /cluster/topics?contains=</c>.</summary>
+    public async Task HandleSearchAsync(HttpContext context) => await JsonAnswer.WriteAsync(
+        context,
+        Select(await watch.LookAsync(context.RequestAborted), context.Request.Query["contains"].ToString()),
+        GatewayJsonContext.Default.TopicsFrame);
+
+    /// <summary>Names that begin with the text come first, so that a topic is always found by its whole name.</summary>
+    private static TopicsFrame Select(TopicLook look, string text)
     {
-        IReadOnlyList<WatchedTopic> topics = (await watch.LookAsync(cancellationToken)).Topics;
-        TopicHead[] first =
-            [.. topics.OrderBy(topic => topic.Topic.Topic, StringComparer.Ordinal).Take(TopicsMax).Select(TopicHead.Of)];
-        return JsonSerializer.SerializeToUtf8Bytes(
-            new TopicsFrame(first, topics.Count), GatewayJsonContext.Default.TopicsFrame);
+        WatchedTopic[] matches = [.. look.Topics.Where(each => each.Topic.Topic.Contains(text, StringComparison.OrdinalIgnoreCase))];
+        IEnumerable<WatchedTopic> first = matches.OrderBy(each => !each.Topic.Topic.StartsWith(text, StringComparison.Ordinal))
+            .ThenBy(each => each.Topic.Topic, StringComparer.Ordinal).Take(TopicsMax);
+        return new TopicsFrame([.. first.Select(TopicHead.Of)], matches.Length);
     }
 }
 

@@ -45,7 +45,7 @@ internal sealed class StateFeed : ILiveFeed
             _history.Add(frame.Point);
         }
 
-        return JsonSerializer.SerializeToUtf8Bytes(frame, GatewayJsonContext.Default.StateFrame);
+        return JsonSerializer.SerializeToUtf8Bytes(frame with { LimitedToken = _gateway.LimitedToken }, GatewayJsonContext.Default.StateFrame);
     }
 
     public byte[]? Welcome()

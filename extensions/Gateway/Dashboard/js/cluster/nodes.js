@@ -10,8 +10,8 @@ const downRoles = ['down', 'suspended', 'silent', 'unknown'];
 
 /** The cards of all nodes, and what their roles mean together. */
 export function nodesPanel(app) {
-  const start = h('button', { type: 'button', class: 'primary', text: 'Start the cluster', on: { click: () => isAvailable(start) && startCluster(start) } });
-  const stop = h('button', { type: 'button', class: 'plain', text: 'Stop the cluster', on: { click: () => isAvailable(stop) && stopCluster(stop) } });
+  const start = h('button', { type: 'button', class: 'primary admin', text: 'Start the cluster', on: { click: () => isAvailable(start) && startCluster(start) } });
+  const stop = h('button', { type: 'button', class: 'plain admin', text: 'Stop the cluster', on: { click: () => isAvailable(stop) && stopCluster(stop) } });
   const summary = h('p', { class: 'summary', role: 'status' });
   const kafka = h('p', { class: 'node-kafka' });
   const list = h('ul', { class: 'nodes' });
@@ -81,7 +81,7 @@ function makeCard(node, index) {
     h('dl', { class: 'node-facts' },
       term('Term', parts.term), term('Commit', parts.commit), term('Lag', parts.lag), term('Clock', parts.clock),
       term('Uptime', parts.uptime), term('Live', parts.live), term('On disk', parts.disk), term('Reclaimable', parts.reclaimable)),
-    h('div', { class: 'node-buttons' }, ...parts.buttons));
+    h('div', { class: 'node-buttons admin' }, ...parts.buttons));
   return parts;
 }
 

@@ -5,11 +5,11 @@ import { h } from './dom.js';
 const toastMs = 7_000;
 
 /** Asks; answers true if the user wants it. `tools` are further buttons. */
-export function confirm({ title, text, action, isDanger = true, tools = [] }) {
+export function confirm({ title, text, action, dismiss = 'Cancel', isDanger = true, tools = [] }) {
   return new Promise(resolve => {
     const dialog = openDialog(title, [h('p', { text })], [
       ...tools,
-      h('button', { type: 'button', class: 'plain', text: 'Cancel', on: { click: () => dialog.close() } }),
+      h('button', { type: 'button', class: 'plain', text: dismiss, on: { click: () => dialog.close() } }),
       h('button', { type: 'button', class: isDanger ? 'danger solid' : 'primary', text: action, on: {
         click: () => {
           resolve(true);

@@ -1,6 +1,6 @@
 // The cluster in one line, at the top of every section.
 
-import { h, setText, setClass } from './dom.js';
+import { h, setText, setClass, setHidden } from './dom.js';
 import { count, rate } from './format.js';
 import { roleOf } from './palette.js';
 
@@ -16,6 +16,9 @@ export function showFacts(parent, app) {
   setText(facts.term, count(state.term));
   setText(facts.up, `${up} of ${state.nodes.length}`);
   setText(facts.rate, rate(history.rate));
+  setText(facts.token, state.limitedToken);
+  setHidden(facts.token.parentElement, !state.limitedToken);
+  document.body.classList.toggle('limited', Boolean(state.limitedToken));
   setClass(facts.dot, `dot ${state.leader === null ? 'bad' : isHealthy ? 'good' : up >= majority ? 'fair' : 'bad'}`);
 }
 
@@ -35,5 +38,6 @@ function makeFacts(parent) {
     term: make('term', 'fact-term'),
     up: make('up', 'fact-up'),
     rate: make('rate', 'fact-rate'),
+    token: make('token', 'fact-token'),
   };
 }

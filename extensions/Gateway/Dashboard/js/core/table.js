@@ -9,6 +9,7 @@ import { h, keyed, setText } from './dom.js';
  * @property {(item: any) => string | number | null} value by which it is sorted
  * @property {(item: any) => string} [text] what is shown, where that is not the value itself
  * @property {(item: any) => string} [href] where it leads
+ * @property {(item: any) => boolean} [isBad] whether the value is marked as a problem
  * @property {string} [className] `number`, and `extra` for what a phone has no room for
  */
 
@@ -85,7 +86,8 @@ function makeRow(columns) {
   return {
     element: h('tr', {}, ...cells.map((cell, i) => columns[i].href ? h('td', { class: columns[i].className }, cell) : cell)),
     show(item) {
-      columns.forEach(({ value, text, href }, i) => {
+      columns.forEach(({ value, text, href, isBad }, i) => {
+        cells[i].classList.toggle('bad', isBad?.(item) ?? false);
         setText(cells[i], text ? text(item) : value(item));
         if (href && cells[i].getAttribute('href') !== href(item)) {
           cells[i].setAttribute('href', href(item));

@@ -139,7 +139,7 @@ export function deadLetters() {
 async function changeLetters(topic, action, letters) {
   const { done, kept, errors } = await post(path`/cluster/dead-letters/${topic}/${action}`, { letters });
   const text = `${action === 'send-back' ? 'sent back' : 'removed'} ${plural(done, 'dead letter')}`
-    + `${kept > 0 ? `; ${count(kept)} of them also remain in this topic, because the gateway’s token may not delete messages or the limit on deleted messages is reached` : ''}`;
+    + `${kept > 0 ? `; ${count(kept)} of them also remain in this topic, because the token may not delete messages or the limit on deleted messages is reached` : ''}`;
   if (errors.length > 0) {
     throw new Error(`${text}; ${count(errors.length)} failed: ${errors[0].error}`);
   }

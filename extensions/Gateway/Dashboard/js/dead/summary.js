@@ -23,11 +23,12 @@ export function deadSummary() {
       { title: 'Last reason', value: row => row.reason, text: reasonText, className: 'extra reason' },
       { title: 'Messages', id: 'letters', value: row => row.count, text: row => count(row.count), className: 'number' },
       { title: 'Latest', id: 'last', value: row => row.newest, text: row => moment(row.newest), className: 'time extra' },
+      { title: 'Stored in', value: row => row.topic, className: 'extra' },
     ],
   });
   const rest = h('ul', { class: 'hint' });
   const frame = panel({
-    title: 'Dead letters', hint: 'Messages that failed every attempt of a consumer group. They are stored in topics whose names end in .dead',
+    title: 'Dead letters', hint: 'Messages that failed every attempt of a queue or consumer group',
     tools: [list.field],
   }, list.table.element, rest);
   const poll = new Poll(signal => get('/cluster/dead-letters', signal), show, error => frame.say('error', error.message));
@@ -35,13 +36,16 @@ export function deadSummary() {
   let rows = [];
 
   function draw() {
-    list.table.update(rows.filter(({ from, group, reason }) => `${from}\n${group}\n${reason}`.toLowerCase().includes(list.text)));
+    list.table.update(rows.filter(({ topic, from, group, reason }) => `${topic}\n${from}\n${group}\n${reason}`.toLowerCase().includes(list.text)));
   }
 
-  function show({ topics }) {
+  function show({ topics, unchecked }) {
+    const checking = `Checking ${plural(unchecked, 'more topic')} for dead letters …`;
     rows = topics.flatMap(topic => topic.groups.map(group => ({ topic: topic.topic, ...group })));
     if (rows.length === 0) {
-      frame.say('empty', 'There are no dead letters. A consumer dead-letters messages if it has an attempt limit: wiber run TOPIC --group NAME --attempts 5.');
+      frame.say('empty', unchecked > 0 ? checking
+        : topics.length > 0 ? `This token can read no dead letters in ${topics.map(each => each.topic).join(', ')}.`
+          : 'There are no dead letters. A consumer dead-letters messages if it has an attempt limit: wiber run TOPIC --group NAME --attempts 5.');
       return;
     }
 
@@ -49,6 +53,9 @@ export function deadSummary() {
     draw();
     rest.replaceChildren(...topics.filter(topic => topic.count > topic.counted).map(topic =>
       h('li', { text: `The counts for ${topic.topic} cover only the last ${count(topic.counted)} of ${count(topic.count)} messages.` })));
+    if (unchecked > 0) {
+      rest.append(h('li', { text: checking }));
+    }
   }
 
   return {

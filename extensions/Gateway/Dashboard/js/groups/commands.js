@@ -1,6 +1,6 @@
 // What is done to consumer groups as commands.
 
-import { path } from '../core/api.js';
+import { path, query } from '../core/api.js';
 import { curl, withOptions } from '../core/commands.js';
 import { powerShell, sh } from '../core/shell.js';
 
@@ -45,5 +45,20 @@ export function resetCommands(group, reset) {
     console: withOptions(`wiber groups reset ${sh(group)}`, sh, [['--topic', topic], ['--to', to ?? offset?.toString()], ['--since', time]]),
     powerShell: withOptions(
       `Reset-WiberConsumerGroup ${powerShell(group)} ${powerShell(topic)}`, powerShell, [['-To', to ?? offset?.toString()], ['-Since', time]]),
+  };
+}
+
+/**
+ * @param {string} queue
+ * @param {{ state: string, key: string, id: string }} view
+ * @returns {Record<string, import('../core/commands.js').Commands>}
+ */
+export function jobCommands(queue, { state, key, id }) {
+  return {
+    'List these jobs': {
+      curl: curl('GET', path`/v1/groups/${queue}/jobs` + query({ state, key, id })),
+      console: withOptions(`wiber jobs list ${sh(queue)}`, sh, [['--state', state], ['--key', key], ['--id', id]]),
+      powerShell: withOptions(`Get-WiberJob ${powerShell(queue)}`, powerShell, [['-State', state], ['-Key', key], ['-Id', id]]),
+    },
   };
 }

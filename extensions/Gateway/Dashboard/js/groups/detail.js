@@ -6,11 +6,12 @@ import { chart } from '../core/chart.js';
 import { commandButton } from '../core/commands.js';
 import { h, isAvailable, setAvailable, setHidden, setText } from '../core/dom.js';
 import { confirm, perform } from '../core/dialog.js';
-import { count, duration, ms, shortCount } from '../core/format.js';
+import { count, duration, ms, plural, shortCount } from '../core/format.js';
 import { facts, panel, scrollBox, tableHead } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
 import { spanChoice } from '../core/timeaxis.js';
 import { groupCommands } from './commands.js';
+import { jobsPanel } from './jobs.js';
 import { askReset } from './reset.js';
 
 /** The gateway notes lags every half minute while no page shows groups. */
@@ -31,7 +32,9 @@ export function groupDetail(app) {
   const oldestLink = h('a');
   const oldestAge = h('span');
   about.element.append(h('div', {}, h('dt', { text: 'Oldest unfinished job' }), h('dd', {}, oldestLink, oldestAge)));
-  const jobs = facts(['Waiting', 'Running', 'Retrying', 'Dead']);
+  const jobs = facts(['Waiting', 'Running', 'Retrying', 'Dead', 'Done', 'Cancelled', 'Expired']);
+  const warning = h('p', { class: 'bad' });
+  const jobList = jobsPanel(() => poll.start());
   const membersHead = tableHead(['Member', 'Client', 'Topics', 'Partitions', 'Session timeout']);
   const span = spanChoice(app);
   const lags = chart({ title: 'Lag', format: count, mark: shortCount, minSpan: 10, isBroken: (before, at) => at - before > gapMs });
@@ -39,11 +42,12 @@ export function groupDetail(app) {
   const memberTable = scrollBox('Members', h('table', {}, h('caption', { text: 'Members' }), membersHead, members));
   const partitions = h('tbody');
   const frame = panel({ title: 'Group', back: ['All groups', addressOf('groups')], tools: [span.element, pause, resume, reset, commandButton(() => groupCommands(name)), forget] },
-    about.element, jobs.element, lags.element, memberTable,
+    warning, about.element, jobs.element, jobList.element, lags.element, memberTable,
     scrollBox('Partitions', h('table', {}, h('caption', { text: 'Partitions' }),
       tableHead(['Topic', 'Partition', 'Next offset', 'End offset', 'Lag', 'Member']), partitions)));
   let name = null;
   let group = null;
+  let parameters = null;
 
   const poll = new Poll(async signal => {
     const [described, past, { oldest }] = await Promise.all([
@@ -87,12 +91,20 @@ export function groupDetail(app) {
     group = described;
     frame.ready();
     about.show([
-      count(group.lag), group.paused ? 'paused: members get no new jobs' : stateText[group.state] ?? group.state,
+      count(group.lag), group.paused ? 'paused: members get no new jobs' : group.jobs?.failing ? 'failing' : stateText[group.state] ?? group.state,
       kindText[group.kind] ?? 'group of Wiber clients',
     ]);
     drawOldest(oldest);
     setHidden(jobs.element, !group.jobs);
-    jobs.show(['waiting', 'running', 'retrying', 'dead'].map(state => count(group.jobs?.[state])));
+    jobs.show(['waiting', 'running', 'retrying', 'dead', 'done', 'cancelled', 'expired'].map(state =>
+      count(group.jobs?.[state]) + (state === 'running' && group.jobs?.maxRunning ? ` (limit ${count(group.jobs.maxRunning)})` : '')));
+    setText(warning, warningsOf(group));
+    if (group.jobs) {
+      jobList.open(name, parameters);
+    } else {
+      jobList.close();
+    }
+
     setAvailable(pause, !group.paused && group.kind !== 'kafka');
     setAvailable(resume, Boolean(group.paused));
     setText(membersHead.rows[0].cells[3], group.jobs ? 'Running jobs' : 'Partitions');
@@ -115,8 +127,10 @@ export function groupDetail(app) {
 
   return {
     elements: [frame.element],
-    open(next) {
+    open(next, query) {
+      parameters = query;
       if (next !== name) {
+        jobList.close();
         name = next;
         setText(frame.heading, name);
         frame.say('loading', 'Loading …');
@@ -126,8 +140,21 @@ export function groupDetail(app) {
 
       poll.start();
     },
-    close: () => poll.stop(),
+    close() {
+      poll.stop();
+      jobList.close();
+    },
   };
+}
+
+/** @param {{ jobs?: { failing?: boolean }, expired?: number, partitions: { blocked?: number }[] }} group */
+function warningsOf({ jobs, expired = 0, partitions }) {
+  const blocked = partitions.reduce((sum, each) => sum + (each.blocked ?? 0), 0);
+  return [
+    jobs?.failing && 'All recent attempts have failed. See the errors of the retrying and dead jobs.',
+    expired > 0 && `Retention removed ${plural(expired, 'unfinished message')}.`,
+    blocked > 0 && `An open transaction blocks ${plural(blocked, 'message')}.`,
+  ].filter(Boolean).join(' ');
 }
 
 async function deleteGroup(button, name) {

@@ -5,6 +5,7 @@ import { h, setText } from '../core/dom.js';
 import { filteredTable } from '../core/filtered.js';
 import { count, plural } from '../core/format.js';
 import { panel, showFeed } from '../core/panel.js';
+import { feedSearch } from '../core/search.js';
 
 const kinds = { wiber: 'Wiber', queue: 'Queue', kafka: 'Kafka' };
 
@@ -12,6 +13,10 @@ const jobColumns = ['Waiting', 'Running', 'Retrying', 'Dead'].map(title => {
   const value = group => group.jobs?.[title.toLowerCase()] ?? null;
   return { title, value, text: group => count(value(group)), className: 'number extra jobs' };
 });
+
+export const stateColumn = {
+  title: 'State', value: group => group.paused ? 'paused' : group.jobs?.failing ? 'failing' : group.state, isBad: group => Boolean(group.jobs?.failing),
+};
 
 export function groupList(app) {
   const found = h('p', { class: 'hint', role: 'status' });
@@ -24,7 +29,7 @@ export function groupList(app) {
     columns: [
       { title: 'Group', value: group => group.group, href: group => addressOf('groups', [group.group]), className: 'name' },
       { title: 'Lag', value: group => group.lag, text: group => count(group.lag), className: 'number' },
-      { title: 'State', value: group => group.paused ? 'paused' : group.state },
+      stateColumn,
       ...jobColumns,
       { title: 'Members', value: group => group.memberCount, className: 'number extra' },
       { title: 'Kind', id: 'clients', value: group => kinds[group.kind] ?? group.kind, className: 'extra' },
@@ -34,25 +39,38 @@ export function groupList(app) {
   const frame = panel({ title: 'Consumer groups', hint: 'Lag is the number of messages that a group or queue has not finished yet', tools: [list.field] }, found, list.table.element);
   let groups = [];
   let total = 0;
+  let listed = 0;
+  let note = '';
+  const search = feedSearch('group', (...result) => {
+    [groups, note] = result;
+    draw();
+  });
 
   function draw() {
     const { text } = list;
     const matching = groups.filter(({ group, topics }) => [group, ...topics.map(each => each.topic)].some(name => name.toLowerCase().includes(text)));
-    setText(found, `${text === '' ? plural(total, 'group') : `${count(matching.length)} of ${plural(total, 'group')}`}`
-      + `${total > groups.length ? `; only the first ${count(groups.length)} by name are listed` : ''}`);
+    setText(found, (note !== '' ? `${plural(matching.length, 'group')}; ${note}`
+      : text === '' || total > listed ? plural(matching.length, 'group') : `${count(matching.length)} of ${plural(total, 'group')}`));
     list.table.element.classList.toggle('without-queues', !groups.some(group => group.jobs));
     list.table.update(matching);
   }
 
   showFeed(app.live, 'groups', frame, received => {
-    ({ groups, count: total } = received);
+    [total, listed] = [received.count, received.groups.length];
     if (total === 0) {
       frame.say('empty', 'No consumer groups yet. A group is created when its first member joins: wiber receive TOPIC --group NAME.');
       return;
     }
 
     frame.ready();
-    draw();
+    search.update(received);
   });
-  return { elements: [frame.element], open: list.open };
+  return {
+    elements: [frame.element],
+    open(query) {
+      list.open(query);
+      search.find(list.field.value);
+    },
+    close: () => search.find(''),
+  };
 }

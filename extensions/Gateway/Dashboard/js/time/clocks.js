@@ -8,7 +8,7 @@ import { count, moment, signedUs, us } from '../core/format.js';
 import { panel, scrollBox, showFeed, tableHead } from '../core/panel.js';
 
 export function clocksPanel(app) {
-  const all = h('button', { type: 'button', class: 'primary', text: 'Measure now', on: { click: () => syncAll() } });
+  const all = h('button', { type: 'button', class: 'primary admin', text: 'Measure now', on: { click: () => syncAll() } });
   const rows = h('tbody');
   const peers = h('tbody');
   const table = (caption, heads, body) => scrollBox(caption, h('table', {},
@@ -59,7 +59,7 @@ function cells(names) {
 
 function makeRow(node) {
   const parts = cells(['state', 'offset', 'bound', 'drift', 'delay', 'last']);
-  const sync = h('button', { type: 'button', class: 'plain', text: 'Measure', 'aria-label': `Measure clocks from ${node.node}`, on: {
+  const sync = h('button', { type: 'button', class: 'plain admin', text: 'Measure', 'aria-label': `Measure clocks from ${node.node}`, on: {
     click: () => perform(sync, () => post(path`/cluster/node/${node.node}/sync-time`), answer => `${answer.node}: ${answer.action}`),
   } });
   parts.element = h('tr', {}, h('th', { scope: 'row', text: node.node }), ...Object.values(parts), h('td', {}, sync));

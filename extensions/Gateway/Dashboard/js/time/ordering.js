@@ -118,7 +118,7 @@ function line(message) {
 
 function makeRow(node) {
   const parts = Object.fromEntries(['readers', 'held', 'oldest', 'delivered', 'reordered', 'late'].map(name => [name, h('td', { class: 'number' })]));
-  const force = h('button', { type: 'button', class: 'plain', text: 'Force delivery', 'aria-label': `Force delivery at ${node.node}`, on: {
+  const force = h('button', { type: 'button', class: 'plain admin', text: 'Force delivery', 'aria-label': `Force delivery at ${node.node}`, on: {
     click: () => isAvailable(force) && forceDelivery(force, node.node),
   } });
   parts.element = h('tr', {}, h('th', { scope: 'row', text: node.node }), ...Object.values(parts), h('td', {}, force));

@@ -9,6 +9,7 @@ import { facts, panel, scrollBox, tableHead } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
 import { sizeText } from '../core/quantity.js';
 import { sortedTable } from '../core/table.js';
+import { stateColumn } from '../groups/list.js';
 import { topicCommands } from './commands.js';
 import { askSettings, deleteTopic, emptyTopic } from './forms.js';
 import { keptText } from './settings.js';
@@ -79,7 +80,7 @@ function groupsOfTopic(app) {
     keyOf: group => group.group,
     columns: [
       { title: 'Group', value: group => group.group, href: group => addressOf('groups', [group.group]), className: 'name' },
-      { title: 'State', value: group => group.state },
+      stateColumn,
       { title: 'Members', value: group => group.memberCount, className: 'number extra' },
       { title: 'Lag', value: group => group.lagHere, text: group => count(group.lagHere), className: 'number' },
     ],

@@ -34,9 +34,8 @@ export function topicList(app) {
   function draw() {
     const { text } = list;
     const topics = text === '' ? app.topics : app.topics.filter(topic => topic.topic.toLowerCase().includes(text));
-    const missing = app.topicCount - app.topics.length;
     setText(found, `${text === '' ? plural(app.topicCount, 'topic') : `${count(topics.length)} of ${plural(app.topicCount, 'topic')}`}`
-      + `${missing > 0 ? `; only the first ${count(app.topics.length)} by name are listed` : ''}`);
+      + (app.topicsNote && `; ${app.topicsNote}`));
     list.table.update(topics);
   }
 

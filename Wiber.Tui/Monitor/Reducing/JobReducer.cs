@@ -1,0 +1,68 @@
+using Wiber.Client.Api.Groups;
+using Wiber.Tui.Formatting;
+using Wiber.Tui.Monitor.Actions;
+using Wiber.Tui.Monitor.Keys;
+using Wiber.Tui.Monitor.Pages;
+using Wiber.Tui.Monitor.State;
+
+namespace Wiber.Tui.Monitor.Reducing;
+
+/// <summary>Lists a queue's jobs, and cancels or retries the selected one.</summary>
+internal static class JobReducer
+{
+    private static readonly string?[] States = [null, "running", "retrying", "dead", "waiting", "postponed", "cancelled", "expired", "done"];
+
+    public static Step Do(MonitorState state, MonitorCommand command) => (command, state.Top) switch
+    {
+        (MonitorCommand.BrowseJobs, GroupsPage { Count: > 0 } groups) => Open(state, groups.Rows[groups.Place]),
+        (MonitorCommand.BrowseJobs, GroupPage group) => Open(state, group.Group),
+        (MonitorCommand.NextJobState, JobsPage jobs) => ShiftState(state, jobs, 1),
+        (MonitorCommand.PreviousJobState, JobsPage jobs) => ShiftState(state, jobs, States.Length - 1),
+        (MonitorCommand.NextJobs, JobsPage { Loaded.Next: { } next } jobs) => Show(state, jobs with { After = next }),
+        (MonitorCommand.FirstJobs, JobsPage jobs) => Show(state, jobs with { After = null }),
+        (MonitorCommand.CancelJob or MonitorCommand.RetryJob, JobsPage { Chosen: { } job }) => Ask(state, command, job),
+        _ => state,
+    };
+
+    /// <summary>Replaces the top page, and loads its jobs. The old rows are dropped, so that no key can act on them.</summary>
+    public static Step Show(MonitorState state, JobsPage jobs) => Refresh(
+        state with { LastCommand = CommandTexts.Jobs(state.Cluster, jobs) },
+        jobs with { Loaded = new JobPage { Jobs = [] }, Selected = 0, IsLoading = true, Problem = null });
+
+    public static Step Refresh(MonitorState state, JobsPage jobs)
+    {
+        int request = state.LatestRequest + 1;
+        return Step.Of(
+            state.ReplaceTop(jobs with { Pending = request }) with { LatestRequest = request },
+            new Effect.LoadJobs(request, jobs.Queue.Group, jobs.State, jobs.Key, jobs.Id, jobs.After));
+    }
+
+    public static Step Carry(MonitorState state, MonitorCommand command, QueueJob job) =>
+        Step.Of(state.Tell(CommandTexts.Steer(state.Cluster, command, job)), new Effect.SteerJob(command, job));
+
+    private static Step Open(MonitorState state, GroupDescription group)
+    {
+        var jobs = new JobsPage(group);
+        return group.Jobs is null
+            ? state.Tell(Tone.Warning, $"{ActionText.Line(group.Group)} is a consumer group; only a queue has a job list")
+            : Show(state.Open(jobs), jobs);
+    }
+
+    private static Step ShiftState(MonitorState state, JobsPage jobs, int steps) =>
+        Show(state, jobs with { State = States[(Array.IndexOf(States, jobs.State) + steps) % States.Length], After = null });
+
+    /// <summary>Even a retry is confirmed, because a refresh can move the selection just before the key arrives.</summary>
+    private static Step Ask(MonitorState state, MonitorCommand command, QueueJob job)
+    {
+        string name = JobsPage.NameOf(job);
+        bool cancels = command == MonitorCommand.CancelJob;
+        if (cancels ? job.HasEnded : job.State is not ("retrying" or "postponed" or "dead"))
+        {
+            return state.Tell(Tone.Warning, $"{name} is {ActionText.Line(job.State)}, so it cannot be {(cancels ? "cancelled" : "retried")}");
+        }
+
+        var question = new QuestionPage(
+            cancels ? $"Cancel {name}?" : $"Retry {name} now?", default, command, "", CommandTexts.Steer(state.Cluster, command, job));
+        return state.Cluster.AsksFirst ? state.Open(question with { Job = job }) : Carry(state, command, job);
+    }
+}

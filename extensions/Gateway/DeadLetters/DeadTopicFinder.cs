@@ -1,0 +1,59 @@
+using System.Collections.Concurrent;
+using Wiber.Client;
+using Wiber.Client.Api;
+
+namespace Wiber.Gateway.DeadLetters;
+
+/// <summary>
+/// Finds dead-letter topics. The cluster has no record of custom names, which each consumer chooses, so a topic counts once its
+/// newest message was a dead letter. Thread-safe.
+/// </summary>
+internal sealed class DeadTopicFinder(WiberClient client)
+{
+    private const int ProbesPerCall = 200;
+    private const int ProbesAtOnce = 8;
+    private const long RecheckMs = 60_000;
+
+    private readonly ConcurrentDictionary<string, (bool IsDead, long End, long At)> _probed = new();
+
+    /// <summary>Returns the dead-letter topics that have messages, and the number of topics left for later calls.</summary>
+    public async Task<(TopicDescription[] Topics, int Unchecked)> FindAsync(CancellationToken cancellationToken)
+    {
+        TopicDescription[] topics = [.. (await client.GetTopicsAsync(cancellationToken)).Where(topic => topic.MessageCount > 0)];
+        foreach (string gone in _probed.Keys.Except(topics.Select(topic => topic.Topic)))
+        {
+            _probed.TryRemove(gone, out _);
+        }
+
+        TopicDescription[] due = [.. topics.Where(IsDue).OrderBy(topic => _probed.GetValueOrDefault(topic.Topic).At)];
+        await Parallel.ForEachAsync(
+            due.Take(ProbesPerCall),
+            new ParallelOptions { MaxDegreeOfParallelism = ProbesAtOnce, CancellationToken = cancellationToken },
+            async (topic, token) => _probed[topic.Topic] = (await ProbeAsync(topic.Topic, token), EndOf(topic), Environment.TickCount64));
+        return ([.. topics.Where(IsDead)], due.Count(topic => !_probed.ContainsKey(topic.Topic)));
+    }
+
+    private static long EndOf(TopicDescription topic) => topic.Partitions.Sum(partition => partition.EndOffset);
+
+    private bool IsDead(TopicDescription topic) =>
+        topic.Topic.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal) || _probed.GetValueOrDefault(topic.Topic).IsDead;
+
+    private bool IsDue(TopicDescription topic) => !IsDead(topic)
+        && (!_probed.TryGetValue(topic.Topic, out (bool IsDead, long End, long At) last)
+            || (last.End != EndOf(topic) && Environment.TickCount64 - last.At > RecheckMs));
+
+    private async Task<bool> ProbeAsync(string topic, CancellationToken cancellationToken)
+    {
+        try
+        {
+            FetchAnswer newest = await client.FetchAsync(
+                topic, FetchStart.Last(1), consistency: ReadConsistency.Leader, cancellationToken: cancellationToken);
+            return newest.Messages.Any(message => DeadLetter.Find(message) is not null);
+        }
+        catch (WiberApiException error) when (!error.IsTransient)
+        {
+            // One unreadable topic must not hide the dead letters of the others.
+            return false;
+        }
+    }
+}
