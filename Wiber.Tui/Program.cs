@@ -1,3 +1,4 @@
+using Wiber.Client.Services;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Handlers;
 using Wiber.Tui.Terminal;
@@ -10,4 +11,8 @@ if (!StandardDescriptor.IsGiven(StandardDescriptor.Input)
 }
 
 using var interrupt = new Interrupt();
-return await WiberCommandLine.RunAsync(args, CommandStreams.OfProcess(), interrupt.Token);
+
+// Not disposed, because the service host may ask for a stop while the process exits.
+var stop = CancellationTokenSource.CreateLinkedTokenSource(interrupt.Token);
+ServiceLink.Open(stop.Cancel);
+return await WiberCommandLine.RunAsync(args, CommandStreams.OfProcess(), stop.Token);

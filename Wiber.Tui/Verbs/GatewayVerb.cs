@@ -18,8 +18,8 @@ internal static class GatewayVerb
             Serves the dashboard and its API, and proxies the cluster's /v1 API with failover across all nodes. Press Ctrl+C to stop
             the gateway; the nodes keep running. By default only this machine can connect, because anyone with access can stop nodes
             and read messages. With --address, other machines connect over TLS (see `wiber cert gateway`), or without encryption if
-            you add --allow-plaintext. If the cluster uses API tokens, the gateway requires an admin token, which browsers prompt
-            for as a password. With --json, prints {"url"} as soon as it is listening.
+            you add --allow-plaintext. If the cluster uses API tokens, browsers prompt for one as a password, and get its
+            rights. With --json, prints {"url"} as soon as it is listening.
 
             Examples:
               wiber gateway

@@ -103,6 +103,8 @@ internal sealed class WorkerHost(WorkerFiles files, Action<string> log)
         var start = new ProcessStartInfo(definition.Start[0], definition.Start.Skip(1))
         {
             WorkingDirectory = definition.Directory,
+
+            // A hidden console, through which the worker sends Ctrl+Break to its programs.
             CreateNoWindow = true,
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

@@ -44,7 +44,7 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await Expect(row.Locator(".jobs")).ToHaveTextAsync(["4", "3", "2", "1"]);
         await row.GetByRole(AriaRole.Link).ClickAsync();
         ILocator queue = page.GetByRole(AriaRole.Region, new() { Name = Queue });
-        await Expect(queue.Locator(".about").Last).ToHaveTextAsync("Waiting4Running3Retrying2Dead1");
+        await Expect(queue.Locator(".about").Last).ToHaveTextAsync("Waiting4Running3Retrying2Dead1Done1Cancelled0Expired0");
         await Expect(queue.Locator(".about").First).ToContainTextAsync(
             new Regex(@"Oldest unfinished jobframes/0 @ 1, \d+ \w+ old"));
 
@@ -60,8 +60,42 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await queue.GetByText("stable").WaitForAsync();
         Assert.False((await client.GetGroupAsync(Queue)).Paused);
 
-        await queue.GetByRole(AriaRole.Link, new() { Name = "frames/0 @ 1" }).ClickAsync();
+        await queue.Locator(".about").GetByRole(AriaRole.Link, new() { Name = "frames/0 @ 1" }).ClickAsync();
         await page.GetByRole(AriaRole.Dialog).GetByText("frame 1").WaitForAsync();
+        Assert.Empty(Browser.Complaints);
+    }
+
+    [BrowserFact]
+    public async Task A_failing_queue_lists_its_errors_and_the_selected_jobs_are_retried_and_cancelled()
+    {
+        await FailingQueue.CreateAsync(Cluster.Client, "loader", "ledger");
+        IPage page = await Browser.OpenAsync("dead?filter=ledger");
+        await page.GetByRole(AriaRole.Cell, new() { Name = "ledger-rejected" }).WaitForAsync();
+        await page.EvaluateAsync("location.hash = '#groups?filter=loader'");
+        await Expect(page.Locator("#section-groups .sorted .bad")).ToHaveTextAsync("failing");
+        await page.GetByRole(AriaRole.Link, new() { Name = "loader" }).ClickAsync();
+        ILocator jobs = page.Locator(".job-panel");
+        ILocator states = jobs.Locator("td:nth-child(3)");
+
+        await jobs.Locator(".job-error").First.ClickAsync();
+        await Expect(page.Locator(".job-error-text")).ToHaveTextAsync(FailingQueue.Error);
+        await page.Keyboard.PressAsync("Escape");
+        await jobs.GetByLabel("Select ledger/0 @ 2").CheckAsync();
+        await jobs.GetByText("Retry now").ClickAsync();
+        await page.GetByText("retried job ledger/0 @ 2").WaitForAsync();
+        await jobs.GetByLabel("Select ledger/0 @ 3").CheckAsync();
+        await jobs.GetByLabel("Select ledger/0 @ 6").CheckAsync();
+        await jobs.GetByText("Cancel jobs").ClickAsync();
+        await page.GetByRole(AriaRole.Dialog).GetByText("Cancel jobs").ClickAsync();
+        await Expect(states).ToHaveTextAsync(["retrying", "waiting", "retrying", "retrying", "cancelling", "waiting", "waiting"]);
+
+        await jobs.GetByLabel("State").SelectOptionAsync("dead");
+        await Expect(states).ToHaveTextAsync(["dead"]);
+        await jobs.GetByLabel("Select all").CheckAsync();
+        await jobs.GetByText("Retry now").ClickAsync();
+        await page.GetByText("retried job ledger/0 @ 0").WaitForAsync();
+        await page.EvaluateAsync("location.hash = '#groups/loader?key=customer-3'");
+        await Expect(states).ToHaveTextAsync(["cancelled"]);
         Assert.Empty(Browser.Complaints);
     }
 

@@ -2,7 +2,6 @@ using Microsoft.Playwright;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Processes;
-using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;
 using Wiber.Testing;
 using static Microsoft.Playwright.Assertions;
@@ -56,12 +55,50 @@ public sealed class SecurePageTests(DashboardFixture fixture, SecurePageTests.Fi
     }
 
     [BrowserFact]
-    public async Task Who_may_only_read_gets_no_page()
+    public async Task A_limited_token_finds_all_of_its_topics_and_nothing_else()
     {
-        IPage page = await _browser!.NewPageAsync(LogIn(secure.Security.Tokens[ApiRole.Read]));
-        await _browser.GoAsync(page, "cluster");
-        await Expect(page.Locator("body")).ToContainTextAsync("forbidden");
-        await Expect(page.GetByRole(AriaRole.Button)).ToHaveCountAsync(0);
+        WiberClient client = secure.Cluster.Client;
+        await Task.WhenAll(Enumerable.Range(0, 501).Select(i => client.CreateTopicAsync(new NewTopic { Topic = $"shop.{i:000}" })));
+        await client.PublishAsync("payroll", OutgoingMessage.Text("private"));
+        TokenChange created = await client.CreateTokenAsync(new NewToken { Name = "shop", Role = "read", Topics = ["shop.*"] });
+        try
+        {
+            IPage page = await _browser!.OpenAsync("topics?filter=500", LogIn(created.Token!));
+            await Expect(page.Locator("#section-topics tbody .name")).ToHaveTextAsync(["shop.500"]);
+            await page.GetByText("1 of 501 topics").WaitForAsync();
+            await Expect(page.Locator(".fact-token")).ToContainTextAsync("shop");
+            await Expect(page.GetByRole(AriaRole.Link, new() { Name = "Logs" })).ToHaveCountAsync(0);
+            Assert.Empty(_browser.Complaints);
+
+            foreach (string section in (string[])["logs", "clients"])
+            {
+                await page.EvaluateAsync($"location.hash = '#{section}'");
+                await Expect(page.Locator($"#section-{section}")).ToContainTextAsync("log in with an unrestricted admin token");
+            }
+
+            await AssertForbiddenAsync(created.Token!);
+        }
+        finally
+        {
+            await client.RevokeTokenAsync("shop");
+        }
+    }
+
+    private async Task AssertForbiddenAsync(string token)
+    {
+        string[] routes =
+        [
+            "GET /v1/topics/payroll/messages", "GET /cluster/dead-letters/payroll", "GET /dm/payroll/history", "POST /dm/shop.000",
+            "DELETE /v1/topics/shop.000", "GET /ws/node/n1/logs", "POST /cluster/start", "POST /cluster/stop", "POST /cluster/node/n1/resume",
+        ];
+        using var http = new HttpClient { BaseAddress = secure.Address, DefaultRequestHeaders = { Authorization = new("Bearer", token) } };
+        foreach (string[] route in routes.Select(each => each.Split(' ')))
+        {
+            using var request = new HttpRequestMessage(new HttpMethod(route[0]), route[1]);
+            request.Content = route[0] == "POST" ? new StringContent("""{"message":"x"}""", null, "application/json") : null;
+            using HttpResponseMessage response = await http.SendAsync(request);
+            Assert.Equal((route[1], 403), (route[1], (int)response.StatusCode));
+        }
     }
 
     private static BrowserNewContextOptions LogIn(string token) =>

@@ -90,6 +90,11 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
 
         AssertPrivate(Path.Combine(Data, "n1"));
 
+        string worker = await SucceedAsync(null, "worker", "install", "w", "chat", "--queue", "q", "--", "cmd", "/c", "exit 0");
+        Assert.Matches(@"w +running +NT SERVICE\\wiber-worker-w", worker);
+        await SucceedAsync(null, "jobs", "wait", "q", "chat@0");
+        await SucceedAsync(null, "worker", "uninstall", "w");
+
         await SucceedAsync(null, "restart", "n1");
         Assert.Equal(["n1 wiber@n1 RUNNING"], LinesOf(await SucceedAsync(null, "service", "status", "n1")));
 

@@ -1,6 +1,8 @@
 using System.Globalization;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Tui.Monitor.Keys;
+using Wiber.Tui.Monitor.Pages;
 using Wiber.Tui.Monitor.State;
 
 namespace Wiber.Tui.Monitor.Actions;
@@ -43,6 +45,25 @@ internal static class CommandTexts
             $"curl -fsSL {node.Url.GetLeftPart(UriPartial.Authority)}/v1/leader -d '{{\"node\":\"{node.Id}\"}}'",
             Cmdlet(cluster, $"Move-WiberLeader {node.Id}")),
     };
+
+    public static CommandText Steer(ClusterFacts cluster, MonitorCommand command, QueueJob job)
+    {
+        (string verb, string cmdlet) = command == MonitorCommand.CancelJob ? ("cancel", "Stop") : ("retry", "Restart");
+        return Text(
+            cluster,
+            $"wiber jobs {verb} {ShellQuote.Sh(job.Queue)} {ShellQuote.Sh(JobsPage.NameOf(job))}",
+            $"{cmdlet}-WiberJob {ShellQuote.PowerShell(job.Queue)} -Topic {ShellQuote.PowerShell(job.Topic)} "
+                + $"-Partition {job.Partition} -Offset {job.Offset}");
+    }
+
+    public static CommandText Jobs(ClusterFacts cluster, JobsPage jobs)
+    {
+        var filter = new MessageFilter { Key = jobs.Key, Id = jobs.Id };
+        return Text(
+            cluster,
+            $"wiber jobs {ShellQuote.Sh(jobs.Queue.Group)}{(jobs.State is null ? "" : $" --state {jobs.State}")}{Options(filter)}",
+            $"Get-WiberJob {ShellQuote.PowerShell(jobs.Queue.Group)}{(jobs.State is null ? "" : $" -State {jobs.State}")}{Parameters(filter)}");
+    }
 
     public static CommandText StartAll(ClusterFacts cluster) => Text(cluster, "wiber up", "Start-WiberCluster");
 

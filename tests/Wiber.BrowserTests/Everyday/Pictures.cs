@@ -28,6 +28,12 @@ internal static class Pictures
         });
         await TakeAsync("gateway-messages.png", $"messages/{EverydayCluster.Orders}", new() { ViewportSize = new() { Width = 1280, Height = 720 } });
         await TakeAsync("gateway-dark.png", "topics?sort=-messages", new() { ViewportSize = Desk, ColorScheme = ColorScheme.Dark });
+        if ((await cluster.Client.GetGroupsAsync()).All(group => group.Group != "import"))
+        {
+            await FailingQueue.CreateAsync(cluster.Client, "import", "rows");
+        }
+
+        await TakeAsync("gateway-jobs.png", "groups/import", new() { ViewportSize = Desk });
         ClusterStatus status = await cluster.Client.GetClusterStatusAsync();
         Uri leader = cluster.AddressOf(status.Leader!);
         await TakeAsync("gateway-consensus.png", "consensus", new() { ViewportSize = Desk }, isWhole: true, () => cluster.Client.IsolateAsync(leader));

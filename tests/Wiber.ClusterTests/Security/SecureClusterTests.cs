@@ -212,7 +212,7 @@ public sealed class SecureClusterTests(SecureClusterFixture fixture) : IClassFix
     }
 
     [Fact]
-    public async Task The_gateway_serves_a_secure_cluster_to_whoever_shows_an_admins_token()
+    public async Task The_gateway_serves_each_token_within_its_rights()
     {
         var options = new GatewayOptions
         {
@@ -274,7 +274,7 @@ public sealed class SecureClusterTests(SecureClusterFixture fixture) : IClassFix
     private static async Task<(int Status, string? Asks)> AskGatewayAsync(GatewayHost gateway, string? authorization)
     {
         using var http = new HttpClient { BaseAddress = gateway.Address };
-        using var request = new HttpRequestMessage(HttpMethod.Get, "/v1/status");
+        using var request = new HttpRequestMessage(HttpMethod.Get, "/v1/clients");
         request.Headers.TryAddWithoutValidation("Authorization", authorization);
         using HttpResponseMessage answer = await http.SendAsync(request);
         return ((int)answer.StatusCode, answer.Headers.WwwAuthenticate.FirstOrDefault()?.Scheme);

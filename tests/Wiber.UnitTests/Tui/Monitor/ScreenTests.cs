@@ -52,6 +52,9 @@ public sealed class ScreenTests
             cluster.State.LatestRequest,
             [SampleCluster.Queue("render")],
             new Message { Topic = "orders", Partition = 0, Offset = 10, Timestamp = cluster.State.Now.AddSeconds(-125) })),
+        ["jobs"] = cluster => JobListTests.Open(cluster),
+        ["job"] = cluster => JobListTests.Open(cluster).Press(KeyCode.Enter),
+        ["job-cancel"] = cluster => JobListTests.Open(cluster).Press('x'),
         ["events"] = cluster => cluster.Press('e'),
         ["zoomed-and-filtered"] = cluster => cluster.Press('3', KeyCode.Enter, 'f').Write("leader").Press('T', '/').Write("n1"),
         ["cut-lines"] = cluster => cluster

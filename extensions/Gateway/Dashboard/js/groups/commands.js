@@ -57,7 +57,7 @@ export function jobCommands(queue, { state, key, id }) {
   return {
     'List these jobs': {
       curl: curl('GET', path`/v1/groups/${queue}/jobs` + query({ state, key, id })),
-      console: withOptions(`wiber jobs list ${sh(queue)}`, sh, [['--state', state], ['--key', key], ['--id', id]]),
+      console: withOptions(`wiber jobs ${sh(queue)}`, sh, [['--state', state], ['--key', key], ['--id', id]]),
       powerShell: withOptions(`Get-WiberJob ${powerShell(queue)}`, powerShell, [['-State', state], ['-Key', key], ['-Id', id]]),
     },
   };

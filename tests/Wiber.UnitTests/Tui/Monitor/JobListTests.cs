@@ -1,0 +1,72 @@
+using Wiber.Client.Api.Groups;
+using Wiber.Tui.Monitor.Actions;
+using Wiber.Tui.Monitor.Events;
+using Wiber.Tui.Monitor.Keys;
+using Wiber.Tui.Monitor.Pages;
+
+namespace Wiber.UnitTests.Tui.Monitor;
+
+/// <summary>Goal: the monitor acts on exactly the job that the user chose. Method: keys and responses in, effects out.</summary>
+public sealed class JobListTests
+{
+    private static readonly GroupDescription Queue = SampleCluster.Queue("render") with
+    {
+        Paused = false,
+        Jobs = new QueueJobs { Waiting = 110, Running = 1, Retrying = 1, Dead = 0, Done = 10, Failing = true },
+    };
+
+    [Fact]
+    public void A_confirmation_applies_to_its_job_after_the_rows_have_moved()
+    {
+        SampleCluster cluster = Open(SampleCluster.Running()).Happen(new MonitorEvent.Ticked()).Press('x', 'y');
+        Assert.Empty(cluster.Effects.OfType<Effect.SteerJob>());
+
+        Load(cluster, "done", "running").Read().Press('y');
+
+        Effect.SteerJob steer = Assert.Single(cluster.Effects.OfType<Effect.SteerJob>());
+        Assert.Equal((MonitorCommand.CancelJob, 10L), (steer.Command, steer.Job.Offset));
+        Assert.Equal(11, Assert.IsType<JobsPage>(cluster.State.Top).Chosen!.Offset);
+    }
+
+    [Theory]
+    [InlineData(false, "r", 1)]
+    [InlineData(false, "jr", 0)]
+    [InlineData(false, "jx", 1)]
+    [InlineData(false, "nx", 0)]
+    [InlineData(true, "rx", 0)]
+    public void A_key_acts_only_on_a_visible_job_that_allows_it(bool isReadOnly, string keys, int actions) => Assert.Equal(
+        actions,
+        Open(SampleCluster.Running(asksFirst: false, isReadOnly)).Press([.. keys.Select(key => (KeyStroke)key)])
+            .Effects.OfType<Effect.SteerJob>().Count());
+
+    [Fact]
+    public void The_leader_pages_and_searches_and_a_refresh_waits_for_it()
+    {
+        SampleCluster cluster = Open(SampleCluster.Running()).Press('n', KeyCode.Tab, '/').Write("key=a b").Happen(new MonitorEvent.Ticked());
+
+        Assert.Equal(
+            ["||", "||more", "running||", "running|a b|"],
+            cluster.Effects.OfType<Effect.LoadJobs>().Select(load => $"{load.State}|{load.Key}|{load.After}"));
+    }
+
+    internal static SampleCluster Open(SampleCluster cluster) => Load(
+        cluster.Press('g').Happen(new MonitorEvent.GroupsLoaded(cluster.State.LatestRequest, [Queue])).Press('J'), "retrying", "running", "waiting");
+
+    private static SampleCluster Load(SampleCluster cluster, params string[] states)
+    {
+        IEnumerable<QueueJob> jobs = states.Select((state, i) => new QueueJob
+        {
+            Queue = "render",
+            Topic = "videos",
+            Offset = 10 + i,
+            State = state,
+            Preview = $"clip-{i}.mp4",
+            Attempts = state == "retrying" ? 5 : state == "running" ? 1 : 0,
+            Worker = state == "waiting" ? null : "gpu-1",
+            NextRetry = state == "retrying" ? cluster.Now.AddSeconds(16) : null,
+            LastError = state == "retrying" ? "exit code 1: unknown codec\nin stream 2" : null,
+        });
+        var page = new JobPage { Jobs = [.. jobs.Where(job => job.State != "done")], Next = "more" };
+        return cluster.Happen(new MonitorEvent.JobsLoaded(cluster.State.LatestRequest, Queue, page));
+    }
+}

@@ -1,0 +1,131 @@
+using System.CommandLine;
+using System.Runtime.Versioning;
+using Wiber.Client;
+using Wiber.Tui.CommandLine;
+using Wiber.Tui.Terminal;
+using Wiber.Tui.Verbs;
+using Wiber.Tui.Workers;
+using Wiber.UnitTests.Client.Processes;
+using Wiber.UnitTests.Client.Setup;
+
+namespace Wiber.UnitTests.Tui;
+
+/// <summary>
+/// Goal: a worker becomes a service that has its token, and stops only after its shutdown grace. Method: a
+/// <see cref="FakeSystem"/>, and a script in place of the CLI. The guest suite uses the real systemd.
+/// </summary>
+[UnsupportedOSPlatform("windows")]
+public sealed class WorkerServiceTests
+{
+    [RootFact]
+    public async Task A_worker_is_installed_replaced_and_removed()
+    {
+        using var system = new FakeSystem();
+        var installer = new WorkerInstaller(new SystemdWorkers(system.SystemPlace));
+        var files = new WorkerFiles($"{system.SystemPlace.Programs}/wiber-worker-render");
+        WorkerRequest request = CreateRequest(system, "") with { Account = "ana", Token = "secret" };
+        system.SystemPlace.Write("wiber@n1.service", "");
+
+        await Assert.ThrowsAsync<SetupException>(() => installer.InstallAsync("render", request, default));
+        system.WriteTool("id", "");
+        await Assert.ThrowsAsync<SetupException>(() => installer.InstallAsync("a b", request, default));
+        Assert.Empty(installer.ListNames());
+        await installer.InstallAsync("render", request, default);
+
+        string[] unit = await File.ReadAllLinesAsync($"{system.SystemPlace.Folder}/{files.Service}.service");
+        Assert.Empty(((string[])["User=ana", "KillMode=mixed", "After=network-online.target wiber@n1.service"]).Except(unit));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(files.Token));
+        Assert.Equal([$"-h -- ana {files.Token}"], system.CallsOf("chown"));
+        Assert.DoesNotContain("secret", await File.ReadAllTextAsync(files.Definition), StringComparison.Ordinal);
+
+        await installer.InstallAsync("render", request with { Account = null, Token = null }, default);
+        Assert.Equal("ana", (await installer.FindAsync("render", default))!.Account);
+        Assert.False(File.Exists(files.Token));
+
+        Assert.True(await installer.UninstallAsync("render", default));
+        Assert.Empty(installer.ListNames());
+        Assert.False(await installer.UninstallAsync("render", default));
+    }
+
+    [LinuxFact]
+    public async Task A_worker_in_a_crash_loop_has_failed_and_its_installation_shows_the_log()
+    {
+        using var system = new FakeSystem();
+        system.WriteTool("systemctl", @"printf 'ActiveState=activating\nResult=success\nNRestarts=3\n'; [ $2 != restart ]");
+        system.WriteTool("journalctl", "echo no such queue");
+        var installer = new WorkerInstaller(new SystemdWorkers(system.UserPlace));
+
+        SetupException error = await Assert.ThrowsAsync<SetupException>(() => installer.InstallAsync("w", CreateRequest(system, ""), default));
+
+        Assert.EndsWith("no such queue", error.Message, StringComparison.Ordinal);
+        Assert.Equal("failed", (await installer.FindAsync("w", default))!.State);
+    }
+
+    [LinuxFact]
+    public async Task The_stop_timeout_follows_the_grace_that_the_worker_reports()
+    {
+        using var system = new FakeSystem();
+        using var stop = new CancellationTokenSource();
+        var grace = TimeSpan.FromHours(2);
+        string report = string.Concat(BitConverter.GetBytes(grace.Ticks).Select(each => $"\\x{each:x2}"));
+        WorkerFiles files = await InstallAsync(
+            system, $"set $WIBER_SERVICE_LINK; printf '{report}' >&$1; cat <&$2; echo $WIBER_CONFIG $(< $WIBER_TOKEN_FILE) > $0.stopped");
+        TimeSpan? timeout = null;
+        var host = new WorkerHost(files, _ => { }) { OnReady = stop.Cancel, OnStopping = time => timeout = time };
+
+        Assert.Equal(0, await host.RunAsync(stop.Token).WaitAsync(TimeSpan.FromMinutes(2)));
+
+        Assert.Equal(grace + WorkerHost.StopMargin, timeout);
+        Assert.Equal("http://127.0.0.1:1 secret\n", await File.ReadAllTextAsync($"{files.Programs}/wiber.stopped"));
+    }
+
+    [LinuxFact]
+    public async Task A_worker_that_exits_by_itself_has_failed()
+    {
+        using var system = new FakeSystem();
+        var host = new WorkerHost(await InstallAsync(system, "exit 0"), _ => { }) { OnReady = () => Assert.Fail("it never joined") };
+
+        Assert.Equal(1, await host.RunAsync(default));
+    }
+
+    [LinuxFact]
+    public void A_full_log_replaces_its_predecessor()
+    {
+        using var system = new FakeSystem();
+        var log = new WorkerLog($"{system.Root}/log", bytesMax: 30);
+
+        Array.ForEach(["a", "b", "c", "d", "e"], log.Write);
+
+        Assert.Equal("cd", string.Concat(File.ReadLines($"{system.Root}/log.1").Select(line => line[^1])));
+        Assert.EndsWith("Z e", log.ReadEnd(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_service_runs_the_same_arguments_without_those_of_the_installation()
+    {
+        RootCommand root = WiberCommandLine.Create(new CommandStreams { Input = Stream.Null, Output = TextWriter.Null, Error = TextWriter.Null });
+
+        string[] run = WorkerInstallVerb.ListRunArguments(
+            root.Parse("--json worker install w videos --user -g g --pause=2s --token-file t -c c -- render --user"));
+
+        Assert.Equal("run --group g --pause 2s --json -- videos render --user", string.Join(' ', run));
+        Assert.Empty(root.Parse(run).Errors);
+        Assert.NotEmpty(root.Parse("worker install w videos -- render").Errors);
+    }
+
+    /// <summary>Bash runs the script, because a file that was just written cannot be executed while another test forks.</summary>
+    private static async Task<WorkerFiles> InstallAsync(FakeSystem system, string script)
+    {
+        var files = new WorkerFiles($"{system.UserPlace.Programs}/wiber-worker-w");
+        WorkerRequest request = CreateRequest(system, script);
+        await new WorkerInstaller(new SystemdWorkers(system.UserPlace)).InstallAsync(
+            "w", request with { Arguments = ["/bin/bash", $"{files.Programs}/wiber"], Script = ("w.ps1", request.Cli), Token = "secret" }, default);
+        return files;
+    }
+
+    private static WorkerRequest CreateRequest(FakeSystem system, string script)
+    {
+        File.WriteAllText($"{system.Root}/wiber", script);
+        return new WorkerRequest($"{system.Root}/wiber", "http://127.0.0.1:1", ["run"]);
+    }
+}
