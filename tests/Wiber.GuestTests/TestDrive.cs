@@ -25,12 +25,26 @@ internal sealed record TestDrive(string Path, string Version, string NextVersion
         Array.ForEach(ContainerSources, name => File.Copy(LocalMachine.InRepo(name), $"{files}/source/{name}"));
         await LocalMachine.RunAsync("cp", "-rL", programs, $"{files}/programs");
         await LocalMachine.RunAsync("cp", "-r", LocalMachine.InSuite("Tools"), $"{files}/tools");
+        await AddPowerShellAsync(files);
         drive.WriteArchive(files, drive.Version);
         drive.WriteArchive(files, drive.NextVersion);
         await LocalMachine.RunAsync("chmod", "-R", "a+rX", files);
         await LocalMachine.RunAsync("mke2fs", "-q", "-t", "ext4", "-O", "^has_journal", "-d", files, drive.Path, "1G");
         Directory.Delete(files, recursive: true);
         return drive;
+    }
+
+    /// <summary>Adds a self-contained PowerShell and the module, if they exist. Only <see cref="WorkerTests"/> needs them.</summary>
+    private static async Task AddPowerShellAsync(string files)
+    {
+        string pwsh = Environment.GetEnvironmentVariable("WIBER_PWSH") ?? LocalMachine.InRepo("out/tools/powershell/bin/pwsh");
+        string module = Environment.GetEnvironmentVariable("WIBER_MODULE") ?? LocalMachine.InRepo("out/packages/cmdlets/Wiber");
+        if (File.Exists(pwsh) && Directory.Exists(module))
+        {
+            await LocalMachine.RunAsync("cp", "-r", await LocalMachine.RunAsync(pwsh, "-NoProfile", "-Command", "$PSHOME"), $"{files}/powershell");
+            Directory.CreateDirectory($"{files}/modules");
+            await LocalMachine.RunAsync("cp", "-r", module, $"{files}/modules/Wiber");
+        }
     }
 
     /// <summary>Has the layout of the server archive of deploy/packages.proj, but no compression, which is slow under emulation.</summary>
