@@ -197,7 +197,11 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
             SessionTimeout = (TimeSpan)SessionTimeout,
             OnFailure = failures.Add,
             OnNoPartitions = idle.Raise,
-            OnStall = reason => failures.Stall = reason,
+            OnStall = reason =>
+            {
+                failures.Stall = reason;
+                WorkerSession.Log($"wiber: {consumers}: {reason ?? "the consumer has recovered"}");
+            },
             Retry = new RetryOptions
             {
                 Attempts = Attempts,

@@ -46,6 +46,7 @@ internal sealed class HandlerLog
             Offset = message.Offset,
             Text = Truncate(Describe(PSObject.AsPSObject(value))),
         };
+        WorkerSession.Log(entry.Text);
         lock (_entries)
         {
             if (_entries.Count == EntriesMax)

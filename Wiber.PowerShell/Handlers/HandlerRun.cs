@@ -62,6 +62,10 @@ internal sealed class HandlerRun
 
     public string Topic { get; }
 
+    public TimeSpan ShutdownGrace => _settings.ShutdownGrace;
+
+    public Task Completion => _handling;
+
     /// <summary>The warning that the handler has no partition.</summary>
     public required PendingWarning Idle { get; init; }
 
@@ -185,6 +189,7 @@ internal sealed class HandlerFailures
 
     public void Add(MessageFailure failure)
     {
+        WorkerSession.Log($"wiber: {failure.Message.Topic}[{failure.Message.Partition}]@{failure.Message.Offset} failed: {failure.Reason}");
         _lastReason = failure.Reason;
         Interlocked.Increment(ref _count);
         Interlocked.Add(ref _deadLetters, failure.DeadLetter is null ? 0 : 1);

@@ -4,6 +4,7 @@ using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
+using Wiber.Client.Services;
 using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Handlers;
@@ -133,7 +134,8 @@ internal static class RunVerb
             using WiberClient client = await context.ConnectAsync();
             await using GroupConsumer consumer = await GroupConsumer.JoinAsync(
                 client, groupName, options, context.CancellationToken);
-            context.Error.WriteLine($"wiber: {ConsumerArguments.Describe(consumer, options)}; press Ctrl+C to stop");
+            context.Error.WriteLine($"wiber: {ConsumerArguments.Describe(consumer, options)}{(ServiceLink.IsOpen ? "" : "; press Ctrl+C to stop")}");
+            ServiceLink.ReportReady(grace);
             ReplySender? replies = arguments.GetValue(reply)
                 ? new ReplySender(client, handler, context.Error, work.Abort)
                 : null;
