@@ -45,9 +45,9 @@ internal sealed record AttemptError(string Reason, Exception? Exception = null)
         ? $"{Reason[..Math.Min(Reason.Length, ReasonCharsMax)]}\n{detail}"
         : Reason;
 
-    /// <summary>Returns the reason, and why the node could not store the dead letter.</summary>
+    /// <summary>Returns the reason, and why the dead-letter topic rejects the message.</summary>
     public string Describe(string? deadLetterError) =>
-        deadLetterError is null ? Reason : $"{Reason}; its dead letter was rejected: {deadLetterError}";
+        deadLetterError is null ? Reason : $"{Reason}; the dead-letter topic is unusable: {deadLetterError}";
 
     /// <summary>Attaches the lines that follow the reason in a job's last error.</summary>
     public static Exception WithDetail(Exception error, string detail)

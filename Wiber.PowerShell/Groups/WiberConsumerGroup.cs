@@ -45,9 +45,6 @@ public sealed class WiberConsumerGroup
     /// <summary>The jobs of a queue that were cancelled or deleted; null for other groups.</summary>
     public long? Cancelled => _group.Jobs?.Cancelled;
 
-    /// <summary>The messages that retention removed before they were finished.</summary>
-    public long? Expired => _group.Jobs?.Expired;
-
     /// <summary>The limit of a queue's running jobs, or null. See Set-WiberConsumerGroup.</summary>
     public int? MaxRunning => _group.Jobs?.MaxRunning;
 

@@ -276,7 +276,7 @@ public sealed class QueueWorkerTests(SingleNode node) : IClassFixture<SingleNode
         _ = worker.HandleAsync((job, _) => job.Offset == 0 ? throw new IOException("no") : RecordAsync(job), _deadline.Token);
 
         await WaitAsync(() => !_finished.IsEmpty, "the second job");
-        Assert.Contains("its dead letter was rejected", _failures.First().Reason, StringComparison.Ordinal);
+        Assert.Contains("the dead-letter topic is unusable", _failures.First().Reason, StringComparison.Ordinal);
     }
 
     private static string[] Numbers(int count) => [.. Enumerable.Range(0, count).Select(number => $"{number}")];
