@@ -55,7 +55,7 @@ internal sealed class KafkaPort : IAsyncDisposable
             new GroupOffsetsAnswer(node.Broker, _coordinator, proposer),
             new GroupsAnswer(node.Broker.Groups, _coordinator, proposer, cluster.FindCoordinatorAsync));
         AddTransactions(router, node, cluster, new GroupOffsetsAnswer(node.Broker, _coordinator, proposer));
-        AddConsumerProtocol(router, node);
+        AddConsumerProtocol(router, node, logger);
         Meters = [.. router.Apis.Select(api => api.Meter)];
         Connections = new ConnectionServer(node, client => new KafkaSession(client, node, gate, router, eviction, logger));
     }
@@ -126,9 +126,9 @@ internal sealed class KafkaPort : IAsyncDisposable
             ListTransactionsRequest.ApiKey, (0, 1), ClientAction.DescribeCluster, tools.ListAsync);
     }
 
-    private void AddConsumerProtocol(KafkaRouter router, NodeContext node)
+    private void AddConsumerProtocol(KafkaRouter router, NodeContext node, ILogger logger)
     {
-        var heartbeats = new ConsumerHeartbeatHandler(node, _coordinator);
+        var heartbeats = new ConsumerHeartbeatHandler(node, _coordinator, logger);
         var descriptions = new ConsumerDescribeHandler(node.Broker.Groups, _coordinator);
         router.Add<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>(
             ConsumerGroupHeartbeatRequest.ApiKey, (0, 1), ClientAction.Consume, heartbeats.HandleAsync);

@@ -20,6 +20,7 @@ internal sealed class ConsumerGroup(string name)
     private readonly Dictionary<string, int> _subscriberCounts = new(StringComparer.Ordinal);
     private readonly Dictionary<TopicPartition, PartitionOwnership> _ownerships = [];
     private readonly Dictionary<TopicPartition, CommittedOffset> _offsets = [];
+    private Dictionary<string, GroupMember>? _byKafkaId;
 
     public string Name { get; } = name;
 
@@ -55,7 +56,7 @@ internal sealed class ConsumerGroup(string name)
     public bool ExcludesKafka => _members.Count > 0 || HasJobs || IsPaused;
 
     /// <summary>Whether the <see cref="Members"/> are KIP-848 consumers.</summary>
-    public bool HasKafkaMembers => _members.Count > 0 && _members.Values.First().Kafka is not null;
+    public bool HasKafkaMembers => _byKafkaId is { Count: > 0 };
 
     /// <summary>Whether the current or the last members are KIP-848 consumers.</summary>
     public bool UsesConsumerProtocol => HasKafkaMembers || Classic is { IsVacated: true };
@@ -86,9 +87,11 @@ internal sealed class ConsumerGroup(string name)
     public GroupMember? FindMember(string member) => _members.GetValueOrDefault(member);
 
     /// <summary>Finds a KIP-848 member by its instance id, or by its member id if no instance id is specified.</summary>
-    public GroupMember? FindKafkaMember(string id, string? instanceId = null) => _members.Values.FirstOrDefault(
-        member =>
-            string.IsNullOrEmpty(instanceId) ? member.Kafka?.Profile.Id == id : member.Kafka?.Profile.InstanceId == instanceId);
+    public GroupMember? FindKafkaMember(string id, string? instanceId = null) =>
+        string.IsNullOrEmpty(instanceId) ? _byKafkaId?.GetValueOrDefault(id)
+        : FindMember(new KafkaProfile(id, instanceId).MemberName) is { Kafka: { } kafka } member
+            && kafka.Profile.InstanceId == instanceId ? member
+        : null;
 
     public PartitionOwnership? FindOwnership(TopicPartition partition) =>
         _ownerships.TryGetValue(partition, out PartitionOwnership ownership) ? ownership : null;
@@ -102,6 +105,10 @@ internal sealed class ConsumerGroup(string name)
         RemoveMember(member.Name);
         _members.Add(member.Name, member);
         CountSubscriptions(member, 1);
+        if (member.Kafka is { } kafka)
+        {
+            (_byKafkaId ??= new(StringComparer.Ordinal))[kafka.Profile.Id] = member;
+        }
     }
 
     public void RemoveMember(string member)
@@ -109,6 +116,7 @@ internal sealed class ConsumerGroup(string name)
         if (_members.Remove(member, out GroupMember? removed))
         {
             CountSubscriptions(removed, -1);
+            _byKafkaId?.Remove(removed.Kafka?.Profile.Id ?? "");
         }
     }
 

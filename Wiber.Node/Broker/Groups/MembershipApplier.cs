@@ -80,6 +80,11 @@ internal sealed class MembershipApplier(GroupStep step)
             return refusal;
         }
 
+        if (edit.Group.HasKafkaMembers)
+        {
+            return GroupStep.Refuse(command, GroupStatus.OtherKind);
+        }
+
         foreach (TopicPartition partition in command.Partitions)
         {
             if (edit.Group.FindOwnership(partition) is { IsRevoking: true } ownership

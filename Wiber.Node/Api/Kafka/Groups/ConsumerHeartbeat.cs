@@ -14,7 +14,7 @@ internal static class ConsumerHeartbeat
     /// <summary>From this version on, the consumer generates its member id (KIP-1082).</summary>
     private const short OwnIdVersion = 1;
 
-    /// <exception cref="KafkaException">The request is invalid, or names a topic that the caller may not see.</exception>
+    /// <exception cref="KafkaException">The request is invalid, or names a topic that the caller may not read.</exception>
     public static void Validate(ConsumerGroupHeartbeatRequest request, KafkaCall call)
     {
         if (FindProblem(request, call.Version) is { } problem)
@@ -29,11 +29,11 @@ internal static class ConsumerHeartbeat
                 $"unknown group.remote.assignor \"{request.ServerAssignor}\"; use uniform or range");
         }
 
-        if (request.SubscribedTopicNames?.FirstOrDefault(
-            topic => call.Authorize(ClientAction.DescribeTopic, topic) != KafkaError.None)
-            is { } denied)
+        // Kafka requires only Describe, but here a subscriber can hold back retention.
+        bool IsDenied(string topic) => call.Authorize(ClientAction.ReadTopic, topic) != KafkaError.None;
+        if (request.SubscribedTopicNames?.FirstOrDefault(IsDenied) is { } denied)
         {
-            throw new KafkaException(KafkaError.TopicAuthorizationFailed, $"the token has no rights on topic \"{denied}\"");
+            throw new KafkaException(KafkaError.TopicAuthorizationFailed, $"the token may not read topic \"{denied}\"");
         }
     }
 

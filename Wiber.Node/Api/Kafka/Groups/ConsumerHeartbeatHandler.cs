@@ -12,7 +12,7 @@ namespace Wiber.Node.Api.Kafka.Groups;
 /// Serves ConsumerGroupHeartbeat (KIP-848). Its consumers are members of Wiber's own groups, so their assignments are replicated
 /// and <see cref="GroupSessions"/> expires them.
 /// </summary>
-internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinator coordinator)
+internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinator coordinator, ILogger logger)
 {
     /// <summary>Kafka's default for <c>group.consumer.session.timeout.ms</c>.</summary>
     private const int SessionTimeoutMs = 45_000;
@@ -21,11 +21,14 @@ internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinato
     private const int IntervalMs = 1_000;
 
     private const int HeartbeatsPerSessionMin = 3;
+    private const int WaitLogIntervalMs = 60_000;
 
     private readonly TopicPatterns _patterns = new(node.Broker);
 
-    // A member that makes progress gets a new state object, which discards its deadline.
-    private readonly ConditionalWeakTable<KafkaMember, StrongBox<long>> _revocationDeadlinesMs = [];
+    // A member that makes progress gets a new list of announced partitions, which discards its deadline.
+    private readonly ConditionalWeakTable<object, StrongBox<long>> _revocationDeadlinesMs = [];
+
+    private long _waitLogDueMs;
 
     private ConsumerGroups Groups => node.Broker.Groups;
 
@@ -126,6 +129,7 @@ internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinato
         HeartbeatPreview preview = Groups.Preview(command);
         if (preview.Problem is { } problem)
         {
+            LogIfWaiting(problem, group);
             throw Reject(problem, group);
         }
 
@@ -183,10 +187,21 @@ internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinato
             ]);
     }
 
+    /// <summary>librdkafka retries such a join without reporting it.</summary>
+    private void LogIfWaiting(GroupStatus problem, string group)
+    {
+        if (problem == GroupStatus.GroupActive && Environment.TickCount64 >= Volatile.Read(ref _waitLogDueMs))
+        {
+            Volatile.Write(ref _waitLogDueMs, Environment.TickCount64 + WaitLogIntervalMs);
+            logger.LogWarning("GROUP -> a KIP-848 consumer waits until the classic members of group {Group} have left", group);
+        }
+    }
+
     private bool IsOverdue(KafkaMember member)
     {
         long nowMs = Environment.TickCount64;
-        return nowMs > _revocationDeadlinesMs.GetValue(member, _ => new(nowMs + member.Profile.RebalanceTimeoutMs)).Value;
+        return nowMs > _revocationDeadlinesMs.GetValue(member.Announced, _ => new(nowMs + member.Profile.RebalanceTimeoutMs))
+            .Value;
     }
 
     private Task<ApplyOutcome> RemoveAsync(string group, GroupMember member, KafkaCall call) =>

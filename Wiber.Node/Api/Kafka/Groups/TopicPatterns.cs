@@ -14,7 +14,7 @@ internal sealed class TopicPatterns(MessageBroker broker)
 {
     private readonly ConditionalWeakTable<KafkaProfile, Resolution> _cache = [];
 
-    /// <summary>The named topics and the matching ones that the caller may see, in ordinal order.</summary>
+    /// <summary>The named topics and the matching ones that the caller may read, in ordinal order.</summary>
     /// <exception cref="KafkaException">The expression is invalid, or matches too many topics.</exception>
     public IReadOnlyList<string> Resolve(KafkaProfile profile, Caller caller)
     {
@@ -40,13 +40,20 @@ internal sealed class TopicPatterns(MessageBroker broker)
 
     private string[] Match(KafkaProfile profile, Caller caller)
     {
+        if (profile.Pattern.Contains("[[:", StringComparison.Ordinal))
+        {
+            throw new KafkaException(
+                KafkaError.InvalidRegularExpression, "classes such as [[:digit:]] are not supported; use ranges such as [0-9]");
+        }
+
         // Like Kafka's RE2, this engine takes linear time. The static method shares one automaton among the members of a group.
         string whole = $"^(?:{profile.Pattern})$";
         bool IsMatch(string topic) => Regex.IsMatch(topic, whole, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
 
         try
         {
-            // Validates the expression even if there are no topics.
+            // The wrapper could balance parentheses, and there may be no topic to match.
+            _ = new Regex(profile.Pattern);
             _ = IsMatch("");
         }
         catch (Exception exception) when (exception is ArgumentException or NotSupportedException)
@@ -59,7 +66,7 @@ internal sealed class TopicPatterns(MessageBroker broker)
         return
         [
             .. broker.ListTopicNames()
-                .Where(topic => !Authorization.IsShared(topic) && caller.May(ClientAction.DescribeTopic, topic) && IsMatch(topic))
+                .Where(topic => !Authorization.IsShared(topic) && caller.May(ClientAction.ReadTopic, topic) && IsMatch(topic))
                 .Union(profile.TopicNames)
                 .Order(StringComparer.Ordinal),
         ];

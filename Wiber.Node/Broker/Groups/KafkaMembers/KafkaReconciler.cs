@@ -78,9 +78,14 @@ internal static class KafkaReconciler
 
         KafkaMember kafka = member.Kafka!;
         TopicPartition[] owned = FindOwned(edit.Group, member);
-        return holdsRevoked || command.Epoch == KafkaMember.AwayEpoch
-            ? kafka with { Announced = [.. kafka.Announced.Intersect(owned)] }
-            : kafka with { Epoch = edit.NextGeneration, PreviousEpoch = command.Epoch, Announced = owned };
+        if (!holdsRevoked && command.Epoch != KafkaMember.AwayEpoch)
+        {
+            return kafka with { Epoch = edit.NextGeneration, PreviousEpoch = command.Epoch, Announced = owned };
+        }
+
+        // An unchanged list keeps its identity, by which the leader tracks the rebalance timeout.
+        TopicPartition[] remaining = [.. kafka.Announced.Intersect(owned)];
+        return remaining.Length == kafka.Announced.Count ? kafka : kafka with { Announced = remaining };
     }
 
     private static TopicPartition[] FindOwned(ConsumerGroup group, GroupMember member) =>

@@ -123,8 +123,11 @@ public sealed class ConsumerProtocolTests(KafkaConformance kafka) : IClassFixtur
     public async Task An_invalid_join_creates_no_group()
     {
         var a = new WireConsumer(kafka, _group, "a") { Epoch = 1 };
-        Assert.Equal(KafkaError.InvalidRegularExpression, await a.JoinAsync(request => request.SubscribedTopicRegex = "[a"));
-        Assert.Equal(KafkaError.InvalidRegularExpression, await a.JoinAsync(request => request.SubscribedTopicRegex = @"(a)\1"));
+        foreach (string pattern in (string[])["[a", @"(a)\1", "a)|(b", "[[:digit:]]"])
+        {
+            Assert.Equal(KafkaError.InvalidRegularExpression, await a.JoinAsync(each => each.SubscribedTopicRegex = pattern));
+        }
+
         Assert.Equal(KafkaError.UnsupportedAssignor, await a.JoinAsync(request => request.ServerAssignor = "own"));
         Assert.Equal(KafkaError.InvalidRequest, await a.JoinAsync(request => request.SubscribedTopicNames = null));
         Assert.Equal(KafkaError.InvalidRequest, await a.JoinAsync(request => request.RackId = "\0"));
