@@ -112,6 +112,9 @@ internal static class ProblemWriter
         if (problem.Status == StatusCodes.Status401Unauthorized)
         {
             response.Headers.WWWAuthenticate = "Bearer";
+
+            // A program that leaks connections continues after its token is revoked, and no quota counts them then.
+            response.Headers.Connection = "close";
         }
 
         if (problem.Location is not null)

@@ -102,6 +102,15 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
     }
 
     [Fact]
+    public async Task A_rejected_token_keeps_no_connection()
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, "/v1/topics") { Headers = { Authorization = new("Bearer", "old") } };
+        using HttpResponseMessage response = await node.Http.SendAsync(request);
+
+        Assert.Equal((401, true), ((int)response.StatusCode, response.Headers.ConnectionClose));
+    }
+
+    [Fact]
     public async Task An_admins_topic_passes_to_its_first_publisher_and_owners_survive_a_restart()
     {
         using Team shop = await node.AddTeamAsync(("partitions", 3));
