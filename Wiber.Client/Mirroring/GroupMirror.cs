@@ -49,6 +49,11 @@ internal sealed class GroupMirror(MirrorContext context)
             context.Warn($"group {group.Group} is paused on the source but not on the target");
         }
 
+        if (group.Jobs?.MaxRunning is { } limit && onTarget?.Jobs?.MaxRunning is null)
+        {
+            context.Warn($"queue {group.Group} is limited to {limit} running jobs on the source but not on the target");
+        }
+
         if (group.Jobs is { } jobs
             && (jobs.Running + jobs.Retrying > 0 || group.Partitions.Any(each => each.Lag < each.EndOffset - each.Offset)))
         {

@@ -22,7 +22,7 @@ public sealed class QueueJob
     /// </summary>
     public required string State { get; init; }
 
-    /// <summary>Gets the ID that the producer assigned, or null.</summary>
+    /// <summary>Gets the message ID, or null if the message was removed.</summary>
     public string? Id { get; init; }
 
     /// <summary>Gets the message key as text, or null.</summary>

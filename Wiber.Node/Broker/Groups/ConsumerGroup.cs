@@ -176,7 +176,7 @@ internal readonly record struct GroupMode(bool IsPaused, bool IsQueue, long Dead
 /// <param name="Done">Jobs that succeeded.</param>
 /// <param name="Cancelled">Jobs that were cancelled, or whose messages were deleted or compacted away.</param>
 /// <param name="Expired">Messages that retention removed before the group, of any kind, had finished them.</param>
-/// <param name="FailureStreak">Failed attempts since a job last succeeded.</param>
+/// <param name="FailureStreak">Failed attempts since a job last succeeded. Those of a dead job count as one.</param>
 internal readonly record struct OutcomeTotals(long Done, long Cancelled, long Expired, long FailureStreak);
 
 /// <summary>A consumer in a group.</summary>

@@ -7,6 +7,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Node.Api.Groups.Queues;
@@ -104,8 +105,19 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
         }
 
         long scanOffset = reader.Read(queue => queue.FindScanOffset(from.Partition));
+        PartitionBounds bounds = broker.FindBounds(topic, from.Partition.Partition) ?? default;
         return ListInChunks(from, count, (queue, next) => queue.ListTracked(next, count)).TakeWhile(id => id.Offset < scanOffset)
-            .Concat(ListInLog(topic, from with { Offset = Math.Max(from.Offset, scanOffset) }));
+            .Concat(ListInLog(topic, from with { Offset = Math.Max(from.Offset, scanOffset) }).TakeWhile(id => id.Offset < bounds.EndOffset))
+            .Concat(ListBlocked(from, bounds));
+    }
+
+    /// <summary>The jobs that wait for an open transaction. Their messages cannot be read yet.</summary>
+    private static IEnumerable<JobId> ListBlocked(JobId from, PartitionBounds bounds)
+    {
+        for (long offset = Math.Max(from.Offset, bounds.EndOffset); offset < bounds.HighWatermark; offset++)
+        {
+            yield return from with { Offset = offset };
+        }
     }
 
     /// <summary>Each chunk is read under the lock of all groups.</summary>

@@ -101,7 +101,7 @@ internal sealed class JobReader(MessageBroker broker, string queue)
             _messages[new JobId(partition, stored.Offset)] = new JobMessage(
                 areLetters
                     ? MessageHeader.ToTexts(message.Headers.ToArray()).GetValueOrDefault(DeadLetterHeaders.Id)
-                    : SentBackMark.FindProducerId(message, topic),
+                    : SentBackMark.FindProducerId(message, topic) ?? stored.Place.ToString(),
                 message.Has(MessageFields.Key) ? message.Key.ToArray() : null,
                 new string(preview[..chars]),
                 stored.TimestampUs,

@@ -41,7 +41,8 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
         SteerAsync(context.Request, new SteerJobs(reader.Queue)
         {
             // In order, consecutive jobs share one record.
-            Cancelled = [.. jobs.Where(job => job.Status < JobStatus.Done).Select(job => job.Id).Order(JobId.Order)],
+            Cancelled =
+                [.. jobs.Where(job => job.Status is < JobStatus.Done or JobStatus.Dead).Select(job => job.Id).Order(JobId.Order)],
         }));
 
     public Task HandleRetryAsync(HttpContext context) => HandleAsync(context, async (reader, jobs) =>

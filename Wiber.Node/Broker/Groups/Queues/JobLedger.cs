@@ -30,6 +30,12 @@ internal sealed class JobLedger(GroupStep step, GroupEdit edit)
     {
         Remove(job);
         Count(phase, 1);
+        if (phase == JobPhase.Dead)
+        {
+            // Retries run last, so a batch with two bad rows would otherwise leave its queue failing.
+            _totals = _totals with { FailureStreak = Math.Max(0, _totals.FailureStreak - job.State.Attempts) + 1 };
+        }
+
         if (HasJobControl)
         {
             JobNote note = job.State.Details with { End = job.Id.Offset + 1, Link = letter, Crashes = 0, LetterError = "" };
@@ -61,19 +67,31 @@ internal sealed class JobLedger(GroupStep step, GroupEdit edit)
         Record(id, RangeTo(id.Offset + 1, JobPhase.CancelledAhead));
     }
 
+    /// <summary>Cancels a job if it is dead. Its letter stays, and can still be sent back.</summary>
+    public void Discard(JobId id)
+    {
+        if (Ended.Records.TryGetValue(id, out JobState state) && state.Phase == JobPhase.Dead)
+        {
+            Count(JobPhase.Dead, -1);
+            Count(JobPhase.Cancelled, 1);
+            edit.SetRecord(id, null);
+            Record(id, state with { Phase = JobPhase.Cancelled, TimeUs = step.TimestampUs });
+        }
+    }
+
     /// <summary>Continues a dead job as its copy. Returns false if the job has no record.</summary>
     public bool TrySendBack(SentBackJob job)
     {
-        if (!Ended.Records.TryGetValue(job.Original, out JobState state) || state.Phase is not (JobPhase.Dead or JobPhase.SentBack))
+        if (!Ended.Records.TryGetValue(job.Original, out JobState state) || state is { Phase: not JobPhase.Dead, Details.Link: null })
         {
             return false;
         }
 
-        if (state.Phase == JobPhase.Dead)
+        if (state.Phase != JobPhase.SentBack)
         {
             var note = new JobNote { End = job.Original.Offset + 1, Link = job.Original with { Offset = job.CopyOffset } };
             Record(job.Original, new JobState { Phase = JobPhase.SentBack, TimeUs = step.TimestampUs, Note = note });
-            edit.SetDeadCount(Math.Max(0, _queue.DeadCount - 1));
+            Count(state.Phase, -1);
         }
 
         return true;
@@ -166,7 +184,7 @@ internal sealed class JobLedger(GroupStep step, GroupEdit edit)
         if (HasJobControl)
         {
             // Cancelling the jobs that failed resolves the failure.
-            bool isResolved = _totals.Cancelled > edit.Group.Totals.Cancelled && _queue.ErrorChars == 0;
+            bool isResolved = _totals.Cancelled > edit.Group.Totals.Cancelled && _queue is { ErrorChars: 0, RetryingCount: 0 };
             edit.SetTotals(isResolved ? _totals with { FailureStreak = 0 } : _totals);
         }
     }
@@ -207,13 +225,13 @@ internal sealed class JobLedger(GroupStep step, GroupEdit edit)
     {
         if (phase == JobPhase.Dead)
         {
-            edit.SetDeadCount(_queue.DeadCount + count);
+            edit.SetDeadCount(Math.Max(0, _queue.DeadCount + count));
             return;
         }
 
         _totals = phase == JobPhase.Expired
             ? _totals with { Expired = _totals.Expired + count }
-            : _totals with { Cancelled = _totals.Cancelled + count };
+            : _totals with { Cancelled = Math.Max(0, _totals.Cancelled + count) };
     }
 
     private void Record(JobId start, JobState state)

@@ -32,6 +32,10 @@ internal sealed class SteeringApplier(GroupStep step)
             {
                 ledger.CancelAhead(id);
             }
+            else
+            {
+                ledger.Discard(id);
+            }
         }
 
         foreach (JobId id in command.Retried)

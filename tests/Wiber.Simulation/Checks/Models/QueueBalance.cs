@@ -11,14 +11,26 @@ namespace Wiber.Simulation.Checks.Models;
 internal sealed class QueueBalance(ModelTopics topics)
 {
     private readonly Dictionary<TopicPartition, (long End, long Count)> _published = [];
+    private readonly HashSet<JobId> _dead = [];
     private TopicPartition[] _partitions = [];
     private (long Uncounted, long Done, long Dead)? _expected;
 
     /// <summary>Whether the queue reads the job's partition, and no open transaction precedes the job.</summary>
     public bool IsVisible(JobId id) => _partitions.Contains(id.Partition) && id.Offset < _published[id.Partition].End;
 
-    public void Note(JobResultKind result)
+    public void Discard(IEnumerable<JobId> cancelled)
     {
+        int count = cancelled.Where(id => _partitions.Contains(id.Partition)).Count(_dead.Remove);
+        _expected = _expected is { } before ? before with { Dead = before.Dead - count } : null;
+    }
+
+    public void Note(JobId id, JobResultKind result)
+    {
+        if (result == JobResultKind.DeadLettered)
+        {
+            _dead.Add(id);
+        }
+
         if (_expected is var (uncounted, done, dead))
         {
             _expected = (

@@ -220,6 +220,7 @@ internal sealed class QueueModel(ModelTopics topics)
 
     private GroupStatus Steer(SteerJobs command)
     {
+        _balance.Discard(command.Cancelled);
         foreach (ModelJob job in _jobs)
         {
             job.DueUs = command.Retried.Contains(job.Id) ? 0 : job.DueUs;
@@ -282,7 +283,7 @@ internal sealed class QueueModel(ModelTopics topics)
                     break;
                 default:
                     Check.That(_withResult.Contains(job.Id) || IsRemoved(job.Id), $"{job.Id} is finished, but has no result");
-                    _balance.Note(result.Kind);
+                    _balance.Note(job.Id, result.Kind);
                     _jobs.Remove(job);
                     _justFinished.Add(job.Id);
                     break;

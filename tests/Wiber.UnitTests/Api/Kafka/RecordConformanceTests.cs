@@ -45,6 +45,18 @@ public sealed class RecordConformanceTests(KafkaConformance kafka) : IClassFixtu
     }
 
     [Fact]
+    public async Task A_dead_letter_that_was_sent_back_to_another_group_is_skipped()
+    {
+        using var copy = new StringContent("""{"payload":"again","headers":{"wiber-sent-back-to":"billing"}}""");
+        (await kafka.Node.Http.PostAsync("/v1/topics/retried/messages", copy)).EnsureSuccessStatusCode();
+        await kafka.ProduceAsync("retried", Batch([1]));
+
+        byte[] first = (await kafka.FetchAsync("retried", 0, bytesMax: 1))[0];
+        Assert.Equal((RecordBatchFormat.IsControl | RecordBatchFormat.IsTransactional, 0), (AttributesOf(first), Int64At(first, 0)));
+        Assert.Equal(1, Int64At((await kafka.FetchAsync("retried", 0))[0], 0));
+    }
+
+    [Fact]
     public async Task A_control_batch_covers_deleted_messages_only_at_the_end()
     {
         await kafka.CreateAsync("holes");

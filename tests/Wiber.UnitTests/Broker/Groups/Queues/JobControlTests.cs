@@ -99,6 +99,24 @@ public sealed class JobControlTests
         Assert.Equal((JobStatus.Unknown, JobStatus.Done, JobStatus.Dead), (Find(3_999).Status, Find(4_000).Status, Find(4_500).Status));
     }
 
+    [Theory]
+    [InlineData(2, false)]
+    [InlineData(5, true)]
+    public void Dead_jobs_count_as_one_failure_each_until_they_are_cancelled(int count, bool isFailing)
+    {
+        _queue.Publish("a", key: 0, count);
+        for (int attempt = 0; attempt < 3; attempt++)
+        {
+            Array.ForEach(_queue.Lease("a"), offset => _queue.Send(_queue.Failure("a", offset) with { Backoff = default }));
+        }
+
+        _queue.Report("a", JobResultKind.DeadLettered, 0, count);
+        Assert.Equal(isFailing, _queue.Counts.IsFailing);
+
+        Cancel(0, 1, 2, 3, 4);
+        Assert.Equal((0, count, false), (_queue.Counts.Dead, _queue.Counts.Totals.Cancelled, _queue.Counts.IsFailing));
+    }
+
     private void Cancel(params long[] offsets) =>
         _queue.Groups.Apply(new SteerJobs("g") { Cancelled = [.. offsets.Select(offset => new JobId(_queue.Partition, offset))] });
 
