@@ -384,7 +384,7 @@ public sealed record GroupConsumerOptions
 
     /// <summary>
     /// Gets how long the consumer can go without a heartbeat before its partitions or jobs are reassigned. Running jobs survive an
-    /// outage of the cluster that is shorter than this.
+    /// outage of at least half this time.
     /// </summary>
     public TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(10);
 

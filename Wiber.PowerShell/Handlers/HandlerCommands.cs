@@ -124,8 +124,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public object? TimeLimit { get; set; }
 
     /// <summary>
-    /// Specifies after how long without a heartbeat this member's work is reassigned, from 1s to 5m. Running jobs survive a shorter
-    /// outage of the cluster.
+    /// Specifies after how long without a heartbeat this member's work is reassigned, from 1s to 5m. Running jobs survive an
+    /// outage of at least half that time.
     /// </summary>
     [Parameter]
     [DurationTransformation]
@@ -308,6 +308,8 @@ public sealed class UnregisterWiberHandlerCommand : WiberCommand
     private const string ByTopic = "Topic";
     private const string ById = "Id";
 
+    private readonly List<HandlerRun> _chosen = [];
+
     /// <summary>Specifies the topics whose handlers to stop. Wildcards are permitted.</summary>
     [Parameter(Mandatory = true, Position = 0, ParameterSetName = ByTopic)]
     [ValidateNotNullOrEmpty]
@@ -343,10 +345,13 @@ public sealed class UnregisterWiberHandlerCommand : WiberCommand
         {
             if (ShouldProcess($"handler {run.Id} of topic {run.Topic}", "Unregister"))
             {
-                Await(token => HandlerList.RemoveAsync(run, token));
+                _chosen.Add(run);
             }
         }
     }
+
+    /// <summary>Stops them together, so that none starts new messages during the grace of another.</summary>
+    internal override void End() => Await(token => Task.WhenAll(_chosen.Select(run => HandlerList.RemoveAsync(run, token))));
 }
 
 /// <summary>The handlers of all sessions of this process. They end with their session, or with the process.</summary>

@@ -10,8 +10,8 @@ namespace Wiber.PowerShell.Jobs;
 
 /// <summary>Cancels jobs of a queue, even while they run.</summary>
 /// <remarks>
-/// A running job is Cancelling until its worker has stopped it. Other queues and groups still receive its message. A job that has
-/// ended in another state causes an error.
+/// A running job is Cancelling until its worker has stopped it. Other queues and groups still receive its message. A dead job is
+/// discarded. A job that is done or expired causes an error.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberJob render -State Postponed | Stop-WiberJob -WhatIf</code>

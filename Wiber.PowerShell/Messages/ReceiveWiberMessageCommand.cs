@@ -157,8 +157,8 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     public string? Member { get; set; }
 
     /// <summary>
-    /// Specifies after how long without a heartbeat this member's work is reassigned, from 1s to 5m. Running jobs survive a shorter
-    /// outage of the cluster.
+    /// Specifies after how long without a heartbeat this member's work is reassigned, from 1s to 5m. Running jobs survive an
+    /// outage of at least half that time.
     /// </summary>
     [Parameter(ParameterSetName = InGroup)]
     [Parameter(ParameterSetName = InQueue)]

@@ -35,9 +35,13 @@ internal sealed class PostponeFile : IDisposable
 
     public void Dispose()
     {
-        if (File.Exists(Location))
+        try
         {
             File.Delete(Location);
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            // The program ran as another user, or there is no temporary folder.
         }
     }
 }

@@ -33,8 +33,8 @@ internal sealed class ConsumerArguments
 
     private readonly Option<long?> _sessionTimeout = new("--session-timeout")
     {
-        Description = "Reassign this member's work after this time without a heartbeat, 1s to 5m. Running jobs survive a shorter "
-            + "outage of the cluster. Default: 10s.",
+        Description = "Reassign this member's work after this time without a heartbeat, 1s to 5m. Running jobs survive an "
+            + "outage of at least half that time. Default: 10s.",
         HelpName = "TIME",
         CustomParser = result =>
         {

@@ -75,7 +75,7 @@ internal sealed partial class JobSelection
             : jobs;
     }
 
-    /// <summary>Whether the command names single jobs. A key or state can also match jobs that have ended.</summary>
+    /// <summary>Whether the command names single jobs.</summary>
     public bool IsExact(ParseResult arguments) => arguments.GetValue(_positions) is [_, ..] || arguments.GetValue(_id) is not null;
 
     private static JobRange Parse(string text) => Position().Match(text) is { Success: true, Groups: var parts }

@@ -103,7 +103,7 @@ internal static class JobsVerb
     {
         var cancel = new Verb("cancel", "Cancel jobs, even while they run.", """
             A running job is cancelling until its worker has stopped it. Other queues and groups still receive its message. The
-            command fails if a job that you specify by position or ID has ended in another state, or if every selected job has.
+            command also discards dead jobs. It fails if a job that you specify by position or ID is done or expired.
 
             Examples:
               wiber jobs cancel render videos@41 videos@42
@@ -125,8 +125,16 @@ internal static class JobsVerb
                     ? await control.CancelAsync(jobs, context.CancellationToken)
                     : await control.RetryAsync(jobs, context.CancellationToken);
                 Print(context, states.Except(control.Errors.Keys));
-                return control.Errors.Count > 0 && (isExact || control.Errors.Count == states.Count)
-                    ? throw new CommandException(ExitCode.Failed, string.Join("\nwiber: ", control.Errors.Values))
+
+                // A key or state can also match jobs that have finished meanwhile, or long ago.
+                bool reportsAll = isExact || control.Errors.Count == states.Count;
+                string[] errors =
+                [
+                    .. control.Errors.Where(each => reportsAll || each.Key.State is not ("done" or "cancelled" or "expired"))
+                        .Select(each => each.Value),
+                ];
+                return errors.Length > 0
+                    ? throw new CommandException(ExitCode.Failed, string.Join("\nwiber: ", errors))
                     : ExitCode.Done;
             });
         }

@@ -66,7 +66,7 @@ internal static class RunVerb
         Func<ArgumentResult, long> parseMax = NumberRule.Whole("--max", 1);
         var max = new Option<long?>("--max", "-n")
         {
-            Description = "Exit after N messages have succeeded or been dead-lettered. With --parallel, messages in flight also finish.",
+            Description = "Exit after N messages are done, dead or cancelled. With --parallel, messages in flight also finish.",
             HelpName = "N",
             CustomParser = result => parseMax(result),
         };

@@ -24,7 +24,8 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         IReadOnlyList<QueueJob> states = await client.CancelJobsAsync(queue, jobs, cancellationToken).ConfigureAwait(false);
         foreach (QueueJob job in states.Where(each => each.State is not ("cancelled" or "cancelling")))
         {
-            Errors[job] = $"cannot cancel job {PositionOf(job)}, because its state is {job.State}";
+            Errors[job] = $"cannot cancel job {PositionOf(job)}, because "
+                + (job.State == "waiting" ? "it waits for an open transaction" : $"its state is {job.State}");
         }
 
         return states;
