@@ -8,6 +8,7 @@ using Wiber.Client.Services;
 using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Handlers;
+using Wiber.Tui.Workers;
 
 namespace Wiber.Tui.Verbs;
 
@@ -108,6 +109,11 @@ internal static class RunVerb
             ParseResult arguments = context.Arguments;
             string groupName = membership.FindName(arguments)!;
             var grace = TimeSpan.FromMilliseconds(arguments.GetValue(shutdownGrace) ?? GraceMsDefault);
+            if (ServiceLink.IsOpen)
+            {
+                ProgramCheck.Require(arguments.GetRequiredValue(program)[0]);
+            }
+
             var handler = new MessageProgram(
                 arguments.GetRequiredValue(program),
                 groupName,

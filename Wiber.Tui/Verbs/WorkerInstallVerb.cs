@@ -27,7 +27,7 @@ internal static class WorkerInstallVerb
             """);
         Bind(runner, verb, context =>
         {
-            RequireProgram(context.Arguments.GetRequiredValue<string[]>("PROGRAM")[0]);
+            ProgramCheck.Require(context.Arguments.GetRequiredValue<string[]>("PROGRAM")[0]);
             return (ListRunArguments(context.Arguments), null);
         });
 
@@ -71,20 +71,6 @@ internal static class WorkerInstallVerb
         .. parsed.GetRequiredValue<string[]>("PROGRAM"),
     ];
 
-    /// <summary>Otherwise the service would look healthy until its first job.</summary>
-    private static void RequireProgram(string program)
-    {
-        string[] folders = Path.GetFileName(program) == program
-            ? [".", .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)]
-            : ["."];
-        string? path = folders.Select(folder => Path.Combine(folder, program))
-            .FirstOrDefault(each => File.Exists(each) || (OperatingSystem.IsWindows() && File.Exists($"{each}.exe")));
-        if (path is null || (!OperatingSystem.IsWindows() && !File.GetUnixFileMode(path).HasFlag(UnixFileMode.UserExecute)))
-        {
-            throw new CommandException(ExitCode.Usage, $"{program} is not an executable file in the current directory or on the PATH");
-        }
-    }
-
     private static void Bind(
         CommandRunner runner, Command command, Func<CommandContext, (string[] Arguments, (string, string)? Script)> read)
     {
@@ -103,14 +89,14 @@ internal static class WorkerInstallVerb
         {
             var installer = WorkerInstaller.Open(context.Arguments.GetValue(user));
             (string[] arguments, (string, string)? script) = read(context);
-            WorkerRequest request = await ConnectAsync(context, arguments) with { Script = script, Account = context.Arguments.GetValue(account) };
+            WorkerRequest request = await ConnectAsync(context, arguments, context.Arguments.GetValue(account)) with { Script = script };
             await installer.InstallAsync(context.Arguments.GetRequiredValue(name), request, context.CancellationToken);
             return await WorkerVerb.PrintAsync(context, installer, context.Arguments.GetRequiredValue(name));
         });
     }
 
     /// <summary>Uses the cluster once, so that a wrong address or token does not replace a running worker.</summary>
-    private static async Task<WorkerRequest> ConnectAsync(CommandContext context, string[] arguments)
+    private static async Task<WorkerRequest> ConnectAsync(CommandContext context, string[] arguments, string? account)
     {
         ClusterConfig config = await context.LoadClusterAsync();
         using WiberClient client = context.Connect(config);
@@ -118,6 +104,12 @@ internal static class WorkerInstallVerb
         string? token = context.ClientOptions.Token ?? ApiToken.FromEnvironment();
         if (token is null && (token = ClientLogin.Find(config)) is not null)
         {
+            if (account is not null)
+            {
+                throw SetupException.InvalidInput(
+                    $"{account} would get your token, {ClientLogin.PathOf(config)}; specify the worker's token with --token-file (-Token)");
+            }
+
             context.Error.WriteLine(
                 $"the worker gets the token in {ClientLogin.PathOf(config)}; to limit its rights, install it with a token of its own");
         }
@@ -126,6 +118,7 @@ internal static class WorkerInstallVerb
         IEnumerable<Uri> addresses = config.Addresses ?? config.Nodes.Select(node => node.ClientUri);
         return new WorkerRequest(ConsoleExecutable.Locate(), string.Join(',', addresses.Select(NodeAddress.Format)), arguments)
         {
+            Account = account,
             Token = token,
             Authority = string.IsNullOrEmpty(authority) ? null : authority,
         };

@@ -44,7 +44,7 @@ internal sealed class WorkerFiles(string folder)
     }
 }
 
-/// <summary>The contents of worker.json. Every user can read it, so it has no secrets.</summary>
+/// <summary>The contents of worker.json. Every user can read it, like a unit file.</summary>
 internal sealed class WorkerDefinition
 {
     /// <summary>The program and its arguments.</summary>

@@ -5,8 +5,8 @@ using Wiber.Client.Api;
 namespace Wiber.Gateway.DeadLetters;
 
 /// <summary>
-/// Finds dead-letter topics. The cluster has no record of custom names, which each consumer chooses, so a topic counts once its
-/// newest message was a dead letter. Thread-safe.
+/// Finds dead-letter topics. The cluster has no record of custom names, which each consumer chooses, so a topic counts while its
+/// newest message is a dead letter. Thread-safe.
 /// </summary>
 internal sealed class DeadTopicFinder(WiberClient client)
 {
@@ -29,31 +29,30 @@ internal sealed class DeadTopicFinder(WiberClient client)
         await Parallel.ForEachAsync(
             due.Take(ProbesPerCall),
             new ParallelOptions { MaxDegreeOfParallelism = ProbesAtOnce, CancellationToken = cancellationToken },
-            async (topic, token) => _probed[topic.Topic] = (await ProbeAsync(topic.Topic, token), EndOf(topic), Environment.TickCount64));
-        return ([.. topics.Where(IsDead)], due.Count(topic => !_probed.ContainsKey(topic.Topic)));
+            ProbeAsync);
+        return ([.. topics.Where(topic => HasSuffix(topic) || _probed.GetValueOrDefault(topic.Topic).IsDead)], due.Count(topic => !_probed.ContainsKey(topic.Topic)));
     }
 
     private static long EndOf(TopicDescription topic) => topic.Partitions.Sum(partition => partition.EndOffset);
 
-    private bool IsDead(TopicDescription topic) =>
-        topic.Topic.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal) || _probed.GetValueOrDefault(topic.Topic).IsDead;
+    private static bool HasSuffix(TopicDescription topic) => topic.Topic.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal);
 
-    private bool IsDue(TopicDescription topic) => !IsDead(topic)
+    private bool IsDue(TopicDescription topic) => !HasSuffix(topic)
         && (!_probed.TryGetValue(topic.Topic, out (bool IsDead, long End, long At) last)
             || (last.End != EndOf(topic) && Environment.TickCount64 - last.At > RecheckMs));
 
-    private async Task<bool> ProbeAsync(string topic, CancellationToken cancellationToken)
+    private async ValueTask ProbeAsync(TopicDescription topic, CancellationToken cancellationToken)
     {
         try
         {
             FetchAnswer newest = await client.FetchAsync(
-                topic, FetchStart.Last(1), consistency: ReadConsistency.Leader, cancellationToken: cancellationToken);
-            return newest.Messages.Any(message => DeadLetter.Find(message) is not null);
+                topic.Topic, FetchStart.Last(1), consistency: ReadConsistency.Leader, cancellationToken: cancellationToken);
+            _probed[topic.Topic] = (newest.Messages.Any(message => DeadLetter.Find(message) is not null), EndOf(topic), Environment.TickCount64);
         }
         catch (WiberApiException error) when (!error.IsTransient)
         {
-            // One unreadable topic must not hide the dead letters of the others.
-            return false;
+            // One unreadable topic must not hide the dead letters of the others. A denial is final, and is audited each time.
+            _probed[topic.Topic] = (false, EndOf(topic), error.Code == WiberErrorCodes.Forbidden ? long.MaxValue : Environment.TickCount64);
         }
     }
 }

@@ -125,6 +125,9 @@ internal static class GatewayLimits
     /// <summary>Open WebSockets.</summary>
     public const int SocketsMax = 256;
 
+    /// <summary>Open requests and WebSockets of one limited token, so that it cannot lock out the others.</summary>
+    public const int RequestsPerTokenMax = 64;
+
     /// <summary>Bytes of a message of conversation, as JSON.</summary>
     public const int ConversationBytesMax = 1 << 20;
 

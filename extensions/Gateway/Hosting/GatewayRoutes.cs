@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using Wiber.Gateway.Assets;
 using Wiber.Gateway.Cluster;
@@ -40,7 +41,7 @@ internal sealed class GatewayRoutes(WebApplication app, GatewayScope admins, ILo
         app.Map("/v1/{**path}", InScope(scope => new ApiProxy(scope.Gateway).HandleAsync));
 
         var assets = new AssetEndpoint(AssetTable.OfDashboard());
-        Get("/healthz", _ => context => context.Response.WriteAsync("ok\n", context.RequestAborted));
+        app.MapMethods("/healthz", [HttpMethods.Get, HttpMethods.Head], context => context.Response.WriteAsync("ok\n", context.RequestAborted));
         Get("/", _ => assets.HandleAsync);
         Get("/assets/{**path}", _ => assets.HandleAsync);
     }
@@ -50,6 +51,10 @@ internal sealed class GatewayRoutes(WebApplication app, GatewayScope admins, ILo
 
     private void Post(string path, Func<GatewayScope, RequestDelegate> select) => app.MapPost(path, InScope(select));
 
-    private RequestDelegate InScope(Func<GatewayScope, RequestDelegate> select) => context =>
-        select(context.Features.Get<GatewayLogin>() is { IsAdmin: false } login ? login.OpenScope(admins.Gateway, loggers) : admins)(context);
+    private RequestDelegate InScope(Func<GatewayScope, RequestDelegate> select) => context => select(ScopeOf(context))(context);
+
+    private GatewayScope ScopeOf(HttpContext context) =>
+        admins.Gateway.Security.Tokens is not null && context.Features.GetRequiredFeature<GatewayLogin>() is { IsAdmin: false } login
+            ? login.OpenScope(admins.Gateway, loggers)
+            : admins;
 }

@@ -92,8 +92,8 @@ internal sealed class GatewayLogins : IAsyncDisposable
         }
         catch (WiberApiException error)
         {
-            // Nodes that do not require tokens would not enforce the limits of one.
-            if (error.Status == StatusCodes.Status409Conflict && (known ?? ofFile) is { IsUnrestricted: false })
+            // Nodes that do not require tokens, or are too old to say so, might not enforce the limits of one.
+            if (error.Status is StatusCodes.Status409Conflict or StatusCodes.Status404NotFound && (known ?? ofFile) is { IsUnrestricted: false })
             {
                 return null;
             }
@@ -182,9 +182,17 @@ internal sealed class GatewayLogin(TokenDescription token, string secret)
     /// <summary>Runs a request, and aborts it if the token ends.</summary>
     public async Task RunAsync(HttpContext context, RequestDelegate next)
     {
-        Interlocked.Increment(ref _requests);
+        int requests = Interlocked.Increment(ref _requests);
         try
         {
+            if (!IsAdmin && requests > GatewayLimits.RequestsPerTokenMax)
+            {
+                throw new WiberApiException(
+                    WiberErrorCodes.Overloaded,
+                    StatusCodes.Status503ServiceUnavailable,
+                    $"token \"{token.Name}\" has {GatewayLimits.RequestsPerTokenMax} open requests and WebSockets at this gateway; close some");
+            }
+
             await using CancellationTokenRegistration ended = _ended.Token.UnsafeRegister(
                 static request => ((HttpContext)request!).Abort(), context);
             await next(context);

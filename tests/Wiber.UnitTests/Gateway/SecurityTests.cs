@@ -29,6 +29,19 @@ public sealed class SecurityTests
     }
 
     [Fact]
+    public async Task A_limited_token_cannot_take_all_connections()
+    {
+        var login = new GatewayLogin(new Wiber.Client.Api.TokenDescription { Name = "shop", Role = "read", Source = "cluster" }, "secret");
+        var end = new TaskCompletionSource();
+        Task[] requests = [.. Enumerable.Range(0, 65).Select(_ => login.RunAsync(new DefaultHttpContext(), _ => end.Task))];
+
+        Assert.Equal(64, Array.FindIndex(requests, request => request.IsFaulted));
+        end.SetResult();
+        await Task.WhenAll(requests[..64]);
+        await login.RunAsync(new DefaultHttpContext(), _ => end.Task);
+    }
+
+    [Fact]
     public void A_link_from_elsewhere_opens_the_page_and_nothing_else()
     {
         HttpRequest visit = Request("GET", "/");

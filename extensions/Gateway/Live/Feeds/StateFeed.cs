@@ -77,7 +77,7 @@ internal sealed class StateFeed : ILiveFeed
             Url = node.ClientUri.GetLeftPart(UriPartial.Authority),
             Kafka = node.KafkaAddress?.ToString(),
             State = state.ToString().ToLowerInvariant(),
-            Pid = process.Pid,
+            Pid = _gateway.LimitedToken is null ? process.Pid : null,
             Configured = true,
             SilentMs = question.SilentMs,
             Occupant = question.Failure is { Code: WiberErrorCodes.OtherCluster } other ? other.Detail : null,

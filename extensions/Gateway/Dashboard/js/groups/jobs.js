@@ -24,8 +24,8 @@ const tones = { retrying: 'fair', cancelling: 'fair', dead: 'bad', expired: 'bad
 
 /** The states that each action applies to, and those that confirm it. */
 const actions = {
-  retry: { from: ['retrying', 'postponed', 'dead'], to: ['waiting', 'running', 'done'], done: 'retried' },
-  cancel: { from: ['waiting', 'running', 'retrying', 'postponed'], to: ['cancelling', 'cancelled'], done: 'cancelled' },
+  retry: { from: ['retrying', 'postponed', 'dead'], to: ['waiting', 'running', 'retrying', 'postponed', 'done'], done: 'retried' },
+  cancel: { from: ['waiting', 'running', 'retrying', 'postponed', 'dead'], to: ['cancelling', 'cancelled'], done: 'cancelled' },
 };
 
 /** @param {Job} job */
