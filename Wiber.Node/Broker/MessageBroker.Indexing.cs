@@ -48,7 +48,9 @@ internal sealed partial class MessageBroker
         MessageView message = stored.Open();
         bool hasKey = message.Has(MessageFields.Key);
         return (
-            hasKey ? KeyHash.Of(partition.Topic, partition.Partition, message.Key) : new KeyHash(partition.Topic, 0, 0),
+            hasKey && SentBackMark.FindAddressee(message, partition.TopicName) is null
+                ? KeyHash.Of(partition.Topic, partition.Partition, message.Key)
+                : new KeyHash(partition.Topic, 0, hasKey ? IndexKeys.SupersededMark : IndexKeys.KeylessMark),
             new KeyPlace(partition.Partition, stored.Offset, hasKey && message.IsPayloadNull ? 0 : stored.Bytes));
     }
 }

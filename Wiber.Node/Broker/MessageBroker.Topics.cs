@@ -15,7 +15,7 @@ internal sealed partial class MessageBroker
         : null;
 
     /// <inheritdoc cref="RetentionPlanner.PlanFinished"/>
-    public TrimPartitions? PlanFinished(Func<long, long> findExpired) =>
+    public PartitionBeginning[] PlanFinished(Func<long, long> findExpired) =>
         new RetentionPlanner(_state.Topics).PlanFinished(Groups, findExpired);
 
     /// <summary>Returns the uncompressed size of a partition's messages, or null if it does not exist.</summary>

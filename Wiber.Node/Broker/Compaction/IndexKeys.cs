@@ -6,7 +6,7 @@ namespace Wiber.Node.Broker.Compaction;
 /// Adds the next chunk of an <see cref="UnindexedTail"/> to the key index. The leader reads the messages, so applying reads neither
 /// the log nor the archive. Requires <see cref="ClusterFeature.CompactionChanges"/>.
 /// <code>
-/// i32 topic, i32 partition, i64 from, i64 to, i32 count; per message: u128 key hash or 0, i64 offset, i32 bytes
+/// i32 topic, i32 partition, i64 from, i64 to, i32 count; per message: u128 key hash or mark, i64 offset, i32 bytes
 /// </code>
 /// </summary>
 /// <param name="Topic">The topic's number.</param>
@@ -19,6 +19,12 @@ internal sealed record IndexKeys(int Topic, int Partition, long From, long To, I
 {
     /// <summary>Applying takes about as long as for a batch of this many messages.</summary>
     public const int MessagesMax = 2_048;
+
+    /// <summary>Replaces the hash of a message without a key, which stays indefinitely.</summary>
+    public const ulong KeylessMark = 0;
+
+    /// <summary>Replaces the hash of a dead letter that was sent back. It is an old value, so it must not supersede a newer one.</summary>
+    public const ulong SupersededMark = 1;
 
     private const int HeadBytes = 28;
     private const int MessageBytes = 28;

@@ -9,6 +9,12 @@ namespace Wiber.Node.Broker.Groups;
 // The groups' part in removing messages.
 internal sealed partial class ConsumerGroups
 {
+    /// <summary>
+    /// Of a topic with more groups, a trim visits only queues and groups with members; replicated. So many groups are mostly
+    /// abandoned ones, and each would cost a row in every trim.
+    /// </summary>
+    public const int CountedReadersMax = 1_000;
+
     public OvertakenGroups Overtaken { get; } = new();
 
     /// <summary>The groups of <see cref="Overtaken"/> that were neither reset nor deleted since.</summary>
@@ -23,58 +29,81 @@ internal sealed partial class ConsumerGroups
         .ToArray());
 
     /// <summary>
-    /// For each partition, the offset before which every group that reads the topic has finished all messages; 0 if there is no such
-    /// group, or if one has no offset in the partition.
+    /// By topic number and partition, the offset before which every group that reads the topic has finished all messages; 0 if there
+    /// is no such group, or if one has no offset in the partition.
     /// </summary>
-    public long[] FindFinished(TopicState topic)
+    public Dictionary<int, long[]> FindFinished(IReadOnlyList<TopicState> topics)
     {
         lock (_gate)
         {
-            ConsumerGroup[] readers = [.. _table.ReadersOf(topic.Number).Union(_table.Active.Where(each => Subscribes(each, topic.Name)))];
-            return
-            [
-                .. topic.Partitions.Select(each => new TopicPartition(each.Topic, each.Partition))
-                    .Select(partition => readers.Length == 0 ? 0 : readers.Min(group => group.FindOffset(partition)?.Offset ?? 0)),
-            ];
+            ILookup<string, ConsumerGroup> subscribers = (topics.Count == 0 ? [] : _table.Active)
+                .SelectMany(ListTopics, (group, topic) => (group, topic))
+                .ToLookup(each => each.topic, each => each.group);
+            return topics.ToDictionary(
+                topic => topic.Number, topic => FindFinished(topic, [.. _table.ReadersOf(topic.Number).Union(subscribers[topic.Name])]));
         }
     }
 
-    /// <summary>Counts the unfinished messages that a trim is about to remove, and returns a digest of the changes.</summary>
-    public ulong Expire(PartitionState partition, long firstOffset, LogEntry entry, GroupChanges changes) =>
-        Change(entry.Index, changes, applier => Expire(applier.Step, partition, firstOffset), entry.Header.TimestampUs);
-
-    private static bool Subscribes(ConsumerGroup group, string topic) => group.IsSubscribed(topic)
-        || group.Classic?.Members.Any(member => ConsumerProtocol.ReadTopics(member.Metadata.Span)?.Contains(topic) is true) is true;
-
-    private void Expire(GroupStep step, PartitionState partition, long firstOffset)
+    /// <summary>Counts the unfinished messages that a trim is about to remove from one topic, and returns a digest of the changes.</summary>
+    public ulong Expire(TopicState topic, (PartitionState Partition, long FirstOffset)[] cuts, LogEntry entry, GroupChanges changes)
     {
-        var id = new TopicPartition(partition.Topic, partition.Partition);
-        var reader = new GroupReader(_table, _topics);
-        (ConsumerGroup Group, long Offset)[] overtaken =
-        [
-            .. _table.ReadersOf(id.Topic)
-                .Select(group => (Group: group, Offset: reader.FindStart(group, id)?.Offset ?? firstOffset))
-                .Where(each => each.Offset < firstOffset)
-                .OrderBy(each => each.Group.Name, StringComparer.Ordinal),
-        ];
-        foreach ((ConsumerGroup group, long offset) in overtaken)
+        void ExpireAll(GroupApplier applier)
         {
-            GroupEdit edit = step.Edit(group);
-            long before = group.ExpiredCount;
-            if (group.Queue is not null && group.FindOffset(id) is not null)
+            IReadOnlyCollection<ConsumerGroup> readers = _table.ReadersOf(topic.Number);
+            IEnumerable<ConsumerGroup> counted =
+                readers.Count <= CountedReadersMax ? readers : _table.Active.Union(_table.Queues).Where(readers.Contains);
+            foreach (ConsumerGroup group in counted.OrderBy(each => each.Name, StringComparer.Ordinal))
+            {
+                Expire(applier.Step, group, topic, cuts);
+            }
+        }
+
+        return Change(entry.Index, changes, ExpireAll, entry.Header.TimestampUs);
+    }
+
+    /// <summary>A classic member can subscribe to a topic that it may not see, so only its assignment counts.</summary>
+    private static IEnumerable<string> ListTopics(ConsumerGroup group) => group.Members.Values.SelectMany(member => member.Topics).Union(
+        (group.Classic?.Members ?? []).SelectMany(member => ConsumerProtocol.ReadPartitions(member.Assignment.Span) ?? [])
+            .Select(assigned => assigned.Topic));
+
+    private static long[] FindFinished(TopicState topic, ConsumerGroup[] readers) =>
+    [
+        .. topic.Partitions.Select(each => new TopicPartition(each.Topic, each.Partition))
+            .Select(partition => readers.Length == 0 ? 0 : readers.Min(group => group.FindOffset(partition)?.Offset ?? 0)),
+    ];
+
+    private void Expire(GroupStep step, ConsumerGroup group, TopicState topic, (PartitionState Partition, long FirstOffset)[] cuts)
+    {
+        var reader = new GroupReader(_table, _topics);
+        long before = group.ExpiredCount;
+        GroupEdit? edit = null;
+        foreach ((PartitionState partition, long firstOffset) in cuts)
+        {
+            var id = new TopicPartition(partition.Topic, partition.Partition);
+            bool hasOffset = group.FindOffset(id) is not null;
+
+            // Without an offset, FindStart is slow, and finds a start only in these cases.
+            bool mayHaveStart = hasOffset || group.Members.Count > 0 || partition.CreatedAt > topic.Partitions[0].CreatedAt;
+            if (!mayHaveStart || reader.FindStart(group, id) is not { } start || start.Offset >= firstOffset)
+            {
+                continue;
+            }
+
+            edit ??= step.Edit(group);
+            if (group.Queue is not null && hasOffset)
             {
                 new JobLedger(step, edit).Expire(id, firstOffset);
             }
             else
             {
-                edit.AddExpired(partition.CountRetained(offset, firstOffset));
+                edit.AddExpired(partition.CountRetained(start.Offset, firstOffset));
             }
+        }
 
-            edit.Complete();
-            if (group.ExpiredCount > before)
-            {
-                Overtaken.Add(group.Name, partition.TopicName, group.ExpiredCount - before);
-            }
+        edit?.Complete();
+        if (group.ExpiredCount > before)
+        {
+            Overtaken.Add(group.Name, topic.Name, group.ExpiredCount - before);
         }
     }
 }

@@ -96,12 +96,17 @@ internal sealed partial class PartitionState
         }
     }
 
-    /// <summary>A message without a key stays indefinitely. One past the stable offset is indexed by <see cref="Decide"/>.</summary>
+    /// <summary>The key of a message past the stable offset is indexed by <see cref="Decide"/>.</summary>
     private void AddPlain(IReadOnlyList<(KeyHash Key, KeyPlace Place)> messages, AppliedState state)
     {
         foreach ((KeyHash key, KeyPlace place) in messages.Where(each => IsPlainRetained(each.Place.Offset)))
         {
-            AddLatest(place, key is { High: 0, Low: 0 } || place.Offset >= Stable ? null : state.Keys.Replace(key, place), state.Changes);
+            bool isMark = key is { High: 0, Low: IndexKeys.KeylessMark or IndexKeys.SupersededMark };
+            AddLatest(place, isMark || place.Offset >= Stable ? null : state.Keys.Replace(key, place), state.Changes);
+            if (isMark && key.Low == IndexKeys.SupersededMark)
+            {
+                Supersede(place, state.Changes);
+            }
         }
     }
 

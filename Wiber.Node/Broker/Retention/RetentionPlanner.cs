@@ -20,16 +20,21 @@ internal sealed class RetentionPlanner(TopicTable topics)
         .Where(topic => topic.Config is { HasRetention: true, DeletesFinished: false } && topic.Name != PlannedDelivery.WaitingTopic)
         .SelectMany(topic => topic.Partitions.Select(partition => (partition, partition.FindRetained(topic.Config, findExpired)))));
 
-    /// <summary>The command for the topics with <see cref="TopicConfig.DeletesFinished"/>, or null if no message is due.</summary>
-    public TrimPartitions? PlanFinished(ConsumerGroups groups, Func<long, long> findExpired)
+    /// <summary>The partitions of topics with <see cref="TopicConfig.DeletesFinished"/> that can be trimmed, and how far.</summary>
+    public PartitionBeginning[] PlanFinished(ConsumerGroups groups, Func<long, long> findExpired)
     {
-        TrimPartitions? trim = TrimPartitions.Of(
-            from topic in topics.ToArray()
-            where topic.Config.DeletesFinished && topic.Partitions.Any(each => each.Bounds.FirstOffset < each.StableOffset)
-            from each in topic.Partitions.Zip(groups.FindFinished(topic), (partition, finished) => (partition, finished))
-            let retained = topic.Config.HasRetention ? each.partition.FindRetained(topic.Config, findExpired) : long.MaxValue
-            select (each.partition, Math.Min(each.finished, retained)));
-        return trim is null ? null : trim with { KeepsUnfinished = true };
+        TopicState[] selected = Array.FindAll(
+            topics.ToArray(), topic => topic.Config.DeletesFinished && topic.Partitions.Any(each => each.Bounds.FirstOffset < each.StableOffset));
+        Dictionary<int, long[]> finished = groups.FindFinished(selected);
+        return
+        [
+            .. from topic in selected
+               from partition in topic.Partitions.Take(finished[topic.Number].Length)
+               let retained = topic.Config.HasRetention ? partition.FindRetained(topic.Config, findExpired) : long.MaxValue
+               let first = Math.Min(Math.Min(finished[topic.Number][partition.Partition], retained), partition.StableOffset)
+               where first > partition.Bounds.FirstOffset
+               select new PartitionBeginning(topic.Number, partition.Partition, first),
+        ];
     }
 
     /// <summary>The last entry in front of all that hold a message that is still there.</summary>

@@ -124,25 +124,30 @@ internal sealed class TrimApplier(AppliedState state)
     {
         long removedCount = 0;
         ulong groupDigest = 0;
-        foreach (IGrouping<int, PartitionBeginning> beginnings in trim.Beginnings.GroupBy(each => each.Topic))
+        ILookup<int, PartitionBeginning> beginnings = trim.Beginnings.ToLookup(each => each.Topic);
+        TopicState[] topics =
+        [
+            .. beginnings.Select(each => state.Topics.Find(each.Key)).OfType<TopicState>()
+                .Where(topic => !trim.KeepsUnfinished || topic.Config.DeletesFinished),
+        ];
+        Dictionary<int, long[]>? finished = trim.KeepsUnfinished ? state.Groups.FindFinished(topics) : null;
+        foreach (TopicState topic in topics)
         {
-            if (state.Topics.Find(beginnings.Key) is not { } topic || (trim.KeepsUnfinished && !topic.Config.DeletesFinished))
+            (PartitionState Partition, long FirstOffset)[] cuts =
+            [
+                .. from each in beginnings[topic.Number]
+                   where each.Partition < topic.Partitions.Count
+                   let partition = topic.Partitions[each.Partition]
+                   let first = Math.Min(each.FirstOffset, finished?[topic.Number][each.Partition] ?? partition.StableOffset)
+                   where first > partition.Bounds.FirstOffset
+                   select (partition, first),
+            ];
+            if (finished is null && state.Has(ClusterFeature.GroupRetention))
             {
-                continue;
+                groupDigest = unchecked(groupDigest + state.Groups.Expire(topic, cuts, entry, state.Changes.Groups));
             }
 
-            long[]? finished = trim.KeepsUnfinished ? state.Groups.FindFinished(topic) : null;
-            foreach (PartitionBeginning beginning in beginnings.Where(each => each.Partition < topic.Partitions.Count))
-            {
-                PartitionState partition = topic.Partitions[beginning.Partition];
-                long first = Math.Min(beginning.FirstOffset, finished?[beginning.Partition] ?? partition.StableOffset);
-                if (finished is null && first > partition.Bounds.FirstOffset && state.Has(ClusterFeature.GroupRetention))
-                {
-                    groupDigest = unchecked(groupDigest + state.Groups.Expire(partition, first, entry, state.Changes.Groups));
-                }
-
-                removedCount += Count(partition.TrimTo(first, state.Changes));
-            }
+            removedCount += cuts.Sum(cut => Count(cut.Partition.TrimTo(cut.FirstOffset, state.Changes)));
         }
 
         return ApplyOutcome.OfCommand(entry, ApplyStatus.Trimmed, "", removedCount: removedCount, groupDigest: groupDigest);

@@ -1,3 +1,4 @@
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Retention;
 
 namespace Wiber.Node.Jobs.Retention;
@@ -8,7 +9,7 @@ internal sealed class FinishedRetentionJob(RetentionParts parts) : IJob
     /// <summary>A removed message's id is forgotten, so a trim waits for the retries of producers, even after a failover.</summary>
     private const int GraceMs = 5_000;
 
-    private TrimPartitions? _planned;
+    private PartitionBeginning[] _planned = [];
     private long _dueMs;
 
     public string Name => "finished_retention";
@@ -17,22 +18,23 @@ internal sealed class FinishedRetentionJob(RetentionParts parts) : IJob
     {
         if (!parts.IsLeader)
         {
-            _planned = null;
+            _planned = [];
         }
-        else if (_planned is null || nowMs >= _dueMs)
+        else if (nowMs >= _dueMs)
         {
             // Only what is still due goes, because a retention limit may have been raised meanwhile.
-            TrimPartitions? due = parts.Broker.PlanFinished(parts.Ages.FindExpired);
+            PartitionBeginning[] due = parts.Broker.PlanFinished(parts.Ages.FindExpired);
             PartitionBeginning[] waited =
             [
-                .. from now in due?.Beginnings ?? []
-                   join then in _planned?.Beginnings ?? [] on (now.Topic, now.Partition) equals (then.Topic, then.Partition)
+                .. from now in due
+                   join then in _planned on (now.Topic, now.Partition) equals (then.Topic, then.Partition)
+                   where parts.IsTopicConfirmed(now.Topic)
                    select now.FirstOffset < then.FirstOffset ? now : then,
             ];
             (_planned, _dueMs) = (due, nowMs + GraceMs);
-            if (parts.KeepConfirmed(new TrimPartitions(waited) { KeepsUnfinished = true }) is { } trim)
+            foreach (PartitionBeginning[] chunk in waited.Chunk(BrokerLimits.PartitionsPerTrim))
             {
-                yield return ProposalBatch.Of(trim);
+                yield return ProposalBatch.Of(new TrimPartitions(chunk) { KeepsUnfinished = true });
             }
         }
     }

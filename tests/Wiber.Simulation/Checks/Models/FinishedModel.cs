@@ -20,8 +20,8 @@ internal sealed class FinishedModel(ModelTopics topics)
         var id = new TopicPartition(wanted.Topic, wanted.Partition);
         return topics.Find(id.Topic) is not { Config.DeletesFinished: true } topic ? 0 : Groups.ListNames()
             .Select(name => Groups.DescribeGroup(name)!)
-            .Where(group => group.Members.Any(each => each.Member.Topics.Contains(topic.Name))
-                || group.Partitions.Any(each => each.Partition.Topic == id.Topic && each.Committed is not null))
+            .Where(group => group.Partitions.Any(each => each.Partition.Topic == id.Topic)
+                || (group.Kind != GroupKind.Kafka && group.Members.Any(each => each.Member.Topics.Contains(topic.Name))))
             .Select(group => group.Partitions.FirstOrDefault(each => each.Partition == id)?.Committed?.Offset ?? 0)
             .DefaultIfEmpty()
             .Min();

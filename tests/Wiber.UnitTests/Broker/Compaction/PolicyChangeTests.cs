@@ -91,6 +91,17 @@ public sealed class PolicyChangeTests : IDisposable
     }
 
     [Fact]
+    public void A_dead_letter_that_was_sent_back_does_not_replace_a_newer_value()
+    {
+        Publish("a");
+        _bench.Publish(new TestMessage("old", Key: "a") { Headers = [new(Wiber.Client.Api.DeadLetterHeaders.SentBackTo, "g")] });
+        _bench.Apply(Enable);
+        IndexAll();
+
+        Assert.Equal([0], Compact());
+    }
+
+    [Fact]
     public void A_chunk_that_omits_a_message_has_no_effect()
     {
         Publish("ab");

@@ -38,6 +38,17 @@ public sealed class GroupRetentionTests : IDisposable
     }
 
     [Fact]
+    public void A_trim_skips_the_empty_groups_of_a_topic_that_has_very_many()
+    {
+        Assert.All(Enumerable.Range(0, ConsumerGroups.CountedReadersMax + 1), each => MoveTo($"g{each}", 0));
+        _bench.Apply(new JoinGroup("g7", "m", "", 1_000, ["t"]));
+
+        _bench.Apply(new TrimPartitions([new(0, 0, 5)]));
+
+        Assert.Equal([("g7", 5L)], Groups.ListExpired(10));
+    }
+
+    [Fact]
     public void Finished_messages_go_at_the_pace_of_the_slowest_group()
     {
         _bench.Apply(new AlterTopic("t", Finished));
@@ -81,7 +92,8 @@ public sealed class GroupRetentionTests : IDisposable
         Assert.Equal(4, _bench.Apply(Plan()!).RemovedCount);
     }
 
-    private TrimPartitions? Plan() => _bench.Broker.PlanFinished(_ => 0);
+    private TrimPartitions? Plan() =>
+        _bench.Broker.PlanFinished(_ => 0) is [_, ..] due ? new TrimPartitions(due) { KeepsUnfinished = true } : null;
 
     private void MoveTo(string group, long offset) => _bench.Apply(new ResetOffsets(group, [new PartitionOffset(default, offset)]));
 }
