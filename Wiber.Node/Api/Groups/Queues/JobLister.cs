@@ -39,17 +39,17 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
         : throw new ProblemException(GroupProblems.Invalid(
             $"\"{text}\" is not a cursor; set \"after\" to the field \"next\" of the previous page"));
 
-    public JobPage List(JobId from, int limit)
+    public JobPage List(JobId first, int limit)
     {
         var jobs = new List<QueueJob>();
-        foreach (int number in reader.Read(queue => queue.ListTopics()).Where(number => number >= from.Partition.Topic))
+        foreach (int number in reader.Read(queue => queue.ListTopics()).Where(number => number >= first.Partition.Topic))
         {
             if (broker.FindTopicName(number) is not { } topic || !caller.May(ClientAction.ReadTopic, topic))
             {
                 continue;
             }
 
-            JobId start = number == from.Partition.Topic ? from : new JobId(new TopicPartition(number, 0), 0);
+            JobId start = number == first.Partition.Topic ? first : new JobId(new TopicPartition(number, 0), 0);
             foreach (JobId id in ListCandidates(topic, start, IsFiltered ? CandidatesMax : limit + 1))
             {
                 if (jobs.Count == limit || _budget-- <= 0 || reader.IsSpent)
@@ -85,62 +85,62 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
                 && (query.Id is null || message?.Id == Encoding.UTF8.GetString(query.Id));
     }
 
-    private IEnumerable<JobId> ListCandidates(string topic, JobId from, int count)
+    private IEnumerable<JobId> ListCandidates(string topic, JobId first, int count)
     {
         int partitionCount = broker.FindConfig(topic)?.Partitions ?? 0;
         if (IsIndexed)
         {
-            return ListInChunks(from, count, (queue, next) => queue.ListInState(next, partitionCount, query.Status!.Value, count));
+            return ListInChunks(first, count, (queue, next) => queue.ListInState(next, partitionCount, query.Status!.Value, count));
         }
 
-        return Enumerable.Range(0, partitionCount).Skip(from.Partition.Partition).SelectMany(partition => ListInPartition(
-            topic, partition == from.Partition.Partition ? from : new JobId(from.Partition with { Partition = partition }, 0), count));
+        return Enumerable.Range(0, partitionCount).Skip(first.Partition.Partition).SelectMany(partition => ListInPartition(
+            topic, partition == first.Partition.Partition ? first : new JobId(first.Partition with { Partition = partition }, 0), count));
     }
 
-    private IEnumerable<JobId> ListInPartition(string topic, JobId from, int count)
+    private IEnumerable<JobId> ListInPartition(string topic, JobId first, int count)
     {
         if (IsFiltered || query.Status == JobStatus.Done)
         {
-            return ListInLog(topic, from);
+            return ListInLog(topic, first);
         }
 
-        long scanOffset = reader.Read(queue => queue.FindScanOffset(from.Partition));
-        PartitionBounds bounds = broker.FindBounds(topic, from.Partition.Partition) ?? default;
-        return ListInChunks(from, count, (queue, next) => queue.ListTracked(next, count)).TakeWhile(id => id.Offset < scanOffset)
-            .Concat(ListInLog(topic, from with { Offset = Math.Max(from.Offset, scanOffset) }).TakeWhile(id => id.Offset < bounds.EndOffset))
-            .Concat(ListBlocked(from, bounds));
+        long scanOffset = reader.Read(queue => queue.FindScanOffset(first.Partition));
+        PartitionBounds bounds = broker.FindBounds(topic, first.Partition.Partition) ?? default;
+        return ListInChunks(first, count, (queue, next) => queue.ListTracked(next, count)).TakeWhile(id => id.Offset < scanOffset)
+            .Concat(ListInLog(topic, first with { Offset = Math.Max(first.Offset, scanOffset) }).TakeWhile(id => id.Offset < bounds.EndOffset))
+            .Concat(ListBlocked(first, bounds));
     }
 
     /// <summary>The jobs that wait for an open transaction. Their messages cannot be read yet.</summary>
-    private static IEnumerable<JobId> ListBlocked(JobId from, PartitionBounds bounds)
+    private static IEnumerable<JobId> ListBlocked(JobId first, PartitionBounds bounds)
     {
-        for (long offset = Math.Max(from.Offset, bounds.EndOffset); offset < bounds.HighWatermark; offset++)
+        for (long offset = Math.Max(first.Offset, bounds.EndOffset); offset < bounds.HighWatermark; offset++)
         {
-            yield return from with { Offset = offset };
+            yield return first with { Offset = offset };
         }
     }
 
     /// <summary>Each chunk is read under the lock of all groups.</summary>
-    private IEnumerable<JobId> ListInChunks(JobId from, int count, Func<JobFinder, JobId, JobId[]> list)
+    private IEnumerable<JobId> ListInChunks(JobId first, int count, Func<JobFinder, JobId, JobId[]> list)
     {
         JobId[] chunk;
         do
         {
-            chunk = reader.Read(queue => list(queue, from));
+            chunk = reader.Read(queue => list(queue, first));
             foreach (JobId id in chunk)
             {
                 yield return id;
-                from = id with { Offset = id.Offset + 1 };
+                first = id with { Offset = id.Offset + 1 };
             }
         }
         while (chunk.Length == count);
     }
 
-    private IEnumerable<JobId> ListInLog(string topic, JobId from)
+    private IEnumerable<JobId> ListInLog(string topic, JobId first)
     {
-        int partition = from.Partition.Partition;
+        int partition = first.Partition.Partition;
         long end = query is { Status: JobStatus.Done, Id: null }
-            ? reader.Read(queue => queue.FindScanOffset(from.Partition))
+            ? reader.Read(queue => queue.FindScanOffset(first.Partition))
             : broker.FindBounds(topic, partition)?.EndOffset ?? 0;
         var read = new TopicRead
         {
@@ -150,27 +150,27 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
             MessagesMax = JobReader.ReadCount,
             BytesMax = ReadBytesMax,
         };
-        while (from.Offset < end)
+        while (first.Offset < end)
         {
             TopicReadResult result =
-                broker.Read(read, TopicCursor.At(partition, IsFiltered ? from.Offset : reader.Read(queue => queue.SkipEnded(from))));
-            if (result.Next.TopicNumber != from.Partition.Topic)
+                broker.Read(read, TopicCursor.At(partition, IsFiltered ? first.Offset : reader.Read(queue => queue.SkipEnded(first))));
+            if (result.Next.TopicNumber != first.Partition.Topic)
             {
                 yield break;
             }
 
-            reader.Add(topic, from.Partition, result.Messages);
+            reader.Add(topic, first.Partition, result.Messages);
             foreach (StoredMessage message in result.Messages)
             {
-                yield return from with { Offset = message.Offset };
+                yield return first with { Offset = message.Offset };
             }
 
-            from = from with { Offset = result.IsComplete ? end : result.Next[partition] };
+            first = first with { Offset = result.IsComplete ? end : result.Next[partition] };
             if (result is { IsComplete: false, Messages.Count: < JobReader.ReadCount } && (IsFiltered || result.Messages.Count == 0))
             {
                 // The read has used up its own budget, so the page ends with this position as its cursor.
                 _budget = 0;
-                yield return from;
+                yield return first;
             }
         }
     }
