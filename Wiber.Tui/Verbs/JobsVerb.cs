@@ -186,7 +186,8 @@ internal static class JobsVerb
         verb.Validators.Add(result =>
         {
             // A filter of the list would be ignored, so the command would act on more jobs than intended.
-            if (parent.Options.Concat<Symbol>(parent.Arguments).Any(each => result.GetResult(each) is { Tokens.Count: > 0 }))
+            if (parent.Options.Any(each => result.GetResult(each) is { Tokens.Count: > 0 })
+                || parent.Arguments.Any(each => result.GetResult(each) is { Tokens.Count: > 0 }))
             {
                 result.AddError($"specify the queue and the filters after \"{verb.Name}\"");
             }

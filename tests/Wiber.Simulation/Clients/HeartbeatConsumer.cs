@@ -4,7 +4,6 @@ using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Cluster;
-using Wiber.Simulation.Runs;
 
 namespace Wiber.Simulation.Clients;
 
