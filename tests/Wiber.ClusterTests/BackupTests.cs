@@ -73,7 +73,7 @@ public sealed class BackupTests : IDisposable
         await TestCluster.WaitUntilAsync(async () => (await restored.Client.GetSchedulesAsync())[0].LastRun > now, "a run");
         await restored.Client.PauseScheduleAsync("tick");
         IReadOnlyList<Message> runs = await restored.ReadAllAsync(await restored.WaitForLeaderAsync(), "ticks");
-        DateTimeOffset[] times = [.. runs.Select(run => DateTimeOffset.Parse(run.Headers["wiber-schedule-time"], CultureInfo.InvariantCulture))];
+        DateTimeOffset[] times = [.. runs.Select(run => DateTimeOffset.Parse(run.Headers!["wiber-schedule-time"], CultureInfo.InvariantCulture))];
         Assert.True(times[0] <= schedule.NextRun);
         Assert.Equal(times.Select((_, second) => times[0].AddSeconds(second)), times);
         await AssertSurvivesAsync(restored);

@@ -6,6 +6,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
 using Wiber.Client.Processes;
+using Wiber.Testing;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Handlers;
 using Wiber.UnitTests.Api.OpenApi;

@@ -33,7 +33,7 @@ public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<Tw
 
         Message run = (await _admin.FetchAsync("ticks", FetchStart.Earliest)).Messages[^1];
         Assert.Equal(
-            ($"tick@{run.Headers["wiber-schedule-time"]}", "k", "7", "tick", """{"a":1}"""),
+            ($"tick@{run.Headers!["wiber-schedule-time"]}", "k", "7", "tick", """{"a":1}"""),
             (run.Id, run.Key, run.Headers["trace"], run.Headers["wiber-schedule"], run.GetText()));
         Assert.Equal((true, null, run.Timestamp), (paused.Paused, paused.NextRun, paused.LastRun));
         JsonElement list = await node.Http.GetFromJsonAsync<JsonElement>("/v1/schedules");
