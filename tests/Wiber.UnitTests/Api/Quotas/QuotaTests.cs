@@ -26,15 +26,16 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
     [InlineData("delayed_messages", 3, "POST /v1/topics/TEAM/messages", """{"payload":1,"delayMs":9000000}""", "delayed_messages")]
     [InlineData("schedules", 3, "PUT /v1/schedules/TEAM#", """{"topic":"TEAM","cron":"0 0 1 1 *","message":{"payload":1}}""", "schedules")]
     [InlineData("stored_bytes", 1_000, "POST /v1/topics/TEAM/messages", """{"payload":1}""", "topics")]
-    [InlineData("publish_rate", 1, "POST /v1/topics/TEAM/messages", """{"payload":1}""", null)]
+    [InlineData("publish_rate", 1, "POST /v1/topics/TEAM/messages", """{"payload":"LONG"}""", null)]
     public async Task A_team_exhausts_its_quota_while_another_keeps_working(
         string resource, long max, string route, string? body, string? released)
     {
         using Team shop = await node.AddTeamAsync((resource, max));
         using Team billing = await node.AddTeamAsync();
         OwnedResource kind = OwnedResources.All.Single(each => each.Label() == resource);
-        await shop.Client.CreateTopicAsync(new NewTopic { Topic = shop.Name });
+        Assert.Equal(201, (await shop.SendAsync("POST /v1/topics", $$"""{"topic":"{{shop.Name}}"}""")).Status);
 
+        await WaitAsync(() => shop.Used(OwnedResource.Connections) == 0);
         Task working = billing.WorkAsync();
         (int Status, string Text) last = default;
         for (int i = 0; i < TeamsNode.Attempts; i++)
@@ -67,7 +68,8 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
         }
 
         string Fill(string text, int i) =>
-            text.Replace("TEAM", shop.Name, StringComparison.Ordinal).Replace("#", $"{i}", StringComparison.Ordinal);
+            text.Replace("TEAM", shop.Name, StringComparison.Ordinal).Replace("#", $"{i}", StringComparison.Ordinal)
+                .Replace("LONG", new string('x', 1_000), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -88,8 +90,12 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
         using Team billing = await node.AddTeamAsync();
         await TestCluster.WaitUntilAsync(
             async () => (await shop.SendAsync($"GET /v1/topics/{shop.Name}/stream")).Status == 503, "the node to be full");
-        RawClient[] silent = await Task.WhenAll(
-            Enumerable.Range(0, ConnectionReserve.ConnectionsMax + 8).Select(_ => RawClient.ConnectAsync(node.Http.BaseAddress!)));
+        var silent = new RawClient[ConnectionReserve.ConnectionsMax + 8];
+        for (int i = 0; i < silent.Length; i++)
+        {
+            silent[i] = await RawClient.ConnectAsync(node.Http.BaseAddress!);
+        }
+
         using WiberClient admin = node.ClientOf(node.TokenOf(ApiRole.Admin));
 
         Assert.Contains(await DiagnoseAsync(admin), each => each.Message.StartsWith("the limit connections", StringComparison.Ordinal));
