@@ -17,8 +17,8 @@ internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinato
     /// <summary>Kafka's default for <c>group.consumer.session.timeout.ms</c>.</summary>
     private const int SessionTimeoutMs = 45_000;
 
-    /// <summary>Moving a partition takes up to two intervals.</summary>
-    private const int IntervalMs = 1_000;
+    /// <summary>Kafka's default. It must not be short, because librdkafka also uses it as the request timeout.</summary>
+    private const int IntervalMs = 5_000;
 
     private const int HeartbeatsPerSessionMin = 3;
     private const int WaitLogIntervalMs = 60_000;
@@ -170,13 +170,18 @@ internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinato
         }
 
         KafkaProfile profile = ConsumerHeartbeat.Merge(member?.Kafka!.Profile, request, call.Client);
+        IReadOnlyList<string> topics = _patterns.Resolve(profile, call.Access.Caller);
+
+        // As in Kafka, the first member gets its named topics first, and the matches of its pattern with the next heartbeat.
+        bool defersMatches =
+            member is null && profile.TopicNames.Count > 0 && Groups.FindClassic(request.GroupId) is not { IsTaken: true };
         return new UpdateKafkaMember(
             request.GroupId,
             profile,
             request.MemberEpoch,
             Math.Clamp(
                 SessionTimeoutMs, node.Cluster.Limits.KafkaSessionTimeoutMsMin, node.Cluster.Limits.KafkaSessionTimeoutMsMax),
-            _patterns.Resolve(profile, call.Access.Caller),
+            defersMatches ? profile.TopicNames : topics,
             request.TopicPartitions is not { } owned ? null :
             [
                 .. from topic in owned
@@ -200,8 +205,8 @@ internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinato
     private bool IsOverdue(KafkaMember member)
     {
         long nowMs = Environment.TickCount64;
-        return nowMs > _revocationDeadlinesMs.GetValue(member.Announced, _ => new(nowMs + member.Profile.RebalanceTimeoutMs))
-            .Value;
+        long deadlineMs = nowMs + member.Profile.RebalanceTimeoutMs;
+        return nowMs > _revocationDeadlinesMs.GetValue(member.Announced, _ => new(deadlineMs)).Value;
     }
 
     private Task<ApplyOutcome> RemoveAsync(string group, GroupMember member, KafkaCall call) =>

@@ -58,7 +58,9 @@ internal static class KafkaReconciler
                 ? before!.Kafka! with { Profile = profile }
                 : new KafkaMember(profile, command.Epoch, command.Epoch, []),
         };
+        string[] matches = [.. command.Topics.Except(profile.TopicNames).Where(topic => !group.IsSubscribed(topic))];
         edit.Put(member);
+        ShareMatches(membership, edit, profile.Pattern, matches);
         if (before is null || !before.Topics.SequenceEqual(member.Topics) || before.Kafka!.Profile.Assignor != profile.Assignor)
         {
             edit.Rebalance(step.Topics);
@@ -66,6 +68,28 @@ internal static class KafkaReconciler
 
         edit.Put(member with { Kafka = Reconcile(edit, member, command) });
         return GroupStep.Done(edit, GroupStatus.Joined);
+    }
+
+    /// <summary>
+    /// Subscribes all members with a pattern to its new matches, or the first one would get all partitions and have to release
+    /// most. A member that may not read such a topic drops it with its next heartbeat, before it is announced.
+    /// </summary>
+    private static void ShareMatches(MembershipApplier membership, GroupEdit edit, string pattern, string[] matches)
+    {
+        if (matches.Length == 0)
+        {
+            return;
+        }
+
+        GroupMember[] peers = [.. edit.Group.Members.Values.Where(each => each.Kafka!.Profile.Pattern == pattern)];
+        foreach (GroupMember peer in peers.OrderBy(each => each.Name, StringComparer.Ordinal))
+        {
+            string[] topics = [.. peer.Topics.Union(matches).Order(StringComparer.Ordinal)];
+            if (topics.Length <= KafkaProfile.TopicsMax && membership.FindJoinRefusal(edit.Group, peer, topics) is null)
+            {
+                edit.Put(peer with { Topics = topics });
+            }
+        }
     }
 
     private static KafkaMember Reconcile(GroupEdit edit, GroupMember member, UpdateKafkaMember command)

@@ -298,6 +298,28 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
     }
 
     [Fact]
+    public async Task A_Kafka_subscription_neither_reaches_nor_reveals_the_topics_of_another_team()
+    {
+        using KafkaWire admin = await KafkaWire.ConnectAsync(node, node.TokenOf(ApiRole.Admin));
+        using KafkaWire shop = await KafkaWire.ConnectAsync(node, node.TeamToken);
+        var join = new ConsumerGroupHeartbeatRequest
+        {
+            GroupId = "shop-848", MemberId = "a", RebalanceTimeoutMs = 60_000, SubscribedTopicRegex = ".*accounts",
+        };
+        Assert.Empty((await JoinAsync(shop)).Assignment!.TopicPartitions);
+
+        (join.MemberId, join.SubscribedTopicNames) = ("b", [Topic]);
+        Assert.Equal(KafkaError.TopicAuthorizationFailed, (KafkaError)(await JoinAsync(shop)).ErrorCode);
+        Assert.NotEmpty((await JoinAsync(admin)).Assignment!.TopicPartitions);
+        var describe = new ConsumerGroupDescribeRequest { GroupIds = [join.GroupId] };
+        Assert.True(await RevealsAsync(admin, ConsumerGroupDescribeRequest.ApiKey, 1, describe.Write));
+        Assert.False(await RevealsAsync(shop, ConsumerGroupDescribeRequest.ApiKey, 1, describe.Write));
+
+        Task<ConsumerGroupHeartbeatResponse> JoinAsync(KafkaWire wire) =>
+            wire.CallAsync<ConsumerGroupHeartbeatResponse>(ConsumerGroupHeartbeatRequest.ApiKey, 1, join.Write);
+    }
+
+    [Fact]
     public async Task Kafka_errors_and_authorized_operations_are_per_topic()
     {
         const int ReadWriteDescribeAndConfigs = (1 << 3) | (1 << 4) | (1 << 8) | (1 << 10);

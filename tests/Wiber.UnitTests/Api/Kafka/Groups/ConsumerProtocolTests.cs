@@ -108,15 +108,24 @@ public sealed class ConsumerProtocolTests(KafkaConformance kafka) : IClassFixtur
             await kafka.CreateAsync($"{_group}-{suffix}", 3);
         }
 
-        foreach (WireConsumer consumer in (WireConsumer[])[a, b, a, a, b])
-        {
-            await consumer.AcknowledgeAsync();
-        }
-
+        await a.BeatAsync();
+        await b.BeatAsync();
         Assert.Equal(("0,1 0,1", "2 2"), (a.Assigned, b.Assigned));
 
         void Subscribe(ConsumerGroupHeartbeatRequest request) =>
             (request.SubscribedTopicNames, request.SubscribedTopicRegex, request.ServerAssignor) = (null, $"{_group}-.", "range");
+    }
+
+    [Fact]
+    public async Task The_first_member_gets_its_named_topics_before_the_matches_of_its_pattern()
+    {
+        await kafka.CreateAsync(_group);
+        await kafka.CreateAsync($"{_group}-1", 2);
+        var a = new WireConsumer(kafka, _group, "a");
+        await a.JoinAsync(request => request.SubscribedTopicRegex = $"{_group}-.");
+        Assert.Equal("0", a.Assigned);
+        await a.AcknowledgeAsync();
+        Assert.Equal("0 0,1", a.Assigned);
     }
 
     [Fact]
