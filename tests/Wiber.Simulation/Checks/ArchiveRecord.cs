@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Wiber.Client.Messages;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
@@ -126,7 +125,7 @@ internal sealed class ArchiveRecord(string node)
         Check.That(isOpen, $"{node}: entry {entry.Entry.Index} in {file.FullName} is not a batch");
         while (batch.MoveNext())
         {
-            ulong? number = batch.Current.Payload.IsEmpty ? null : BinaryPrimitives.ReadUInt64LittleEndian(batch.Current.Payload);
+            ulong? number = batch.Current.Payload.IsEmpty ? null : ClientOracle.NumberOf(batch.Current);
             Check.That(
                 number is null || live.Remove(number.Value),
                 $"{node}: {file.FullName} has the payload of deleted message {number} after the reclaim at entry {at}");

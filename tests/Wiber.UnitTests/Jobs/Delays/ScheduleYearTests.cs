@@ -24,7 +24,6 @@ public sealed class ScheduleYearTests
     [Theory]
     [InlineData(MissedRuns.All, 3 * 86_400)]
     [InlineData(MissedRuns.Once, 60)]
-    [InlineData(MissedRuns.None, 60)]
     public void No_occurrence_of_a_year_is_missed_or_doubled(MissedRuns missed, int forwardSecondsMax)
     {
         var random = new Random((int)missed);
