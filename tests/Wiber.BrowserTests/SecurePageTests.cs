@@ -58,7 +58,11 @@ public sealed class SecurePageTests(DashboardFixture fixture, SecurePageTests.Fi
     public async Task A_limited_token_finds_all_of_its_topics_and_nothing_else()
     {
         WiberClient client = secure.Cluster.Client;
-        await Task.WhenAll(Enumerable.Range(0, 501).Select(i => client.CreateTopicAsync(new NewTopic { Topic = $"shop.{i:000}" })));
+        await Parallel.ForAsync(
+            0,
+            501,
+            new ParallelOptions { MaxDegreeOfParallelism = 12 },
+            async (i, token) => await client.PublishAsync($"shop.{i:000}", OutgoingMessage.Text("x"), cancellationToken: token));
         await client.PublishAsync("payroll", OutgoingMessage.Text("private"));
         TokenChange created = await client.CreateTokenAsync(new NewToken { Name = "shop", Role = "read", Topics = ["shop.*"] });
         try

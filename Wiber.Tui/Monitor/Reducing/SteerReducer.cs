@@ -38,19 +38,20 @@ internal static class SteerReducer
             return state;
         }
 
+        NodeState? node = state.Find(question.Node);
+        if (node is null && question.Job is null)
+        {
+            return state.Close().Tell(Tone.Warning, $"{question.Node} is no longer in the cluster");
+        }
+
         if (question.ShownAt is not { } shownAt || IsTooSoon(state, shownAt))
         {
             return state.Tell(Tone.Warning, "y was typed too early; read the prompt and press y again");
         }
 
-        if (question.Job is { } job)
+        if (node is null)
         {
-            return JobReducer.Carry(state.Close(), question.Command, job);
-        }
-
-        if (state.Find(question.Node) is not { } node)
-        {
-            return state.Close().Tell(Tone.Warning, $"{question.Node} is no longer in the cluster");
+            return JobReducer.Carry(state.Close(), question.Command, question.Job!);
         }
 
         // The cluster may have changed while the prompt was open. The user has confirmed only what the prompt stated.
