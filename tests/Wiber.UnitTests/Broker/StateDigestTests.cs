@@ -26,7 +26,7 @@ public sealed class StateDigestTests : IDisposable
         BrokerState state = LoadSample("0.3.0");
         long hash = DigestHash.Of([.. Digests(state, StateDigest.RowsPerSlice), .. Digests(state, rowsPerSlice: 4)]).Value;
 
-        Assert.Equal((1, 8_192, -7268920741925931018), (StateDigest.Version, StateDigest.RowsPerSlice, hash));
+        Assert.Equal((2, 8_192, 3898164485304736276), (StateDigest.Version, StateDigest.RowsPerSlice, hash));
     }
 
     [Theory]
