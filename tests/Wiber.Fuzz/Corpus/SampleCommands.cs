@@ -7,6 +7,7 @@ using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Broker.Schedules;
@@ -89,6 +90,9 @@ internal static class SampleCommands
         {
             FileHashes = [new string('B', 2 * ApiToken.HashBytes)],
         },
+        new ClaimResource("shop", OwnedResource.Topics, "orders", ClaimKind.Creation),
+        new SetQuotas("shop", [(OwnedResource.Topics, 3), (OwnedResource.PublishRate, null)]),
+        new ReleaseTransactions("shop"),
         new RevokeToken("shop", [new string('A', 2 * ApiToken.HashBytes)]),
         new PutSchedule("nightly", LogIndex.Zero, ScheduleState.Active, 1_000_000, CreateSchedule()),
         new PlanSchedule("nightly", new LogIndex(9), ScheduleState.Paused, 0),

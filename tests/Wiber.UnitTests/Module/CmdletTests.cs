@@ -20,7 +20,7 @@ public sealed class CmdletTests
 
     private static readonly string[] ApprovedVerbs =
     [
-        "Add", "Backup", "Connect", "Disconnect", "Export", "Get", "Install", "Invoke", "Limit", "Measure", "Move", "New", "Optimize",
+        "Add", "Backup", "Clear", "Connect", "Disconnect", "Export", "Get", "Install", "Invoke", "Limit", "Measure", "Move", "New", "Optimize",
         "Receive", "Register", "Remove", "Reset", "Restart", "Restore", "Resume", "Revoke", "Send", "Set", "Show", "Start",
         "Stop", "Suspend", "Sync", "Test", "Uninstall", "Unregister", "Update", "Wait",
     ];
@@ -89,7 +89,7 @@ public sealed class CmdletTests
         Assert.Empty(Find(name).Parameters
             .Where(each => kinds.Contains(each.TypeName) && each.Name is not ("Path" or "OutFile" or "InputObject"))
             .Where(each => (name, each.Name) is not ("Backup-WiberCluster", "From"))
-            .Where(each => !Has(name, each, "ArgumentCompleter"))
+            .Where(each => !Has(name, each, "ArgumentCompleter") && !Has(name, each, "ValidateSet"))
             .Select(each => each.Name));
     }
 
@@ -97,7 +97,7 @@ public sealed class CmdletTests
     [MemberData(nameof(Names))]
     public void A_text_is_never_what_stands_in_a_script_block(string name) => Assert.Empty(Find(name).Parameters
         .Where(each => each.TypeName is "String" or "String[]" && !each.Places.Any(place => place.TakesProperties))
-        .Where(each => !Has(name, each, "NoScriptBlock"))
+        .Where(each => !Has(name, each, "NoScriptBlock") && !Has(name, each, "ValidateSet"))
         .Select(each => each.Name));
 
     [Theory]
