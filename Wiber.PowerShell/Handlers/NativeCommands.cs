@@ -1,7 +1,9 @@
 using System.Collections;
 using System.Diagnostics;
+using System.Management.Automation;
 using System.Management.Automation.Runspaces;
 using System.Reflection;
+using System.Runtime.ExceptionServices;
 
 namespace Wiber.PowerShell.Handlers;
 
@@ -50,6 +52,13 @@ internal static class NativeCommands
 
         lock (gate)
         {
+            // PowerShell checks for a stop only at commands and loops, so the current command must throw when it ends.
+            if (ReadAll(stopper, "_stack").FirstOrDefault() is { } current)
+            {
+                current.GetType().GetField("_firstTerminatingError", Hidden)
+                    ?.SetValue(current, ExceptionDispatchInfo.Capture(new PipelineStoppedException()));
+            }
+
             if (action(true))
             {
                 stop.Invoke(stopper, null);

@@ -291,7 +291,7 @@ Describe 'A job' {
         $file = Join-Path $TestDrive 'notified'
         Register-WiberHandler notified -Queue notified -ShutdownGrace 0 {
             try {
-                sh -c 'trap "sleep 0.1; echo term >> $0; exit 0" TERM; : > $0; sleep 60 & wait' $using:file
+                sh -c 'trap "echo saving; sleep 0.1; echo saved >&2; echo term >> $0; exit 0" TERM; : > $0; sleep 60 & wait' $using:file
                 [IO.File]::AppendAllText($using:file, "continued`n")
             }
             finally { [IO.File]::AppendAllText($using:file, 'finally') }

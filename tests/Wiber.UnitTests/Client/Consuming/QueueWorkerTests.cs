@@ -125,7 +125,7 @@ public sealed class QueueWorkerTests(SingleNode node) : IClassFixture<SingleNode
                 abort.Token));
         }
 
-        Assert.Equal(new QueueJobs { Waiting = 60, Running = 0, Retrying = 0, Dead = 0 }, await JobsAsync("closing"));
+        Assert.Equal(new QueueJobs { Waiting = 60, Running = 0, Retrying = 0, Dead = 0, Done = 40 }, await JobsAsync("closing"));
         await using GroupConsumer next = await JoinAsync("closing");
         Assert.DoesNotContain((await next.ReceiveAsync(_deadline.Token).FirstAsync()).GetText(), _finished);
         Assert.Equal(1, (await next.FailAsync("no", _deadline.Token)).Attempt);
