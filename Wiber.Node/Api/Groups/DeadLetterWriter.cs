@@ -178,8 +178,16 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
     {
         MessageView message = stored.Open();
         List<MessageHeader> headers = [.. message.Headers.ToArray()];
+        List<MessageHeader> own = Describe(message, stored.TimestampUs, failed);
+        headers.RemoveAll(header => header.Name == DeadLetterHeaders.SentBackId);
         int ownFrom = headers.Count;
-        headers.AddRange(Describe(message, stored.TimestampUs, failed));
+        if (own[0].Name == DeadLetterHeaders.Id && headers.Count + own.Count < MessageBatchLimits.WideHeadersMax)
+        {
+            // Older clients do not add this header when they send the letter back, but keep all that precede its own.
+            headers.Add(new MessageHeader(DeadLetterHeaders.SentBackId, own[0].Value));
+        }
+
+        headers.AddRange(own);
         RoutedBatch batch = publisher.Begin(topic, partition: null, identity: null);
         MessageBatchError error;
         while (!batch.TryAdd(StoredContent.With(message, IdOf(failed, time), headers.ToArray()), out error))

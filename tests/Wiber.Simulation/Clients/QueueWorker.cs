@@ -33,6 +33,7 @@ internal sealed class QueueWorker
     private bool _isInFlight;
     private bool _isPaused;
     private long _nextUs;
+    private int _crashesLeft = 3;
 
     public QueueWorker(World world, string member, IReadOnlyList<SimulatedNode> nodes)
     {
@@ -103,7 +104,9 @@ internal sealed class QueueWorker
 
     private GroupCommand Choose(bool hasJobControl)
     {
-        int choice = _random.Next(60);
+        // Crashes come in series, as with a job that kills its worker.
+        int choice = _held.Count > 0 && _crashesLeft > 0 && _random.Next(2) == 0 ? 0 : _random.Next(60);
+        _crashesLeft = choice != 0 ? _crashesLeft : _crashesLeft > 0 ? _crashesLeft - 1 : _random.Next(6);
         if (_joinedAt == LogIndex.Zero || choice is 0 or 1)
         {
             // After a crash or a request to leave, the worker knows nothing of its session.

@@ -21,6 +21,7 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
     private const int CandidatesMax = 10_000;
     private const int ReadBytesMax = 1 << 20;
 
+    private readonly string? _id = query.Id is { } id ? Encoding.UTF8.GetString(id) : null;
     private int _budget = CandidatesMax;
 
     private bool IsFiltered => query.Key is not null || query.Id is not null;
@@ -42,6 +43,7 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
     public JobPage List(JobId first, int limit)
     {
         var jobs = new List<QueueJob>();
+        var listed = new HashSet<JobId>();
         foreach (int number in reader.Read(queue => queue.ListTopics()).Where(number => number >= first.Partition.Topic))
         {
             if (broker.FindTopicName(number) is not { } topic || !caller.May(ClientAction.ReadTopic, topic))
@@ -60,7 +62,7 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
 
                 // The copy of a job that was sent back is a candidate itself, except that only the original has the id.
                 FoundJob job = reader.Find(topic, id);
-                if ((job.Id == id || query.Id is not null) && Matches(topic, job))
+                if ((job.Id == id || _id is not null) && Matches(topic, id, job) && listed.Add(job.Id))
                 {
                     jobs.Add(reader.Describe(topic, job));
                 }
@@ -70,19 +72,17 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
         return new JobPage { Jobs = jobs };
     }
 
-    private bool Matches(string topic, FoundJob job)
+    private bool Matches(string topic, JobId candidate, FoundJob job)
     {
         if (query.Status is { } status ? job.Status != status : !IsFiltered && job.Status >= JobStatus.Done)
         {
             return false;
         }
 
-        // A read of the log has applied the filter already.
         JobMessage? message = reader.FindMessage(topic, job);
-        return !IsIndexed
-            ? message is not { IsForOtherGroup: true }
-            : (query.Key is null || message?.Key?.AsSpan().SequenceEqual(query.Key) == true)
-                && (query.Id is null || message?.Id == Encoding.UTF8.GetString(query.Id));
+        return message is not { IsForOtherGroup: true }
+            && (query.Key is null || message?.Key?.AsSpan().SequenceEqual(query.Key) == true)
+            && (_id is null || message?.Id == _id || reader.FindMessage(topic, job with { Id = candidate })?.Id == _id);
     }
 
     private IEnumerable<JobId> ListCandidates(string topic, JobId first, int count)
@@ -99,13 +99,15 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
 
     private IEnumerable<JobId> ListInPartition(string topic, JobId first, int count)
     {
+        PartitionBounds bounds = broker.FindBounds(topic, first.Partition.Partition) ?? default;
         if (IsFiltered || query.Status == JobStatus.Done)
         {
-            return ListInLog(topic, first);
+            // A job whose message was removed is found by its dead letter or its copy.
+            return ListInChunks(first, count, (queue, next) => queue.ListLinked(next, IsFiltered ? bounds.FirstOffset : 0, count))
+                .Concat(ListInLog(topic, first));
         }
 
         long scanOffset = reader.Read(queue => queue.FindScanOffset(first.Partition));
-        PartitionBounds bounds = broker.FindBounds(topic, first.Partition.Partition) ?? default;
         return ListInChunks(first, count, (queue, next) => queue.ListTracked(next, count)).TakeWhile(id => id.Offset < scanOffset)
             .Concat(ListInLog(topic, first with { Offset = Math.Max(first.Offset, scanOffset) }).TakeWhile(id => id.Offset < bounds.EndOffset))
             .Concat(ListBlocked(first, bounds));

@@ -44,6 +44,12 @@ internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
         return [.. ids];
     }
 
+    /// <summary>The next jobs before an offset that have a dead letter or a copy.</summary>
+    public JobId[] ListLinked(JobId from, long to, int count) =>
+    [
+        .. queue.Ended.FindStarts(from.Partition, from.Offset, to).Where(id => queue.Ended.Records[id].Details.Link is not null).Take(count),
+    ];
+
     /// <summary>The next jobs of a topic in a state other than waiting and done. It does not visit the waiting jobs.</summary>
     public JobId[] ListInState(JobId from, int partitionCount, JobStatus status, int count)
     {

@@ -53,6 +53,10 @@ public sealed partial class LeaseTests
         await worker.SendAsync(worker.Request with { Acknowledged = [At("ends", 0)], Failed = [Failure("ends", 1), Failure("ends", 2)] });
         Assert.Equal(["done", "dead", "cancelled"], (await waiting).Select(job => job.State));
 
+        // Older clients keep only the headers that precede the letter's own.
+        Assert.Equal(DeadLetterHeaders.SentBackId, (await FindLetterAsync("ends.dead")).Message.GetHeaders()[0].Name);
+        (await node.Http.DeleteAsync("/v1/topics/ends/messages")).EnsureSuccessStatusCode();
+        Assert.Equal("dead", Assert.Single(await ListAsync("ends", id: "i1")).State);
         await _client.RetryJobsAsync("ends", all);
         Assert.Equal([0, 3, 2], (await _client.RetryJobsAsync("ends", all)).Select(job => job.Offset));
         Assert.Equal(

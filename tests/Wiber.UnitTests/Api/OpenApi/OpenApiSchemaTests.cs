@@ -24,7 +24,7 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
     private static readonly string[] WithoutType =
     [
         "PeerStatus", "ProducerEpoch", "ControlResponse", nameof(OutgoingMessage), nameof(MessageHeader), nameof(PublishSummary),
-        nameof(Schedule), "NewSchedule", "ScheduleList", "UsageDocument", "QuotaChange", "QuotaRelease",
+        nameof(Schedule), "NewSchedule", "ScheduleList", "UsageDocument", "QuotaChange", "QuotaRelease", "JobSelection", "QueueLimit",
     ];
 
     // What nodes send and the client library does not read.
