@@ -140,7 +140,7 @@ public sealed class SimulationTests
     [InlineData(Mutant.AcknowledgementsNotStored, 3, "the groups queue")]
     [InlineData(Mutant.DelayedDeliveredEarly, 2, "delivered early")]
     [InlineData(Mutant.DelayedRemovedUndelivered, 2, "removed undelivered")]
-    [InlineData(Mutant.ScheduleSkipsOccurrence, 5, "missed its occurrence")]
+    [InlineData(Mutant.ScheduleSkipsOccurrence, 5, "the schedule ")]
     public void A_bug_in_a_queue_or_in_delayed_delivery_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
         Enumerable.Range(0, 100),
         i => SimulationRun.Run(new SimulationOptions(firstSeed + (3 * i), Ticks, Nodes: 3, mutant)).Failure?
