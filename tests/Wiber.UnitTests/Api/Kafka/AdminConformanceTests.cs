@@ -179,13 +179,13 @@ public sealed class AdminConformanceTests(KafkaConformance kafka) : IClassFixtur
     [Fact]
     public async Task The_key_counts_toward_the_size_limit_of_Kafka_but_not_toward_that_of_Wiber()
     {
-        await kafka.CreateAsync("sized", 1, "max.message.bytes=100", "delete.finished=true");
-        Assert.Equal(0, (await kafka.ProduceAsync("sized", Batch([1, 1], valueBytes: 99))).ErrorCode);
-        Assert.Equal((short)KafkaError.MessageTooLarge, (await kafka.ProduceAsync("sized", Batch([1], valueBytes: 100))).ErrorCode);
+        await kafka.CreateAsync("limited", 1, "max.message.bytes=100", "delete.finished=true");
+        Assert.Equal(0, (await kafka.ProduceAsync("limited", Batch([1, 1], valueBytes: 99))).ErrorCode);
+        Assert.Equal((short)KafkaError.MessageTooLarge, (await kafka.ProduceAsync("limited", Batch([1], valueBytes: 100))).ErrorCode);
 
         using WiberClient client = kafka.CreateClient();
-        Assert.True((await client.AlterTopicAsync("sized", new TopicSettings { MessageBytesMax = 200 })).DeleteFinished);
-        Assert.Equal(0, (await kafka.ProduceAsync("sized", Batch([1], valueBytes: 200))).ErrorCode);
+        Assert.True((await client.AlterTopicAsync("limited", new TopicSettings { MessageBytesMax = 200 })).DeleteFinished);
+        Assert.Equal(0, (await kafka.ProduceAsync("limited", Batch([1], valueBytes: 200))).ErrorCode);
     }
 
     /// <summary>The partitions are those of Kafka's own test of murmur2, and of the check value of CRC-32.</summary>
