@@ -135,7 +135,7 @@ public sealed class SimulationTests
     [InlineData(Mutant.FailedLetterIgnored, 3, "has no result")]
     [InlineData(Mutant.CancelOmitsJob, 3, "after its cancellation")]
     [InlineData(Mutant.PostponeDropsDelay, 3, "although it is postponed")]
-    [InlineData(Mutant.LimitOneTooHigh, 3, "exceeds the limit of")]
+    [InlineData(Mutant.LimitOneTooHigh, 12, "exceeds the limit of")]
     [InlineData(Mutant.ScanOmitsGaps, 3, "counts do not add up")]
     [InlineData(Mutant.AcknowledgementsNotStored, 3, "the groups queue")]
     [InlineData(Mutant.DelayedDeliveredEarly, 2, "delivered early")]

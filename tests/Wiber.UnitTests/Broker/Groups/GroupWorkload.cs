@@ -96,7 +96,7 @@ internal sealed class GroupWorkload(TestLog log, int seed)
             Backoff = new RetryBackoff(_random.Next(2) * 1_000, 1_000),
         };
         QueueOutlook? outlook = leader.Groups.Foresee(command, log.TimestampUs, out _);
-        bool hasJobControl = leader.Supports(ClusterFeature.JobControl);
+        bool hasJobControl = ClusterFeature.JobControl.IsIn(log.InitialVersion);
         switch (_random.Next(20))
         {
             case 0:
