@@ -39,9 +39,9 @@ public sealed class FuzzTests
         foreach (FuzzTarget target in TargetList.All)
         {
             (InputMaker one, InputMaker same, InputMaker other) = (new(target, 1), new(target, 1), new(target, 2));
-            Assert.All(Enumerable.Range(0, 50), number => Assert.Equal(one.Make(number).Bytes, same.Make(number).Bytes));
+            Assert.All(Enumerable.Range(target.Corpus.Count, 50), number => Assert.Equal(one.Make(number).Bytes, same.Make(number).Bytes));
             Assert.Contains(
-                Enumerable.Range(0, 50), number => !one.Make(number).Bytes.AsSpan().SequenceEqual(other.Make(number).Bytes));
+                Enumerable.Range(target.Corpus.Count, 50), number => !one.Make(number).Bytes.AsSpan().SequenceEqual(other.Make(number).Bytes));
         }
     }
 
