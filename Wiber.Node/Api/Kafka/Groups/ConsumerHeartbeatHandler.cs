@@ -55,7 +55,10 @@ internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinato
         catch (ProblemException exception)
         {
             // Java treats a timeout as fatal. After a coordinator error, clients send a full heartbeat, which is safe to repeat.
-            KafkaError error = GroupErrors.Of(exception.Problem);
+            // librdkafka would retry a policy violation silently.
+            KafkaError error = exception.Problem.Code == ProblemCode.QuotaExceeded
+                ? KafkaError.GroupMaxSizeReached
+                : GroupErrors.Of(exception.Problem);
             return Fail(
                 call, error == KafkaError.RequestTimedOut ? KafkaError.CoordinatorNotAvailable : error, exception.Problem.Detail);
         }

@@ -173,6 +173,17 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
         Assert.Equal(KafkaError.PolicyViolation, await new WireProducer(wire, shop.Name).InitAsync());
         Assert.Equal(
             (short)KafkaError.PolicyViolation, (await wire.CallAsync<JoinGroupResponse>(JoinGroupRequest.ApiKey, 5, join.Write)).ErrorCode);
+        var heartbeat = new ConsumerGroupHeartbeatRequest
+        {
+            GroupId = shop.Name,
+            MemberId = "m",
+            RebalanceTimeoutMs = 30_000,
+            SubscribedTopicNames = [shop.Name],
+            TopicPartitions = [],
+        };
+        Assert.Equal(
+            (short)KafkaError.GroupMaxSizeReached,
+            (await wire.CallAsync<ConsumerGroupHeartbeatResponse>(ConsumerGroupHeartbeatRequest.ApiKey, 1, heartbeat.Write)).ErrorCode);
         using var batch = new RecordBatchWriter();
         batch.Begin(0, -1, 0);
         batch.Add(0, 1, [], hasKey: false, new byte[1_000], hasValue: true, headerCount: 0);
