@@ -193,9 +193,6 @@ public sealed class SimulationRun
         }
 
         _faults.Heal();
-
-        // Raft keeps a leader only if a round trip is well below the election timeout, so a higher latency is a fault too.
-        _network.LimitDelay(_electionTimeoutUs / 4);
         _world.Trace.Line("", $"everything is healed");
         long healedUs = _world.Events.NowUs;
         WaitFor(
@@ -205,6 +202,12 @@ public sealed class SimulationRun
         WaitFor(() => _filler is not { HasResumed: false }, "publishing resumes after the delete");
         _clients.ForEach(client => client.IsStopping = true);
         _producers.ForEach(producer => producer.IsStopping = true);
+        WaitFor(
+            () => _nodes.Any(node => node.IsUp && node.Core.Role == Role.Leader && node.Broker.Groups.ListSessions().Count == 0),
+            "the sessions of dead members expire");
+
+        // As in Kafka, a classic member expires only under a stable leader, which needs round trips well below the election timeout.
+        _network.LimitDelay(_electionTimeoutUs / 4);
         List<SimulatedNode>? members = null;
         WaitFor(
             () => _clients.All(client => client.IsIdle)
