@@ -119,6 +119,7 @@ public sealed class SetWiberQuotaCommand : TokenCommand
 
     /// <summary>Removes the quotas of these resources.</summary>
     [Parameter]
+    [ValidateNotNullOrEmpty]
     [ValidateSet(
         "connections", "topics", "partitions", "groups", "transactional_ids", "delayed_messages", "schedules", "stored_bytes",
         "publish_rate")]

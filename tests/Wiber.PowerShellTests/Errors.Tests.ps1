@@ -144,7 +144,7 @@ Describe 'Binding' {
             $arguments = $Cmdlet.Parameters.WhatIf ? @{ WhatIf = $true } : @{}
             $set = $Cmdlet.ParameterSets | Sort-Object IsDefault -Descending -Top 1
             foreach ($parameter in $set.Parameters.Where({ $_.IsMandatory -and $_.Name -ne $Except })) {
-                $arguments[$parameter.Name] = $placeholders[$parameter.ParameterType.Name] ?? '1'
+                $arguments[$parameter.Name] = $placeholders[$parameter.ParameterType.Name] ?? ($parameter.Name -eq 'Resource' ? 'topics' : '1')
             }
 
             $arguments

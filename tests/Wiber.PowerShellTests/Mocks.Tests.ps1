@@ -75,7 +75,7 @@ Describe 'A mocked cmdlet' {
                     $set = $cmdlet.ParameterSets.Where({ $parameter.Name -in $_.Parameters.Name }, 'First')
                     $required = $set.Parameters |
                         Where-Object { $_.IsMandatory -and -not $_.ValueFromPipeline -and $_.Name -ne $parameter.Name } |
-                        ForEach-Object { "-$($_.Name):" + (@{ ScriptBlock = '{ }'; SwitchParameter = '$true' }[$_.ParameterType.Name] ?? '1') }
+                        ForEach-Object { "-$($_.Name):" + (@{ ScriptBlock = '{ }'; SwitchParameter = '$true' }[$_.ParameterType.Name] ?? ($_.Name -eq 'Resource' ? 'topics' : '1')) }
                     $pipe = $set.Parameters.Where({ $_.ValueFromPipeline }) ? '@() | ' : ''
 
                     # All cmdlets inherit -RequestTimeout from one class, so one form is enough there.
