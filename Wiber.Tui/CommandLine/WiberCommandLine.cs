@@ -168,7 +168,11 @@ internal sealed class HelpWithNotes(HelpAction help, string rootNotes) : Synchro
 
     public override int Invoke(ParseResult parseResult)
     {
+        // A parent's arguments do not apply to its subcommands, but the usage line would list them.
+        Argument[] inherited = [.. (parseResult.CommandResult.Parent as CommandResult)?.Command.Arguments ?? []];
+        Array.ForEach(inherited, argument => argument.Hidden = true);
         int exitCode = help.Invoke(parseResult);
+        Array.ForEach(inherited, argument => argument.Hidden = false);
         TextWriter output = parseResult.InvocationConfiguration.Output;
         output.WriteLine((parseResult.CommandResult.Command as Verb)?.Notes ?? rootNotes);
         output.Flush();

@@ -19,6 +19,8 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
     private const int FailuresMax = 32;
     private const int ReasonCharsMax = 4_000;
 
+    private const int HoldMsMax = 60_000;
+
     private readonly Channel<JobResult> _pending = Channel.CreateUnbounded<JobResult>(new() { SingleReader = true });
 
     // Completed with the error that ended the reporter.
@@ -196,18 +198,28 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
 
     private async Task PostponeAsync(JobResult[] jobs)
     {
-        LeaseRequest request = session.CreateRequest();
         try
         {
             JobRange[] ranges = Array.ConvertAll(jobs, job => ToRanges([job], job.Kind)![0] with { DelayMs = job.DelayMs });
-            await SendUntilConfirmedAsync(request with { Released = ranges }).ConfigureAwait(false);
+            await SendUntilConfirmedAsync(session.CreateRequest() with { Released = ranges }).ConfigureAwait(false);
         }
-        catch (WiberApiException error)
+        catch (WiberApiException)
         {
-            // Until all nodes are upgraded, a backoff that cannot dead-letter the jobs replaces the delay.
-            string reason = $"cannot postpone the job: {error.Message}";
-            JobFailure[] failures = Array.ConvertAll(jobs, job => ToFailure(job with { Reason = reason }));
-            await SendUntilConfirmedAsync(request with { Failed = failures, Attempts = null }).ConfigureAwait(false);
+            Array.ForEach(jobs, job => _ = HoldAsync(job.Job!, job.DelayMs));
+        }
+    }
+
+    /// <summary>Until all nodes are upgraded, the worker postpones a job by keeping its lease.</summary>
+    private async Task HoldAsync(LeasedJob job, long delayMs)
+    {
+        await Task.Delay((int)Math.Min(delayMs, HoldMsMax), session.Ended).ConfigureAwait(false);
+        if (delayMs > HoldMsMax)
+        {
+            Postpone(job, TimeSpan.FromMilliseconds(delayMs - HoldMsMax));
+        }
+        else
+        {
+            Release(job);
         }
     }
 
