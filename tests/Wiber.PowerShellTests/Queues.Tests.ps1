@@ -135,7 +135,7 @@ Describe 'A dry run' {
     }
 
     It 'is recognized for every cmdlet that takes messages from the pipeline' {
-        $arguments = @{ 'Invoke-WiberRequest' = @{ Topic = 'unsent' } }
+        $arguments = @{ 'Invoke-WiberRequest' = @{ Topic = 'unsent' }; 'Set-WiberConsumerGroup' = @{ MaxRunning = 1 } }
         $cmdlets = Get-Command -Module Wiber -CommandType Cmdlet | Where-Object Noun -Match 'Message|Request|Reply|DeadLetter|Topic|Group'
         foreach ($cmdlet in $cmdlets | Where-Object { $_.Parameters.WhatIf }) {
             $required = $arguments[$cmdlet.Name] ?? @{}
