@@ -22,6 +22,7 @@ public sealed partial class WiberClient
     /// <param name="message">The message. It must not have an ID, a timestamp, a delay or an expected offset.</param>
     /// <param name="options">The time zone and other settings, or null for the defaults.</param>
     /// <param name="cancellationToken">The token to cancel the operation. The schedule might still be created.</param>
+    /// <exception cref="ArgumentException">The payload does not match its content type, or the message has an expected offset.</exception>
     /// <exception cref="WiberApiException">The request was rejected, or no leader responded in time.</exception>
     public Task<Schedule> CreateScheduleAsync(
         string name,

@@ -53,6 +53,7 @@ internal static class RequestVerb
                 ContentType = context.Arguments.GetValue(contentType),
                 Headers = context.Arguments.GetValue(headers),
             };
+            SendOptions.RequireValidPayload(request);
             RequestOptions? options = context.Arguments.GetValue(within) switch
             {
                 null => null,

@@ -89,6 +89,7 @@ internal static class ScheduleVerb
                 ContentType = given.GetValue(send.ContentType),
                 Headers = given.GetValue(send.Headers),
             };
+            SendOptions.RequireValidPayload(message);
             var options = new ScheduleOptions
             {
                 TimeZone = given.GetValue(zone),

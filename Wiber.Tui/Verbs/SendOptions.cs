@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
 using Wiber.Client.Api;
+using Wiber.Client.Importing;
 using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 
@@ -98,6 +99,15 @@ internal sealed class SendOptions
     public Option<string?> Acks { get; } = AcksOption.Create(
         "When a message is acknowledged: once it is on disk on a majority of nodes (quorum), on disk on the leader (leader), or received "
         + "by the leader (none). Default: the topic's setting, initially quorum.");
+
+    /// <exception cref="CommandException">The payload does not match its content type.</exception>
+    public static void RequireValidPayload(OutgoingMessage message)
+    {
+        if (PayloadCheck.Find(message.Payload.Span, message.ContentType) is { } problem)
+        {
+            throw new CommandException(ExitCode.Usage, $"invalid payload: {problem}");
+        }
+    }
 
     public void AddTo(Command verb)
     {

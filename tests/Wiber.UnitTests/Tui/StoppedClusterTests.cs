@@ -38,6 +38,17 @@ public sealed class StoppedClusterTests : IDisposable
             $"no node of {path} is running; start the cluster with `wiber up --config \"{path}\"`", run.Error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("request prices")]
+    [InlineData("schedule create nightly @daily imports")]
+    public async Task An_invalid_payload_is_reported_first(string command)
+    {
+        ConsoleRun run = await ConsoleRun.OfAsync([.. command.Split(' '), "{", "-t", "application/json", "--config", WriteConfig("127.0.0.1")]);
+
+        Assert.Equal(2, run.ExitCode);
+        Assert.Contains("invalid payload", run.Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_cluster_on_other_machines_is_not_known_to_be_stopped() =>
         Assert.False(LocalCluster.IsStopped(ClusterConfig.Load(WriteConfig("broker.example"))));
