@@ -17,6 +17,14 @@ internal static class ConsumerHeartbeat
     /// <exception cref="KafkaException">The request is invalid, or names a topic that the caller may not read.</exception>
     public static void Validate(ConsumerGroupHeartbeatRequest request, KafkaCall call)
     {
+        // librdkafka can send a partial join if it resubscribes during a rebalance callback. Kafka's INVALID_REQUEST would be
+        // fatal, whereas this error makes it send a full one.
+        if (request is { MemberEpoch: KafkaMember.JoinEpoch, RebalanceTimeoutMs: < 0 })
+        {
+            throw new KafkaException(
+                KafkaError.UnknownMemberId, "a join requires RebalanceTimeoutMs; join again with all fields");
+        }
+
         if (FindProblem(request, call.Version) is { } problem)
         {
             throw new KafkaException(KafkaError.InvalidRequest, problem);
@@ -75,7 +83,6 @@ internal static class ConsumerHeartbeat
         { MemberEpoch: < KafkaMember.AwayEpoch } => $"MemberEpoch {request.MemberEpoch} is invalid",
         { MemberEpoch: KafkaMember.AwayEpoch, InstanceId: null } => "MemberEpoch -2 requires an InstanceId",
         { MemberEpoch: not KafkaMember.JoinEpoch } => null,
-        { RebalanceTimeoutMs: < 0 } => "a join requires RebalanceTimeoutMs",
         { TopicPartitions.Count: > 0 } => "TopicPartitions must be empty in a join",
         { SubscribedTopicNames: null, SubscribedTopicRegex: null } =>
             "a join requires SubscribedTopicNames or SubscribedTopicRegex",

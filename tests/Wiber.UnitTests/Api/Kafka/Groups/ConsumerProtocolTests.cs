@@ -137,6 +137,7 @@ public sealed class ConsumerProtocolTests(KafkaConformance kafka) : IClassFixtur
             Assert.Equal(KafkaError.InvalidRegularExpression, await a.JoinAsync(each => each.SubscribedTopicRegex = pattern));
         }
 
+        Assert.Equal(KafkaError.UnknownMemberId, await a.JoinAsync(request => request.RebalanceTimeoutMs = -1));
         Assert.Equal(KafkaError.UnsupportedAssignor, await a.JoinAsync(request => request.ServerAssignor = "own"));
         Assert.Equal(KafkaError.InvalidRequest, await a.JoinAsync(request => request.SubscribedTopicNames = null));
         Assert.Equal(KafkaError.InvalidRequest, await a.JoinAsync(request => request.RackId = "\0"));
