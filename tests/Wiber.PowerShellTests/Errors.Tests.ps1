@@ -172,7 +172,7 @@ Describe 'Binding' {
                         # PowerShell reports the unknown parameter last, so no cmdlet runs.
                         $argument = @{ $parameter.Name = $value }
                         $rejected = try { & $cmdlet @argument -Unknown } catch { $_.Exception.ParameterName }
-                        $isEmptyKey = $null -ne $value -and "$cmdlet -$($parameter.Name)" -like '*-WiberMessage -Key'
+                        $isEmptyKey = $null -ne $value -and "$cmdlet -$($parameter.Name)" -match '-Wiber(Message|DeadLetter) -Key$'
                         if ($rejected -ne $parameter.Name -and -not $isEmptyKey) {
                             "$cmdlet -$($parameter.Name) $(ConvertTo-Json $value)"
                         }
