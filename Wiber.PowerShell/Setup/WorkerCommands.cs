@@ -58,8 +58,9 @@ public sealed class InstallWiberWorkerCommand : ClusterCommand
 
     internal override void ProcessInput()
     {
+        ClusterConnection connection = Connect();
         string script = ResolvePath(Path);
-        if (!ShouldProcess($"worker {Name} for {script}", "Install"))
+        if (!ShouldProcess($"worker {Name} for {script}, cluster of {connection.ConfigOrAddresses}", "Install"))
         {
             return;
         }
@@ -74,7 +75,7 @@ public sealed class InstallWiberWorkerCommand : ClusterCommand
 
         string host = Environment.ProcessPath!;
         string manifest = System.IO.Path.Combine(System.IO.Path.GetDirectoryName(GetType().Assembly.Location)!, "Wiber.psd1");
-        var cli = new CliProcess(Connect(), "worker") { WorkingDirectory = CurrentFolder };
+        var cli = new CliProcess(connection, "worker") { WorkingDirectory = CurrentFolder };
         cli.AddIf(true, "install-script", "--json");
         cli.AddIf(User, "--user");
         cli.AddIf(Account is not null, $"--account={Account}");

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
+using Wiber.Client.Services;
 using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 
@@ -76,7 +77,8 @@ internal sealed class ProgramWork(long countMax, TimeSpan grace, TextWriter erro
         try
         {
             error.WriteLine(
-                $"wiber: waiting up to {Quantity.Time((long)grace.TotalMilliseconds)} for running programs; press Ctrl+C to stop them");
+                $"wiber: waiting up to {Quantity.Time((long)grace.TotalMilliseconds)} for running programs"
+                + (ServiceLink.IsOpen ? "" : "; press Ctrl+C to stop them"));
         }
         catch (IOException)
         {

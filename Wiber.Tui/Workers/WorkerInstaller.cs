@@ -88,7 +88,8 @@ internal sealed class WorkerInstaller(IWorkerServices services)
         Start = request.Script is { } script
             ? [.. request.Arguments, "-NoProfile", "-NonInteractive", "-Command", WriteSession(files, script.Path)]
             : [.. cli, .. request.Arguments],
-        Command = request.Script?.Path ?? string.Join(' ', request.Arguments.Select(ShellQuote.Sh).Prepend("wiber")),
+        Command = request.Script?.Path
+            ?? string.Join(' ', request.Arguments.Select(word => word.Length == 0 || word.Contains(' ') ? $"\"{word}\"" : word).Prepend("wiber")),
         Directory = Environment.CurrentDirectory,
         Config = request.Addresses,
         Path = Environment.GetEnvironmentVariable("PATH"),

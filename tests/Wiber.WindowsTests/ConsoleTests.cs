@@ -90,8 +90,9 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
 
         AssertPrivate(Path.Combine(Data, "n1"));
 
-        string worker = await SucceedAsync(null, "worker", "install", "w", "chat", "--queue", "q", "--", "cmd", "/c", "exit 0");
-        Assert.Matches(@"w +running +NT SERVICE\\wiber-worker-w", worker);
+        WindowsRun worker = await windows.WiberAsync(
+            Folder, null, "worker", "install", "w", "chat", "--queue", "q", "--timeout", "100", "--", "cmd", "/c", "exit 0");
+        Assert.Matches(@"w +running +NT SERVICE\\wiber-worker-w", worker.Output + worker.Errors);
         await SucceedAsync(null, "jobs", "wait", "q", "chat@0");
         await SucceedAsync(null, "worker", "uninstall", "w");
 
