@@ -87,6 +87,7 @@ internal sealed class PipelineInput
         "Topic" => ObjectKind.Topic,
         "Group" or "Queue" => ObjectKind.Group,
         "Name" when selector.DeclaringType!.Namespace == "Wiber.PowerShell.Schedules" => ObjectKind.Schedule,
+        "Name" when selector.DeclaringType!.Name.EndsWith("WorkerCommand", StringComparison.Ordinal) => ObjectKind.Worker,
         "Name" => ObjectKind.Token,
         _ => ObjectKind.Other,
     };
@@ -98,6 +99,7 @@ internal sealed class PipelineInput
             "Wiber.PowerShell.Nodes.WiberNode" => ObjectKind.Node,
             "Wiber.PowerShell.Topics.WiberTopic" => ObjectKind.Topic,
             "Wiber.PowerShell.Schedules.WiberSchedule" => ObjectKind.Schedule,
+            "Wiber.PowerShell.Setup.WiberWorker" => ObjectKind.Worker,
             "Wiber.PowerShell.Groups.WiberConsumerGroup" => ObjectKind.Group,
             "Wiber.PowerShell.Handlers.WiberHandler" => ObjectKind.Handler,
             "Wiber.PowerShell.Tokens.WiberToken" or "Wiber.PowerShell.Tokens.WiberNewToken" => ObjectKind.Token,
@@ -115,6 +117,7 @@ internal enum ObjectKind
     Topic,
     Group,
     Schedule,
+    Worker,
     Handler,
     Token,
 }

@@ -35,11 +35,13 @@ public sealed class InstallWiberWorkerCommand : ClusterCommand
     [Parameter(Mandatory = true, Position = 0)]
     [ArgumentCompleter(typeof(NoCompleter))]
     [NoScriptBlock]
+    [ValidateNotNullOrEmpty]
     public string Name { get; set; } = "";
 
     /// <summary>Specifies the script. The service reads it in place at each start.</summary>
     [Parameter(Mandatory = true, Position = 1)]
     [NoScriptBlock]
+    [ValidateNotNullOrEmpty]
     public string Path { get; set; } = "";
 
     /// <summary>
@@ -153,6 +155,7 @@ public sealed class UninstallWiberWorkerCommand : WiberCommand
     /// <summary>Specifies the name of the worker.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
     public string Name { get; set; } = "";
 
     /// <summary>Removes a per-user systemd unit.</summary>
