@@ -14,7 +14,7 @@ namespace Wiber.ClusterTests;
 /// refused. Method: folders and backups that older builds made (<c>tests/Wiber.Trials -- sample</c>) are kept in Samples; a real
 /// node starts with each of them. <c>format-2</c> is of release 0.1.0, <c>version-2</c> of the cluster's version 2, and
 /// <c>0.2.0</c> of that release (commit 9e051f0). <c>version-3</c> has an archive, and <c>0.3.0</c> is of commit e7f775d.
-/// <c>version-4</c> has the formats that commit 2f88a8b introduced.
+/// <c>version-4</c> has the formats that commit 2f88a8b introduced, and <c>version-5</c> those of b6d6d8a.
 /// </summary>
 public sealed class UpgradeTests
 {
@@ -90,6 +90,20 @@ public sealed class UpgradeTests
         FetchAnswer current =
             await cluster.Client.FetchAsync(ConditionSampleData.Topic, FetchStart.Earliest, filter: new() { Current = true });
         Assert.Equal(["0", "1"], current.Messages.Select(message => message.Key));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Jobs_schedules_and_quotas_of_an_older_build_survive_the_upgrade(bool fromBackup)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
+            fromBackup ? RestoreAsync("version-5", config) : UnpackAsync("version-5", "folder.zip", config.Nodes[0].DataDirectory));
+
+        Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
+        Assert.Equal(
+            ["deletes finished: True", "offset 0 waits, 1 cancelled, limit 3", "0 2 * * * in Europe/Berlin, paused: True", "7 topics"],
+            await JobSampleData.ReadAsync(cluster));
     }
 
     [Theory]

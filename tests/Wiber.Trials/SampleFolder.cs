@@ -23,6 +23,7 @@ internal static class SampleFolder
         await SampleData.FillAsync(cluster.Client);
         await WorkerSampleData.FillAsync(cluster.Client);
         await TeamSampleData.FillAsync(cluster.Client);
+        await JobSampleData.FillAsync(cluster);
         WriteTransactions(cluster, "archived");
         await cluster.Client.CreateTopicAsync(new() { Topic = ConditionSampleData.Topic, CleanupPolicy = "compact" });
         await ConditionSampleData.PublishAsync(cluster.Client, offset: 0);
