@@ -9,6 +9,9 @@ internal sealed partial class ClusterChecks(TestCluster cluster, RequestReport r
 {
     private const int LogLinesShown = 10;
 
+    /// <summary>The limits of replicated state, which outlasts the requests that stored it.</summary>
+    private const string StateLimits = "offset_metadata_bytes|member_metadata_bytes|transaction_offset_bytes";
+
     /// <summary>Reports the nodes that have stopped. Returns true if all are running.</summary>
     public bool CheckProcesses()
     {
@@ -74,6 +77,8 @@ internal sealed partial class ClusterChecks(TestCluster cluster, RequestReport r
     [GeneratedRegex(@"at Wiber\.[\w.]+")]
     private static partial Regex OwnFrame();
 
-    [GeneratedRegex("""^wiber_limit_used\{.*limit="(\w+_bytes|streams|forwarded_requests)".*\} (?<used>\S+)""", RegexOptions.Multiline)]
+    [GeneratedRegex(
+        """^wiber_limit_used\{.*limit="(?!""" + StateLimits + """)(\w+_bytes|streams|forwarded_requests)".*\} (?<used>\S+)""",
+        RegexOptions.Multiline)]
     private static partial Regex RequestLimit();
 }

@@ -27,7 +27,7 @@ internal sealed class HttpOperation(JsonNode document, string path, string metho
         path.Contains('{') || path == PublishFrame.Path || (_operation["parameters"] ?? _operation["requestBody"]) is not null;
 
     public override bool RequiresSecurity =>
-        EndsNode || path.StartsWith("/v1/token", StringComparison.Ordinal) || path == "/v1/certificate";
+        EndsNode || path.Split('/') is [_, "v1", "token" or "tokens" or "quotas" or "certificate", ..];
 
     protected override bool MayWait => Name is "fetch" or "fetchBatches" or "stream" or "heartbeat" or "leaseJobs";
 

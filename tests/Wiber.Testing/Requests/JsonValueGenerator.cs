@@ -15,6 +15,11 @@ internal sealed class JsonValueGenerator(JsonNode document, NodeConfig someNode,
     private const int RepeatedCharsMax = 2 * 1024 * 1024;
     private const int DistinctItemsMax = 3;
 
+    /// <summary>
+    /// Omits the quotas of a topic's owner, which would also reject the run's own requests to a transferred topic.
+    /// </summary>
+    private static readonly string[] Quotas = ["connections", "topics", "groups", "transactional_ids", "schedules", "publish_rate"];
+
     private static readonly Gen<string> OddNumber = Gen.Frequency(
         (6, OddValues.Integer.Select(number => number.ToString(CultureInfo.InvariantCulture))),
         (1, Gen.OneOf("0.5", "-0", "1e3", "1e-320", "1e308", "-1e308", "1e999", "18446744073709551615", "18446744073709551616")));
@@ -48,7 +53,7 @@ internal sealed class JsonValueGenerator(JsonNode document, NodeConfig someNode,
             _ when choices.IsOdd() && choices.Chance(0.2) => choices.Of(AnyType),
             _ => TypeOf(schema) switch
             {
-                "object" => GenerateObject(schema),
+                "object" => GenerateObject(schema, name == "quotas" ? choices.OneOf(Quotas) : "name"),
                 "array" => $"[{string.Join(',', GenerateItems(schema, () => Generate(schema["items"]!, name)))}]",
                 "string" => Quote(GenerateScalar(schema, name)),
                 null => choices.Either("{\"number\":1}", AnyType),
@@ -77,12 +82,12 @@ internal sealed class JsonValueGenerator(JsonNode document, NodeConfig someNode,
         return quoted.Append('"').ToString();
     }
 
-    private string GenerateObject(JsonNode schema)
+    private string GenerateObject(JsonNode schema, string plausibleKey)
     {
         if (schema["properties"] is not JsonObject properties)
         {
             IEnumerable<string> entries = GenerateItems(
-                schema, () => $"{Quote(choices.Either("name", OddValues.Text))}:{Generate(schema["additionalProperties"]!, "")}");
+                schema, () => $"{Quote(choices.Either(plausibleKey, OddValues.Text))}:{Generate(schema["additionalProperties"]!, "")}");
             return $"{{{string.Join(',', entries)}}}";
         }
 
@@ -155,7 +160,7 @@ internal sealed class JsonValueGenerator(JsonNode document, NodeConfig someNode,
         "deadTopic" => $"{episode.Topic}.dead",
         "cron" => "0 0 29 2 *",
         "timeZone" => "Europe/Berlin",
-        "group" or "groups" => episode.Group,
+        "group" or "groups" or "schedule" => episode.Group,
         "transactionalId" or "transactionalIds" => episode.TransactionalId,
         "name" => episode.User,
         "hash" => new string('0', 64),

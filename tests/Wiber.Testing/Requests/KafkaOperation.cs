@@ -66,6 +66,10 @@ internal sealed class KafkaOperation(KafkaSchema schema, short version) : Operat
         {
             episode.TransactionalProducer = (id, epoch);
         }
+        else if (errors is [] && Api == "ConsumerGroupHeartbeat")
+        {
+            episode.Remember("MemberEpoch", fields.First(field => field.Name == "MemberEpoch").Value!);
+        }
         else if (errors is [] or [MemberIdRequired] && Api is "JoinGroup" or "Metadata" or "InitProducerId")
         {
             foreach ((string name, object? value) in fields.Reverse().Where(field => field.Value is not null))

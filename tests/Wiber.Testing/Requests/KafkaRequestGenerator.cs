@@ -140,6 +140,7 @@ internal sealed class KafkaRequestGenerator(KafkaSchema schema, short version, N
     {
         "GroupInstanceId" => !choices.IsPresent(0.2),
         "TransactionalId" => !IsTransactional,
+        "TopicPartitions" when schema.Name == "ConsumerGroupHeartbeatRequest" => !choices.IsPresent(0.4),
         "Assignments" or "ConfigurationKeys" => true,
         _ => field.Default == "null" && field.EntityType is null,
     };
@@ -216,6 +217,8 @@ internal sealed class KafkaRequestGenerator(KafkaSchema schema, short version, N
     private long PlausibleInteger(KafkaField field) => field.Name switch
     {
         "GenerationId" or "GenerationIdOrMemberEpoch" => episode.Recall("GenerationId", -1L),
+        "MemberEpoch" when schema.Name == "ConsumerGroupHeartbeatRequest" && choices.IsPresent(0.8) =>
+            episode.Recall("MemberEpoch", 0L),
         "Acks" or "ReplicationFactor" or "ReplicaId" => -1,
         "NumPartitions" => 2,
         "Count" => choices.Between(3, 12),

@@ -30,7 +30,7 @@ internal sealed class OperationMix
 
     /// <summary>
     /// Creates an episode's topic with a message, its group in one of four states, and an open transaction, a transactional
-    /// producer or a token.
+    /// producer with a schedule, or a token.
     /// </summary>
     public IEnumerable<Operation> SetupOf(int episode)
     {
@@ -44,7 +44,7 @@ internal sealed class OperationMix
         string[] other = (episode % 3) switch
         {
             0 => ["InitProducerId v4", "AddPartitionsToTxn v3", "listTransactions"],
-            1 => ["initTransactions"],
+            1 => ["initTransactions", "createSchedule"],
             _ => ["createToken", "getCertificate"],
         };
         string[] names = ["createTopic", "publish", "fetch", "Metadata v12", "InitProducerId v1", .. group, .. other];
@@ -60,6 +60,7 @@ internal sealed class OperationMix
         _ when !operation.HasInput => 3,
         "publish" or "fetch" or "Produce" or "Fetch" => 120,
         "deleteTopic" or "DeleteTopics" or "deleteGroup" or "DeleteGroups" or "leaveGroup" or "LeaveGroup" or "backup" => 12,
+        "removeSchedule" or "releaseUsage" => 12,
         "SaslHandshake" or "SaslAuthenticate" or "ApiVersions" or "reload" or "stopNode" or "restartNode" => 6,
         _ => 40,
     };
