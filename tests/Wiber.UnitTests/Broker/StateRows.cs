@@ -16,6 +16,7 @@ internal static class StateRows
             .. Sort(state.Skipped.Select(
                 row => $"{row.Topic} {row.Partition} {row.Index} {Convert.ToHexString(row.Skipped.ToBytes())}")),
             .. Sort(state.Holes),
+            .. Sort(state.Owners),
             .. Sort(state.Transactions.Select(row => $"{row.Key} {Convert.ToHexString(row.Value!)}")),
             .. Sort(state.Producers.Select(
                 row => $"{row.Key} {row.LastUsed} {string.Join(' ', row.Batches.OrderBy(batch => batch.Sequence))}")),
