@@ -41,9 +41,11 @@ internal static class RunVerb
             Start several instances to share the work. With --group, each partition is assigned to one of them. With --queue, any
             number of them share the messages, even of one partition, in the order described for parallel mode.
 
-            The command runs until Ctrl+C or SIGTERM. Running programs do not receive that signal, and have --shutdown-grace to
-            finish. After that, or at a second Ctrl+C, they are stopped, and their messages are redelivered. On Unix, a program
-            that needs the terminal, such as sudo with a password, requires --shutdown-grace 0.
+            The command runs until Ctrl+C or SIGTERM. Running programs then have the shutdown grace to finish. After that, or at a
+            second Ctrl+C, they are stopped, and their messages are redelivered.
+
+            On Unix, programs share the terminal by default: they can prompt, as sudo and ssh do, but Ctrl+C interrupts them at once.
+            Specify a --shutdown-grace above 0 to detach them from the terminal, so that they can finish after Ctrl+C.
 
             Examples:
               wiber run orders --group billing -- python3 charge.py
@@ -122,7 +124,7 @@ internal static class RunVerb
                 arguments.GetValue(reply),
                 context.CancellationToken)
             {
-                UsesTerminal = grace == TimeSpan.Zero,
+                UsesTerminal = arguments.GetValue(shutdownGrace) is null or 0,
             };
             using var work = new ProgramWork(arguments.GetValue(max) ?? long.MaxValue, grace, context.Error, context.CancellationToken);
             GroupConsumerOptions options = membership.Read(context, arguments.GetRequiredValue(topic)) with

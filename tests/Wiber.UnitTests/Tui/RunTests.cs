@@ -205,14 +205,8 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         }
 
         await _client.PublishAsync("typed", OutgoingMessage.Text($": > {Out}; while [ -e {Out} ]; do sleep 0.05; done"));
-        ProcessStartInfo start = ConsoleExecutable.CreateStart();
-        string wiber = string.Join(' ', start.ArgumentList.Prepend(start.FileName).Select(word => $"'{word}'"));
-        string command = $"exec env --default-signal {wiber} run typed --queue typed --shutdown-grace 1m -c {_config} -- sh";
-        start.ArgumentList.Clear();
-        (start.FileName, start.Arguments) = ("script", $"-qc \"{command}\" /dev/null");
-        (start.RedirectStandardInput, start.RedirectStandardOutput, start.Environment["SHELL"]) = (true, true, "/bin/sh");
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
-        using Process terminal = Process.Start(start)!;
+        using Process terminal = StartOnTerminal("run typed --queue typed --shutdown-grace 1m");
         try
         {
             while (!File.Exists(Out))
@@ -235,6 +229,27 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         }
 
         Assert.Equal(1, (await _client.GetGroupAsync("typed")).Jobs!.Done);
+    }
+
+    [Fact]
+    public async Task By_default_a_program_can_open_the_terminal()
+    {
+        if (!OperatingSystem.IsLinux() || !File.Exists("/usr/bin/script"))
+        {
+            return;
+        }
+
+        await _client.PublishAsync("prompted", OutgoingMessage.Text("echo password: > /dev/tty"));
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        using Process terminal = StartOnTerminal("run prompted --queue prompted --attempts 1 --max 1");
+        try
+        {
+            Assert.Contains("password:", await terminal.StandardOutput.ReadToEndAsync(deadline.Token), StringComparison.Ordinal);
+        }
+        finally
+        {
+            terminal.Kill(entireProcessTree: true);
+        }
     }
 
     [Fact]
@@ -476,5 +491,16 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         ConsoleRun run = await ConsoleRun.OfAsync([.. args, "--config", _config]);
         Assert.True(run.ExitCode == 0, run.Error);
         return run.Output;
+    }
+
+    private Process StartOnTerminal(string arguments)
+    {
+        ProcessStartInfo start = ConsoleExecutable.CreateStart();
+        string wiber = string.Join(' ', start.ArgumentList.Prepend(start.FileName).Select(word => $"'{word}'"));
+        string command = $"exec env --default-signal {wiber} {arguments} -c {_config} -- sh";
+        start.ArgumentList.Clear();
+        (start.FileName, start.Arguments) = ("script", $"-qc \"{command}\" /dev/null");
+        (start.RedirectStandardInput, start.RedirectStandardOutput, start.Environment["SHELL"]) = (true, true, "/bin/sh");
+        return Process.Start(start)!;
     }
 }
