@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Consuming;
@@ -37,12 +38,9 @@ internal sealed record AttemptError(string Reason, Exception? Exception = null)
 {
     private const string DetailKey = "Wiber.Detail";
 
-    /// <summary>Leaves space for the detail within the 4,000 characters of a reported failure.</summary>
-    private const int ReasonCharsMax = 1_500;
-
     /// <summary>The reason, followed by the source line and the end of standard error if they are known.</summary>
     public string JobError => (Exception?.Data[DetailKey] ?? FindSourceLine()) is string { Length: > 0 } detail
-        ? $"{Reason[..Math.Min(Reason.Length, ReasonCharsMax)]}\n{detail}"
+        ? Reason + JobFailure.DetailSeparator + detail
         : Reason;
 
     /// <summary>Returns the reason, and why the dead-letter topic rejects the message.</summary>

@@ -80,6 +80,11 @@ public sealed record JobRange
 /// <summary>Reports that an attempt at a job failed.</summary>
 public sealed record JobFailure
 {
+    /// <summary>
+    /// Precedes the part of <see cref="Reason"/> that only the job's last error shows. Older nodes would reject a separate field.
+    /// </summary>
+    internal const string DetailSeparator = "\u001e\n";
+
     public required string Topic { get; init; }
 
     /// <summary>Gets the topic number from the lease, or null to accept whichever topic has the name.</summary>

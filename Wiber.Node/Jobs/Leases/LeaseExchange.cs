@@ -265,7 +265,13 @@ internal sealed class LeaseExchange
     private FailedMessage Describe(string topic, JobId id, string? reason, int attempts) => new(
         _poll.Group,
         id.Partition,
-        new GroupAttempt { Topic = topic, Partition = id.Partition.Partition, Offset = id.Offset, Reason = reason },
+        new GroupAttempt
+        {
+            Topic = topic,
+            Partition = id.Partition.Partition,
+            Offset = id.Offset,
+            Reason = reason?.Split(JobFailure.DetailSeparator, 2)[0],
+        },
         attempts);
 }
 

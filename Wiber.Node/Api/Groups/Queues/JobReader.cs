@@ -68,6 +68,7 @@ internal sealed class JobReader(MessageBroker broker, string queue)
         JobMessage? message = FindMessage(topic, job);
         JobState state = job.State ?? default;
         JobNote note = state.Details;
+        string error = note.Error.Replace(JobFailure.DetailSeparator, "\n", StringComparison.Ordinal);
         bool isDelayed = job.Status is JobStatus.Retrying or JobStatus.Postponed;
         return new QueueJob
         {
@@ -84,7 +85,7 @@ internal sealed class JobReader(MessageBroker broker, string queue)
             Worker = state.Holder ?? (note.Worker.Length > 0 ? note.Worker : null),
             Since = ToTime(state.Holder is not null || state.IsRecord ? state.TimeUs : message?.TimestampUs),
             NextRetry = ToTime(isDelayed ? state.TimeUs : null),
-            LastError = note.LetterError.Length > 0 ? $"{note.LetterError}\n{note.Error}" : note.Error.Length > 0 ? note.Error : null,
+            LastError = note.LetterError.Length > 0 ? $"{note.LetterError}\n{error}" : error.Length > 0 ? error : null,
         };
     }
 

@@ -279,6 +279,20 @@ public sealed class QueueWorkerTests(SingleNode node) : IClassFixture<SingleNode
         Assert.Contains("the dead-letter topic is unusable", _failures.First().Reason, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_last_error_has_details_that_the_dead_letters_reason_omits()
+    {
+        await SendAsync("detailed", ["job"]);
+        await using GroupConsumer worker = await JoinAsync("detailed", options => options with { Retry = new() { Attempts = 1 } });
+
+        _ = worker.HandleAsync((_, _) => throw AttemptError.WithDetail(new MessageFailedException("no\nprice"), "line 7"), _deadline.Token);
+
+        await WaitAsync(() => !_failures.IsEmpty, "the dead letter");
+        Message letter = Assert.Single((await _client.FetchAsync("detailed.dead", FetchStart.Earliest)).Messages);
+        Assert.Equal("no\nprice", DeadLetter.Find(letter)!.Reason);
+        Assert.Equal("no\nprice\nline 7", Assert.Single((await _client.GetJobsAsync("detailed", "dead")).Jobs).LastError);
+    }
+
     private static string[] Numbers(int count) => [.. Enumerable.Range(0, count).Select(number => $"{number}")];
 
     private static Task WaitAsync(Func<bool> condition, string what) => ScriptedGroupNode.WaitAsync(condition, what);
