@@ -95,7 +95,7 @@ public sealed partial class WiberClient
     /// <summary>
     /// Streams the messages of a topic indefinitely, in order within each partition and each offset once, through node
     /// failures. If the topic does not exist, the method waits for it and reads it from its first message. It keeps retrying
-    /// while no node has a majority.
+    /// while no node has a majority. It skips dead letters that were sent back to a group.
     /// </summary>
     /// <param name="topic">The topic.</param>
     /// <param name="start">The start position.</param>
@@ -146,7 +146,7 @@ public sealed partial class WiberClient
             foreach (Message message in answer.Messages)
             {
                 // A node that is behind or in error must not lead back.
-                if (!before.HasPassed(message))
+                if (!before.HasPassed(message) && !DeadLetter.IsSentBack(message))
                 {
                     before.Pass(message);
                     message.Origin = answered;
@@ -205,7 +205,10 @@ public sealed partial class WiberClient
 
             foreach (Message message in answer.Messages)
             {
-                yield return ClientTelemetry.Receive(message);
+                if (!DeadLetter.IsSentBack(message))
+                {
+                    yield return ClientTelemetry.Receive(message);
+                }
             }
 
             start = FetchStart.AtCursor(answer.Cursor ?? throw NotOfThisApi(null)).InHistory(answer.History);

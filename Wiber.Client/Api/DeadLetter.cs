@@ -79,6 +79,11 @@ public sealed record DeadLetter
         HeaderList = CreateRepublishedHeaders(Message.GetHeaders(), Topic, Group),
     };
 
+    /// <summary>Whether a message is the copy for one group's retry, which other receivers skip.</summary>
+    internal static bool IsSentBack(Message message) =>
+        message.FindHeader(DeadLetterHeaders.SentBackTo) is not null
+        && message.FindHeader(DeadLetterHeaders.SentBackTopic) == message.Topic;
+
     /// <summary>Gives a message that was sent back the ID that its producer assigned, which handlers deduplicate by.</summary>
     internal static Message RestoreId(Message message) =>
         message.FindHeader(DeadLetterHeaders.SentBackId) is { } id && message.FindHeader(DeadLetterHeaders.SentBackTopic) == message.Topic

@@ -58,8 +58,6 @@ internal sealed class EncodedMessage(byte[] frame)
 
     public bool IsPayloadNull => Open().IsPayloadNull;
 
-    public bool HasHeaders => Open().Has(MessageFields.Headers);
-
     /// <summary>All its headers; cheaper than <see cref="Facts"/>.</summary>
     public MessageHeader[] ReadHeaders() => Open().Headers.ToArray();
 
@@ -87,6 +85,21 @@ internal sealed class EncodedMessage(byte[] frame)
     public MessageFacts Facts => _facts ?? Interlocked.CompareExchange(ref _facts, Decode(), null) ?? _facts!;
 
     private StoredMessageFrame Stored => StoredMessageFrame.Read(frame);
+
+    /// <summary>Searches for an ASCII header name without decoding the message.</summary>
+    public bool HasHeader(string name)
+    {
+        MessageHeaderReader headers = Open().Headers;
+        while (headers.MoveNext())
+        {
+            if (System.Text.Ascii.Equals(headers.Name, name.AsSpan()))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>As <see cref="Message.GetText"/>.</summary>
     public string GetText()

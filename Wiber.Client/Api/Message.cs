@@ -314,8 +314,8 @@ public sealed record Message
     /// <summary>The payload as it is stored: JSON as its sender wrote it, and not on one line.</summary>
     internal ReadOnlyMemory<byte> GetStoredPayload() => _encoded?.Payload ?? GetBytes();
 
-    /// <summary>The last value of a header that is text; null if there is none.</summary>
-    internal string? FindHeader(string name) => _encoded?.HasHeaders == false ? null : Headers?.GetValueOrDefault(name);
+    /// <summary>The last value of a header that is text; null if there is none. The name must be ASCII.</summary>
+    internal string? FindHeader(string name) => _encoded?.HasHeader(name) == false ? null : Headers?.GetValueOrDefault(name);
 }
 
 /// <summary>

@@ -22,7 +22,7 @@ public sealed partial class TopicReader
         while (true)
         {
             FetchAnswer answer = await pages.FetchAsync(start).ConfigureAwait(false);
-            foreach (Message message in answer.Messages.Where(end.HasPassed))
+            foreach (Message message in answer.Messages.Where(each => end.HasPassed(each) && !DeadLetter.IsSentBack(each)))
             {
                 yield return message;
             }
@@ -71,7 +71,7 @@ public sealed partial class TopicReader
                 Tell(error, ref told);
             }
 
-            foreach (Message message in answer?.Messages ?? [])
+            foreach (Message message in answer?.Messages.Where(each => !DeadLetter.IsSentBack(each)) ?? [])
             {
                 yield return message;
             }

@@ -15,6 +15,9 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan CatchUpPatience = TimeSpan.FromSeconds(10);
 
+    /// <summary>Whether <see cref="ReadAsync"/> also returns dead letters that were sent back to a group.</summary>
+    internal bool IncludesSentBack { get; init; }
+
     /// <summary>
     /// Reads up to the end that the topic has when the call starts. A read of <see cref="MessageFilter.Current"/> values continues
     /// until it has caught up, because a key that is overwritten meanwhile moves past that end. It returns each key once.
@@ -44,7 +47,8 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
             foreach (Message message in answer.Messages)
             {
                 // Another node may answer than before; none may lead back, and what came after the end is not asked for.
-                if (!position.HasPassed(message) && (keys?.Add(message) ?? end.HasPassed(message)))
+                if (!position.HasPassed(message) && (keys?.Add(message) ?? end.HasPassed(message))
+                    && (keys is not null || IncludesSentBack || !DeadLetter.IsSentBack(message)))
                 {
                     position.Pass(message);
                     yield return message;

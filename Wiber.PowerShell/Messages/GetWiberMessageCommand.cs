@@ -221,7 +221,7 @@ public abstract class MessageReadCommand : ClusterCommand
     internal FetchStart Start(FetchStart fallback) =>
         (FetchStart?)From ?? (Since is DateTimeOffset time ? FetchStart.Since(time) : fallback);
 
-    internal TopicReader OpenReader(ClusterConnection connection, TimestampOrder? order = null)
+    internal TopicReader OpenReader(ClusterConnection connection, TimestampOrder? order = null, bool includesSentBack = true)
     {
         var key = KeyArgument.Read(Key);
         var filter = new MessageFilter
@@ -238,7 +238,10 @@ public abstract class MessageReadCommand : ClusterCommand
             Current = Current,
             Until = (DateTimeOffset?)Until,
         };
-        return new TopicReader(new ClusterSource(connection.Client, Topic, Partition, filter, Consistency, order), Warn);
+        return new TopicReader(new ClusterSource(connection.Client, Topic, Partition, filter, Consistency, order), Warn)
+        {
+            IncludesSentBack = includesSentBack,
+        };
     }
 
     internal WiberMessage Show(Message message, ClusterConnection connection)

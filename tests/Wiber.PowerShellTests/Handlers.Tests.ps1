@@ -40,6 +40,7 @@ Describe 'A handler' {
         ($letter | Restore-WiberDeadLetter -PassThru).Offset | Should -Be 3
         Get-WiberDeadLetter picky.dead | Should -BeNullOrEmpty
         (Receive-WiberMessage picky -Group pickers).Payload | Should -Be 'bad'
+        (Receive-WiberMessage picky).Offset | Should -Not -Contain 3
     }
 
     It 'gives one poisoned message among a thousand up while the leader dies, and gets none of the others again' {

@@ -2,6 +2,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Messages;
+using Wiber.Client.Reading;
 using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Api.Groups;
@@ -37,6 +38,26 @@ public sealed class SendBackTests(SingleNode node) : IClassFixture<SingleNode>
         SentBackLetter sent = await client.SendBackAsync(DeadLetter.Find(letter)!);
 
         Assert.Equal((topic, expected, true), (sent.Stored.Topic, sent.Stored.Partition, sent.IsRemoved));
+    }
+
+    [Fact]
+    public async Task Receivers_without_a_group_skip_the_copy()
+    {
+        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        foreach (string origin in (string[])["skipped", "elsewhere"])
+        {
+            await client.PublishAsync(
+                "skipped", OutgoingMessage.Text(origin) with { HeaderList = DeadLetter.CreateRepublishedHeaders([], origin, "g") });
+        }
+
+        var source = new ClusterSource(client, "skipped");
+        var reader = new TopicReader(source, _ => { });
+        var inspector = new TopicReader(source, _ => { }) { IncludesSentBack = true };
+
+        Assert.Equal(1, (await reader.ReadAsync(FetchStart.Earliest, timeout.Token).FirstAsync(timeout.Token)).Offset);
+        Assert.Equal(1, (await reader.FollowAsync(FetchStart.Earliest, timeout.Token).FirstAsync(timeout.Token)).Offset);
+        Assert.Equal(0, (await inspector.ReadAsync(FetchStart.Earliest, timeout.Token).FirstAsync(timeout.Token)).Offset);
     }
 
     [Fact]
