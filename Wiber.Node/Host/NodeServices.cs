@@ -4,6 +4,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Api.Schedules;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
@@ -269,7 +270,14 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add([transactions]);
         _jobs.Add([digests], _digestPoller.Responded);
         _jobs.Add([new VersionRaiser(broker, () => Loop.Status, () => VersionRaiser.AllowedBy(Peers.CommonVersion), _logger)]);
-        _jobs.Add([new DelayedDeliveryJob(broker, () => Loop.Status, delays, budget, _logger, admission.Quotas.IsFull)], delaySignal);
+        var deliveryJob = new DelayedDeliveryJob(
+            broker,
+            () => Loop.Status,
+            delays,
+            budget,
+            _logger,
+            schedule => admission.Quotas.IsFull(schedule.Topic) || ScheduleOwner.HasLostAccess(Context, schedule));
+        _jobs.Add([deliveryJob], delaySignal);
         _founder = new Founder(cluster, self, state.RestoredTo, Loop, Peers, PeerClient, retirement, _logger);
         _jobs.Add([_founder], _founder.Signal);
         _jobs.Add([Clocks], Clocks.Signal);

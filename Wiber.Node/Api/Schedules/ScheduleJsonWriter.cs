@@ -77,6 +77,8 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         _ when node.Broker.FindConfig(schedule.Definition.Topic) is { } config
             && ScheduledRun.FindProblem(schedule.Definition, config) is { } problem => problem,
         ScheduleState.Failed => "a run failed; the leader logged the cause",
+        ScheduleState.Active when ScheduleOwner.HasLostAccess(node, schedule.Definition) =>
+            "its owner's token has expired or may no longer publish to the topic; resume the schedule with another token",
         ScheduleState.Active when node.Disk.Budget.FullDisk is not null => "the disks are full",
         ScheduleState.Active when node.Admission.Quotas.IsFull(schedule.Definition.Topic) =>
             "the owner of its topic has reached its quota of stored bytes",

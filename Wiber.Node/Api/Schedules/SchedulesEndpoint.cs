@@ -41,6 +41,12 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
                 throw ScheduleProblems.Exists(name, isVisible: false);
             }
 
+            if (ScheduleOwner.HasLostAccess(node, definition))
+            {
+                // The previous owner may not publish to the new topic.
+                definition = definition with { Owner = caller.Grant?.Name ?? "" };
+            }
+
             // Authorized first, because the comparison reveals the message.
             node.Admission.Require(CommandRules.OperationOn(caller, old));
             if (!wanted.Replace && !(old.Definition.HasEffectOf(definition) && !(wanted.Paused && old.IsActive)))
@@ -99,8 +105,10 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
         await PublishAnswer.WriteAsync(context.Response, node.Broker, outcomes, [new MessagePart(0, 0)], AnswerShape.Single);
     }
 
-    private static string ChooseOwner(Caller caller, StoredSchedule? old) =>
-        old is null or { State: ScheduleState.OwnerRevoked } ? caller.Grant?.Name ?? "" : old.Definition.Owner;
+    private string ChooseOwner(Caller caller, StoredSchedule? old) =>
+        old is null or { State: ScheduleState.OwnerRevoked } || ScheduleOwner.HasLostAccess(node, old.Definition)
+            ? caller.Grant?.Name ?? ""
+            : old.Definition.Owner;
 
     private static bool IsVisible(Caller caller, StoredSchedule schedule) => caller.May(ClientAction.DescribeTopic, schedule.Definition.Topic);
 

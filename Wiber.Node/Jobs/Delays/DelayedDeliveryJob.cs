@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Jobs.Legacy;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -17,7 +18,7 @@ internal sealed class DelayedDeliveryJob(
     DelayedDelivery delays,
     DiskBudget disk,
     ILogger logger,
-    Func<string, bool>? isOverQuota = null) : IJob
+    Func<ScheduleDefinition, bool>? mustWait = null) : IJob
 {
     private const int IdleIntervalMs = 1_000;
     private const int RetryIntervalMs = 5;
@@ -31,7 +32,7 @@ internal sealed class DelayedDeliveryJob(
     private readonly DelaySchedule _schedule = new(broker, delays.Tally);
     private readonly WaitingMessages _waiting = new(broker);
     private readonly DelayRenewal _renewal = new(broker);
-    private readonly DueSchedules _recurring = new(broker, disk, isOverQuota ?? (_ => false), logger);
+    private readonly DueSchedules _recurring = new(broker, disk, mustWait ?? (_ => false), logger);
     private Term _ledTerm;
     private LogIndex _inDoubtThrough;
     private bool _needsRetry;

@@ -6,11 +6,11 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Jobs.Delays;
 
 /// <summary>The step of <see cref="DelayedDeliveryJob"/> that publishes one occurrence of each schedule that is due.</summary>
-internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<string, bool> isOverQuota, ILogger logger)
+internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<ScheduleDefinition, bool> mustWait, ILogger logger)
 {
     private const int RunsPerBatch = 250;
 
-    /// <summary>Set while all due schedules lack space. It delays no other schedule, because occurrences are whole seconds.</summary>
+    /// <summary>Set while all due schedules must wait. It delays no other schedule, because occurrences are whole seconds.</summary>
     private long _retryUs;
 
     /// <summary>When the next schedule is due; null if there is none.</summary>
@@ -28,7 +28,7 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<s
 
         _retryUs = nextSecondUs;
         foreach (StoredSchedule[] chunk in broker.Schedules.FindDue(nowUs)
-            .Where(schedule => disk.FullDisk is null && !isOverQuota(schedule.Definition.Topic))
+            .Where(schedule => disk.FullDisk is null && !mustWait(schedule.Definition))
             .Chunk(RunsPerBatch))
         {
             Proposal[] proposals = Array.ConvertAll(chunk, schedule => Plan(schedule, nowUs));

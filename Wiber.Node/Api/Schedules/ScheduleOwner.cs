@@ -1,0 +1,21 @@
+using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Broker.Schedules;
+
+namespace Wiber.Node.Api.Schedules;
+
+/// <summary>Checks that the owner of a schedule may still publish its message.</summary>
+internal static class ScheduleOwner
+{
+    public static bool HasLostAccess(NodeContext node, ScheduleDefinition schedule)
+    {
+        node.Tokens?.Refresh();
+        return HasLostAccess(node.Tokens?.Store.Entries ?? [], schedule.Owner, schedule.Topic, DateTimeOffset.UtcNow);
+    }
+
+    /// <summary>An unknown owner keeps its access, because its token may be in the file of another node.</summary>
+    public static bool HasLostAccess(IEnumerable<TokenEntry> tokens, string owner, string topic, DateTimeOffset now) =>
+        tokens.Where(token => token.Name == owner).ToArray() is [_, ..] known
+        && Array.TrueForAll(
+            known, token => token.ExpiresAt <= now || !Authorization.Allows(token.Rights, ClientAction.Publish, topic));
+}
