@@ -19,6 +19,9 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>A Kafka group without members and offsets remains until it expires.</summary>
     public static ClusterFeature EmptyKafkaGroups => new(ClusterVersion.Schedules);
 
+    /// <summary>A Kafka record can have more than 256 headers.</summary>
+    public static ClusterFeature OverflowHeaders => new(ClusterVersion.Schedules);
+
     public static ClusterFeature DelayedMessages => new(ClusterVersion.Kafka);
 
     /// <summary>Entries leave the log through the archive, and operators can reclaim disk space.</summary>

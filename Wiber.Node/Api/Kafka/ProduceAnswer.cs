@@ -183,7 +183,9 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             using RecordBatch batch = RecordBatch.Open(
                 data.Records ?? default, Math.Clamp(bytesLeft, 0, MessageBatchLimits.BatchBytesMax), call.Memory);
             List<PendingBatch> batches = BatchEncoder
-                .Encode(topic, data.Index, transaction.Mark(batch, numbers), batch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
+                .Encode(
+                    topic, data.Index, transaction.Mark(batch, numbers), batch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+                    node.Broker.Supports(ClusterFeature.OverflowHeaders))
                 .ConvertAll(encoded =>
                     new PendingBatch(AdmittedBatch.Admit(node.Admission, caller, topic, encoded))
                     {

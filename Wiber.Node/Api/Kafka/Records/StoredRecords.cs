@@ -82,6 +82,7 @@ internal static class StoredRecords
     private static void Add(RecordBatchWriter target, long offset, long timestampMs, in MessageView message)
     {
         MessageHeaderReader headers = message.Headers;
+        List<RecordHeader>? expanded = headers.Remaining == 0 ? null : OverflowHeader.Expand(headers);
         int ownHeaders = Count(message, MessageFields.Id) + Count(message, MessageFields.Sender)
             + Count(message, MessageFields.Recipient) + Count(message, MessageFields.ContentType);
         target.Add(
@@ -91,8 +92,16 @@ internal static class StoredRecords
             message.Has(MessageFields.Key),
             message.Payload,
             !message.IsPayloadNull,
-            headers.Remaining + ownHeaders);
-        while (headers.MoveNext())
+            (expanded?.Count ?? headers.Remaining) + ownHeaders);
+        if (expanded is not null)
+        {
+            foreach (RecordHeader header in expanded)
+            {
+                target.AddHeader(header.Name.Span, header.Value.GetValueOrDefault().Span, header.Value is not null);
+            }
+        }
+
+        while (expanded is null && headers.MoveNext())
         {
             target.AddHeader(headers.Name, headers.Value, !headers.IsNull);
         }

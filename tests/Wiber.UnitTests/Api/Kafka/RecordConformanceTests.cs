@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using Wiber.Client;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
@@ -28,6 +29,37 @@ public sealed class RecordConformanceTests(KafkaConformance kafka) : IClassFixtu
         Assert.Equal([true, false], await HasRecordsAsync(1));
         Assert.Equal([true, false], await HasRecordsAsync(10_000));
         Assert.Equal([true, true], await HasRecordsAsync(15_000));
+    }
+
+    [Theory]
+    [InlineData(256, "h", true)]
+    [InlineData(257, "h", true)]
+    [InlineData(5_000, "h", true)]
+    [InlineData(200, "wiber-overflow", true)]
+    [InlineData(30_000, "h", false)]
+    [InlineData(300, "wiber-x", false)]
+    public async Task A_record_with_many_headers_is_fetched_unchanged_or_rejected(int count, string name, bool isAccepted)
+    {
+        string topic = $"headers-{count}";
+        await kafka.CreateAsync(topic);
+        using var writer = new RecordBatchWriter();
+        writer.Begin(0, 0);
+        writer.Add(0, 1, "k"u8, hasKey: true, "v"u8, hasValue: true, count);
+        for (int i = 0; i < count; i++)
+        {
+            writer.AddHeader(Encoding.UTF8.GetBytes(name), Encoding.UTF8.GetBytes(i % 3 == 2 ? $"{i}" : ""), hasValue: i % 3 > 0);
+        }
+
+        writer.End();
+        byte[] batch = writer.Written.ToArray();
+
+        Assert.Equal(
+            isAccepted ? KafkaError.None : KafkaError.InvalidRecord, (KafkaError)(await kafka.ProduceAsync(topic, batch)).ErrorCode);
+        if (isAccepted)
+        {
+            byte[] fetched = (await kafka.FetchAsync(topic, 0))[0];
+            Assert.Equal(batch.Skip(RecordBatchFormat.Count), fetched.Skip(RecordBatchFormat.Count));
+        }
     }
 
     [Fact]
