@@ -22,6 +22,7 @@ internal static class VersionsAnswer
         ValueTask<Task<KafkaAnswer?>> Handle(ref KafkaReader body, KafkaCall call)
         {
             bool isKnown = call.Version is >= 0 and <= VersionMax;
+            call.Login?.IsLibrdkafka = isKnown && IsLibrdkafka(ref body, call.Version);
             var response = new ApiVersionsResponse
             {
                 ErrorCode = (short)(isKnown ? KafkaError.None : KafkaError.UnsupportedVersion),
@@ -41,6 +42,20 @@ internal static class VersionsAnswer
             }
 
             return new(Task.FromResult<KafkaAnswer?>(writer => response.Write(writer, isKnown ? call.Version : (short)0)));
+        }
+    }
+
+    private static bool IsLibrdkafka(ref KafkaReader body, short version)
+    {
+        try
+        {
+            string name = ApiVersionsRequest.Read(ref body, version).ClientSoftwareName;
+            return name.Contains("rdkafka", StringComparison.Ordinal) || name.StartsWith("confluent-kafka-", StringComparison.Ordinal);
+        }
+        catch (Exception exception) when (exception is KafkaFormatException or KafkaException)
+        {
+            // The response does not depend on the body.
+            return false;
         }
     }
 }

@@ -30,6 +30,9 @@ internal sealed class SaslLogin(Authenticator? tokens, SessionAccess access, Aud
     /// <summary>Whether the next frame is a SASL message without a request header, as after SaslHandshake v0.</summary>
     public bool ExpectsBareMessage { get; private set; }
 
+    /// <summary>Whether the ApiVersions request before the login named librdkafka or one of Confluent's bindings.</summary>
+    public bool IsLibrdkafka { get; set; }
+
     public static void AddTo(KafkaRouter router)
     {
         router.Add<SaslHandshakeRequest, SaslHandshakeResponse>(

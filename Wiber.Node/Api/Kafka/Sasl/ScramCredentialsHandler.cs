@@ -96,7 +96,24 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens, bool hasToken
         catch (Exception exception) when (exception is KafkaException or ProblemException)
         {
             KafkaException error = exception as KafkaException ?? Translate(((ProblemException)exception).Problem);
-            return new() { ErrorCode = (short)error.Error, ErrorMessage = call.ErrorMessage(error.Message) };
+            if (call.Login is not { IsLibrdkafka: true })
+            {
+                return new() { ErrorCode = (short)error.Error, ErrorMessage = call.ErrorMessage(error.Message) };
+            }
+
+            // librdkafka frees an invalid pointer after a top-level error, so it gets the error for each user.
+            string[] names = request.Users is { Count: > 0 } named ? [.. named.Select(user => user.Name)] : ["*"];
+            call.Memory.ReserveResponse(names.Length, names.Sum(name => name.Length));
+            return new()
+            {
+                Results =
+                [
+                    .. names.Select(name => new DescribeResult
+                    {
+                        User = name, ErrorCode = (short)error.Error, ErrorMessage = call.ErrorMessage(error.Message),
+                    }),
+                ],
+            };
         }
     }
 

@@ -33,6 +33,23 @@ public sealed class SaslTests(GuardedNode node) : IClassFixture<GuardedNode>
         Assert.False(await LogInAsync(Sha256, user, node.TokenOf(ApiRole.Write), version, noncePrefix));
 
     [Fact]
+    public async Task Only_librdkafka_gets_a_denied_listing_as_the_error_of_a_user()
+    {
+        using KafkaWire wire = await KafkaWire.ConnectAsync(node, node.TokenOf(ApiRole.Read));
+        async Task<(int, int)> ListAsync(string software)
+        {
+            var versions = new ApiVersionsRequest { ClientSoftwareName = software, ClientSoftwareVersion = "1" };
+            await wire.CallAsync<ApiVersionsResponse>(ApiVersionsRequest.ApiKey, 3, versions.Write);
+            DescribeUserScramCredentialsResponse response = await wire.CallAsync<DescribeUserScramCredentialsResponse>(
+                DescribeUserScramCredentialsRequest.ApiKey, 0, new DescribeUserScramCredentialsRequest().Write);
+            return (response.ErrorCode, response.Results.Sum(result => (int)result.ErrorCode));
+        }
+
+        Assert.Equal((31, 0), await ListAsync("apache-kafka-java"));
+        Assert.Equal((0, 31), await ListAsync("confluent-kafka-dotnet"));
+    }
+
+    [Fact]
     public async Task PLAIN_works_after_handshake_version_0()
     {
         using KafkaWire wire = await ShakeHandsAsync("PLAIN", 0);
