@@ -113,10 +113,12 @@ internal sealed class GroupSessions(ConsumerGroups groups, Func<long> nowMs, lon
             [
                 .. _sessions.Values.Where(session => session.InheritedMs is not null)
                     .Select(session => (session.JoinedAt, SilentMs: session.InheritedMs!.Value + Math.Max(0, _lookedMs - session.HeardMs)))
+                    .Concat(groups.ClassicSilence ?? groups.Silence.Where(each => ReportSilence.IsClassic(each.JoinedAt)))
                     .OrderByDescending(each => each.SilentMs)
                     .Take(ExpiredMax),
             ];
-            if (_term is null || (silent.Length == groups.Silence.Count && (silent.Length == 0 || _lookedMs < _reportDueMs)))
+            if (_term is null
+                || (silent.Length == groups.Silence.Count && (_lookedMs < _reportDueMs || groups.Silence.SequenceEqual(silent))))
             {
                 return null;
             }

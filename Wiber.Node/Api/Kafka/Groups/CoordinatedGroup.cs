@@ -1,6 +1,7 @@
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Kafka.Groups;
 
@@ -71,6 +72,23 @@ internal sealed partial class CoordinatedGroup
     /// <summary>Whether nothing would be lost if this were forgotten.</summary>
     public bool IsIdle => _members.Count == 0 && _givenIds.Count == 0 && FindWrite() is null;
 
+    /// <summary>Applies the last <see cref="ReportSilence"/>. Call it before the first request.</summary>
+    public void Inherit(IReadOnlyList<(LogIndex JoinedAt, long SilentMs)> report)
+    {
+        foreach (CoordinatedMember member in _members.Values)
+        {
+            LogIndex key = ReportSilence.ClassicKey(member.Id);
+            member.InheritedMs = report.FirstOrDefault(each => each.JoinedAt == key).SilentMs + GroupSessions.LookIntervalMs;
+        }
+    }
+
+    /// <summary>The members that have not contacted this leader, for the next <see cref="ReportSilence"/>.</summary>
+    public (LogIndex JoinedAt, long SilentMs)[] ListSilent(long nowMs) =>
+    [
+        .. _members.Values.Where(member => member.InheritedMs is not null)
+            .Select(member => (ReportSilence.ClassicKey(member.Id), member.InheritedMs!.Value + Math.Max(0, nowMs - member.HeardMs))),
+    ];
+
     /// <summary>A member says that it lives.</summary>
     public KafkaError Beat(HeartbeatRequest request, long nowMs)
     {
@@ -135,7 +153,7 @@ internal sealed partial class CoordinatedGroup
         CoordinatedMember[] silent =
         [
             .. _members.Values.Where(member =>
-                member is { Joining: null, Syncing: null } && nowMs - member.HeardMs > member.SessionTimeoutMs),
+                member is { Joining: null, Syncing: null } && member.IsExpired(nowMs)),
         ];
         bool isLate =
             Phase is CoordinatedPhase.CompletingRebalance or CoordinatedPhase.Stable && nowMs - _beganMs > RebalanceTimeoutMs;
@@ -165,7 +183,9 @@ internal sealed partial class CoordinatedGroup
     {
         foreach (CoordinatedMember member in _members.Values)
         {
+            long? inheritedMs = member.InheritedMs;
             member.HeardMs = nowMs;
+            member.InheritedMs = inheritedMs;
         }
     }
 

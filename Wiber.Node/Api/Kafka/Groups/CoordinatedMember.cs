@@ -28,7 +28,18 @@ internal sealed class CoordinatedMember(string id, string? instanceId)
     public ReadOnlyMemory<byte> Assignment { get; set; }
 
     /// <summary>When it last gave a sign of life.</summary>
-    public long HeardMs { get; set; }
+    public long HeardMs
+    {
+        get;
+        set
+        {
+            field = value;
+            InheritedMs = null;
+        }
+    }
+
+    /// <summary>How long earlier leaders waited for it; null once it has contacted this one.</summary>
+    public long? InheritedMs { get; set; }
 
     /// <summary>Its join that waits for the others.</summary>
     public TaskCompletionSource<JoinGroupResponse>? Joining { get; set; }
@@ -68,6 +79,9 @@ internal sealed class CoordinatedMember(string id, string? instanceId)
     /// <summary>A member as the log is to have it.</summary>
     public ClassicMember ToLogged(string protocol) => new(
         id, instanceId, _clientId, _clientHost, SessionTimeoutMs, RebalanceTimeoutMs, MetadataFor(protocol), Assignment);
+
+    /// <summary>Applies the rule of Wiber's own groups: one timeout under this leader, or two under successive leaders.</summary>
+    public bool IsExpired(long nowMs) => nowMs - HeardMs > SessionTimeoutMs || nowMs - HeardMs + InheritedMs > 2L * SessionTimeoutMs;
 
     public bool Knows(string protocol) => Protocols.Any(each => each.Name == protocol);
 

@@ -168,8 +168,12 @@ internal sealed class GroupCoordinator(
     /// <summary>Finds or makes the rules of a group; always true.</summary>
     private bool Open(string name, out RunningGroup group)
     {
-        group = _running.GetOrAdd(
-            name, _ => new RunningGroup(new CoordinatedGroup(name, () => broker.Groups.FindClassic(name), NowMs)));
+        group = _running.GetOrAdd(name, _ =>
+        {
+            var rules = new CoordinatedGroup(name, () => broker.Groups.FindClassic(name), NowMs);
+            rules.Inherit(broker.Groups.Silence);
+            return new RunningGroup(rules);
+        });
         return true;
     }
 
@@ -213,6 +217,7 @@ internal sealed class GroupCoordinator(
 
     private void Drop()
     {
+        broker.Groups.ClassicSilence = null;
         foreach ((string name, RunningGroup group) in _running)
         {
             _running.TryRemove(KeyValuePair.Create(name, group));
@@ -280,6 +285,15 @@ internal sealed class GroupCoordinator(
             {
                 _ = group.WriteAsync(ProposeAsync, () => NowMs);
             }
+        }
+
+        if (isForAll)
+        {
+            broker.Groups.ClassicSilence =
+            [
+                .. _running.Values.SelectMany(
+                    each => each.TryAsk((rules, nowMs) => rules.ListSilent(nowMs), NowMs, out var silent) ? silent : []),
+            ];
         }
     }
 
