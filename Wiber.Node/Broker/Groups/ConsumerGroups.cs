@@ -31,7 +31,7 @@ internal sealed partial class ConsumerGroups
     /// <summary>The members of the last <see cref="ReportSilence"/>. It is not a part of the replicated state.</summary>
     public IReadOnlyList<(LogIndex JoinedAt, long SilentMs)> Silence { get; set; } = [];
 
-    /// <summary>The classic members for the next report, or null until this node's coordinator has listed them. Not replicated.</summary>
+    /// <summary>The classic members for the next report, or null until this node's coordinator has listed them.</summary>
     public IReadOnlyList<(LogIndex JoinedAt, long SilentMs)>? ClassicSilence { get; set; }
 
     /// <summary>Members in <see cref="WaitForAssignmentAsync"/>.</summary>

@@ -12,7 +12,7 @@ namespace Wiber.Node.Api.Kafka.Records;
 /// </summary>
 internal static class OverflowHeader
 {
-    /// <summary>The headers that stay before it. Together with the trailing ones, they leave space for those of a dead letter.</summary>
+    /// <summary>The leading and trailing headers leave space for those of a dead letter.</summary>
     private const int LeadingCount = 128;
 
     private const int TrailingCount = 64;
@@ -36,9 +36,9 @@ internal static class OverflowHeader
             {
                 throw new KafkaException(
                     KafkaError.InvalidRecord,
-                    $"a record has {record.HeaderCount} headers; those between the first {LeadingCount} and the last {TrailingCount} "
-                    + $"must fit in {MessageBatchLimits.WideHeaderValueBytesMax} bytes and have UTF-8 names without the prefix \"wiber-\"; "
-                    + $"send at most {MessageBatchLimits.WideHeadersMax} headers");
+                    $"a record has {record.HeaderCount} headers; all but the first {LeadingCount} and the last {TrailingCount} "
+                    + $"must fit in {MessageBatchLimits.WideHeaderValueBytesMax} bytes and have UTF-8 names "
+                    + $"without the prefix \"wiber-\"; send at most {MessageBatchLimits.WideHeadersMax} headers");
             }
         }
 
