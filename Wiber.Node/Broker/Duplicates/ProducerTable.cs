@@ -68,8 +68,8 @@ internal sealed class ProducerState(PartitionState partition, ulong producerId)
     /// <summary>The producer was dropped for newer ones; what was not written of it need not be.</summary>
     public bool Forgotten { get; set; }
 
-    /// <summary>Batches since the last checkpoint.</summary>
-    public List<ProducedBatch> Unwritten { get; } = [];
+    /// <summary>Batches since the last checkpoint; null if there are none. The next checkpoint takes the list.</summary>
+    public List<ProducedBatch>? Unwritten { get; set; }
 
     /// <summary>The changes that this producer was noted in.</summary>
     public ChangesId? NotedIn { get; set; }
@@ -112,7 +112,7 @@ internal sealed class ProducerWindow
 
     public int EvictedCount { get; private set; }
 
-    /// <summary>The highest evicted sequence.</summary>
+    /// <summary>Evicted sequences are at most this one, and those in memory are higher.</summary>
     public ulong EvictedThrough { get; private set; }
 
     /// <summary>The number of batches that have left the window since the last checkpoint.</summary>
@@ -182,6 +182,18 @@ internal sealed class ProducerWindow
         {
             Resize(_count);
         }
+    }
+
+    /// <summary>Fills an empty window from its stored row.</summary>
+    public void Restore(ProducerRow row)
+    {
+        foreach (ProducedBatch batch in row.Batches.OrderBy(each => each.Sequence))
+        {
+            Add(batch);
+        }
+
+        EvictedCount = Math.Min(row.EvictedCount, BrokerLimits.SequencesPerProducer - _count);
+        EvictedThrough = EvictedCount > 0 ? At(0).Sequence - 1 : 0;
     }
 
     /// <summary>Reverts the eviction. The stored batches may begin with some that have left the window since the last checkpoint.</summary>

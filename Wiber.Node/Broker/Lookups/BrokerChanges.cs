@@ -132,7 +132,7 @@ internal sealed class BrokerChanges
     public void Add(ProducerState producer, ProducedBatch batch)
     {
         Note(producer);
-        producer.Unwritten.Add(batch);
+        (producer.Unwritten ??= []).Add(batch);
         _batches++;
     }
 
@@ -227,8 +227,9 @@ internal sealed class BrokerChanges
     private static ProducerRow ToRow(ProducerState producer)
     {
         ulong floor = producer.Window.Floor;
-        List<ProducedBatch> added = producer.Unwritten.FindAll(batch => batch.Sequence >= floor);
-        producer.Unwritten.Clear();
+        List<ProducedBatch> added = producer.Unwritten ?? [];
+        producer.Unwritten = null;
+        added.RemoveAll(batch => batch.Sequence < floor);
         int dropped = floor == 0 ? producer.Window.DroppedCount : 0;
         producer.Window.DroppedCount = 0;
         return new ProducerRow(producer.Key, producer.LastUsed, floor, added, dropped);

@@ -9,6 +9,11 @@ internal sealed class BrokerCheckpointer : IDisposable
 {
     private const int PartitionsPerInterval = 5_000;
 
+    /// <summary>The approximate size of the rows and lists that a checkpoint allocates for a partition.</summary>
+    private const long GarbageBytesPerPartition = 1_024;
+
+    private const int GarbageDivisor = 8;
+
     private readonly MessageBroker _broker;
     private readonly IBrokerStore _store;
     private readonly BrokerCheckpointerOptions _options;
@@ -17,6 +22,7 @@ internal sealed class BrokerCheckpointer : IDisposable
     private readonly AutoResetEvent _due = new(false);
     private readonly ManualResetEventSlim _stopping = new(false);
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private long _garbageBytes;
 
     /// <summary>Starts the thread.</summary>
     /// <param name="broker">Whose changes to write. It has no other checkpointer.</param>
@@ -67,7 +73,9 @@ internal sealed class BrokerCheckpointer : IDisposable
             while (isWritten && !_stopping.IsSet)
             {
                 WaitUntilDue();
+                int partitions = _broker.ChangedPartitionCount;
                 isWritten = Checkpoint();
+                CollectGarbage(partitions);
             }
 
             if (isWritten)
@@ -98,6 +106,25 @@ internal sealed class BrokerCheckpointer : IDisposable
         while (!_due.WaitOne(_options.IntervalMs) && intervals <= _broker.ChangedPartitionCount / PartitionsPerInterval)
         {
             intervals++;
+        }
+    }
+
+    /// <summary>
+    /// The rows of a checkpoint live long enough to reach generation 2, which the GC lets double before it collects. With many
+    /// partitions, a background collection therefore starts when those rows take an eighth of the heap.
+    /// </summary>
+    private void CollectGarbage(int partitions)
+    {
+        if (partitions < PartitionsPerInterval)
+        {
+            return;
+        }
+
+        _garbageBytes += partitions * GarbageBytesPerPartition;
+        if (_garbageBytes >= GC.GetTotalMemory(forceFullCollection: false) / GarbageDivisor)
+        {
+            _garbageBytes = 0;
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
         }
     }
 

@@ -45,11 +45,7 @@ internal static class BrokerRestore
             ProducerState producer =
                 partition.Producers.Use(partition, row.Key.ProducerId, row.LastUsed, out ProducerState? forgotten);
             Invariant.Require(forgotten is null);
-            foreach (ProducedBatch batch in row.Batches.OrderBy(batch => batch.Sequence))
-            {
-                producer.Window.Add(batch);
-            }
-
+            producer.Window.Restore(row);
             producer.Window.Evict(state.Applied.Index);
         }
 

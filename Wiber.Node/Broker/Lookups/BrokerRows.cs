@@ -82,10 +82,11 @@ internal readonly record struct HoleRow(int Topic, int Partition, long Offset);
 /// <param name="Key">Who it is and where.</param>
 /// <param name="LastUsed">The last entry that named it.</param>
 /// <param name="Floor">Batches with a sequence below this one are not remembered any more.</param>
-/// <param name="Batches">In a change, the batches to add; in the whole state, all.</param>
+/// <param name="Batches">In a change, the batches to add; in the whole state, all that are not evicted.</param>
 /// <param name="DroppedCount">In a change without a floor, the number of lowest batches to delete after adding.</param>
+/// <param name="EvictedCount">In the whole state, the number of lowest batches that were not loaded.</param>
 internal readonly record struct ProducerRow(
-    ProducerKey Key, LogIndex LastUsed, ulong Floor, IReadOnlyList<ProducedBatch> Batches, int DroppedCount = 0);
+    ProducerKey Key, LogIndex LastUsed, ulong Floor, IReadOnlyList<ProducedBatch> Batches, int DroppedCount = 0, int EvictedCount = 0);
 
 /// <summary>A producer that numbers its messages, as stored.</summary>
 /// <param name="Key">Who it is and where.</param>

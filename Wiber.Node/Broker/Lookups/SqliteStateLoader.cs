@@ -107,17 +107,44 @@ internal static class SqliteStateLoader
 
     private static List<ProducerRow> LoadProducers(SqliteConnection connection)
     {
-        ILookup<ProducerKey, ProducedBatch> batches = connection.ReadAll(
-            "SELECT topic, partition, producer_id, sequence, log_index, base_offset, count, stored_count, fingerprint "
-                + $"FROM produced_batch {OfTopics}",
-            row => (Key: ReadKey(row), Batch: ReadBatch(row))).ToLookup(row => row.Key, row => row.Batch);
+        Dictionary<ProducerKey, (List<ProducedBatch> Resident, int EvictedCount)> batches = LoadBatches(connection);
         return connection.ReadAll(
             $"SELECT topic, partition, producer_id, last_used FROM producer {OfTopics}",
             row =>
             {
                 ProducerKey key = ReadKey(row);
-                return new ProducerRow(key, ReadIndex(row, 3), 0, [.. batches[key]]);
+                return batches.TryGetValue(key, out (List<ProducedBatch> Resident, int EvictedCount) window)
+                    ? new ProducerRow(key, ReadIndex(row, 3), 0, window.Resident, EvictedCount: window.EvictedCount)
+                    : new ProducerRow(key, ReadIndex(row, 3), 0, []);
             });
+    }
+
+    /// <summary>Only counts the batches that a window would evict, because there can be one per message.</summary>
+    private static Dictionary<ProducerKey, (List<ProducedBatch> Resident, int EvictedCount)> LoadBatches(SqliteConnection connection)
+    {
+        using SqliteCommand command = connection.CreateCommand();
+        command.CommandText = "SELECT topic, partition, producer_id, sequence, log_index, base_offset, count, stored_count, fingerprint "
+            + $"FROM produced_batch {OfTopics} ORDER BY topic DESC, partition DESC, producer_id DESC, sequence DESC";
+        using SqliteDataReader row = command.ExecuteReader();
+        Dictionary<ProducerKey, (List<ProducedBatch> Resident, int EvictedCount)> batches = [];
+        while (row.Read())
+        {
+            ProducerKey key = ReadKey(row);
+            if (!batches.TryGetValue(key, out (List<ProducedBatch> Resident, int EvictedCount) window))
+            {
+                batches[key] = ([ReadBatch(row)], 0);
+            }
+            else if (window.Resident[0].Sequence - SqliteCommands.FromSortable(row.GetInt64(3)) < BrokerLimits.SequencesPerProducer)
+            {
+                window.Resident.Add(ReadBatch(row));
+            }
+            else
+            {
+                batches[key] = (window.Resident, window.EvictedCount + 1);
+            }
+        }
+
+        return batches;
     }
 
     private static ProducerKey ReadKey(SqliteDataReader row) =>

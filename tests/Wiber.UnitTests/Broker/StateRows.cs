@@ -1,3 +1,4 @@
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Lookups;
 
@@ -19,7 +20,7 @@ internal static class StateRows
             .. Sort(state.Owners),
             .. Sort(state.Transactions.Select(row => $"{row.Key} {Convert.ToHexString(row.Value!)}")),
             .. Sort(state.Producers.Select(
-                row => $"{row.Key} {row.LastUsed} {string.Join(' ', row.Batches.OrderBy(batch => batch.Sequence))}")),
+                row => $"{row.Key} {row.LastUsed} {DescribeBatches(row)}")),
             .. Sort(state.RecordProducers.Select(row => $"{row with { Batches = [] }} {string.Join(' ', row.Batches)}")),
             .. Sort(state.Groups.Groups.Select(row =>
                 $"{row.Group} {row.Generation} {row.Mode} "
@@ -33,4 +34,12 @@ internal static class StateRows
 
     private static IEnumerable<string> Sort<T>(IEnumerable<T> rows) =>
         rows.Select(row => row!.ToString()!).Order(StringComparer.Ordinal);
+
+    /// <summary>A store may count the batches far before the newest one instead of loading them.</summary>
+    private static string DescribeBatches(ProducerRow row)
+    {
+        ulong newest = row.Batches.Select(batch => batch.Sequence).DefaultIfEmpty().Max();
+        return $"{row.Batches.Count + row.EvictedCount} " + string.Join(
+            ' ', row.Batches.Where(batch => newest - batch.Sequence < BrokerLimits.SequencesPerProducer).OrderBy(batch => batch.Sequence));
+    }
 }

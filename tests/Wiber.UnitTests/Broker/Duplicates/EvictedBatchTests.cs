@@ -70,7 +70,9 @@ public sealed class EvictedBatchTests : IDisposable
             if (round % 25 == 0)
             {
                 broker.Checkpoint(store);
-                Assert.InRange(Assert.Single(store.Load().Producers).Batches.Count, 1, BrokerLimits.SequencesPerProducer);
+                ProducerRow loaded = Assert.Single(store.Load().Producers);
+                Assert.InRange(loaded.Batches.Count + loaded.EvictedCount, 1, BrokerLimits.SequencesPerProducer);
+                Assert.True(!isSqlite || loaded.Batches.Count <= 11, "startup loaded batches that it evicts");
                 broker = TestBroker.Open(store, log);
                 Publish();
             }
