@@ -90,6 +90,9 @@ internal sealed class Archiver
             return hasWorked;
         }
 
+        // Dead space is measured by counting messages. In a fetched block, an omitted message whose deletion this node has not
+        // applied yet would hide a dead one.
+        bool isMeasurable = _parts.Broker.AppliedIndex >= _parts.Archive.View.Marks.OmittedAt;
         bool isReclaiming = StartReclaim();
         bool isSpaceLow = _parts.IsSpaceLow;
         hasWorked |= _cleaner.Run(nowMs, isReclaiming ? _reclaim.LastFileId : 0);
@@ -99,7 +102,7 @@ internal sealed class Archiver
             _release.Run(nowMs, isForced: isSpaceLow || isReclaiming);
         }
 
-        if (isReclaiming && !hasWorked && IsReclaimed())
+        if (isReclaiming && isMeasurable && !hasWorked && IsReclaimed())
         {
             CompleteReclaim();
         }

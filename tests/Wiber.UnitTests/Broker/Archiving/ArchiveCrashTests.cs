@@ -131,6 +131,27 @@ public sealed class ArchiveCrashTests
         Assert.True(Contains(node, "second 0"));
     }
 
+    [Fact]
+    public void A_reclaim_waits_for_the_deletions_that_a_fetched_block_reflects()
+    {
+        TestLog history = new ArchiveScript("archiving").History;
+        ArchivingNode node = ArchiveScript.Archived(history);
+        node.Disk.Flip(node.Archive.View.Files[0].Listed.Path, 0, 1);
+        node.Restart();
+        LogEntry reclaim = history.AppendCommand(new Reclaim());
+        history.AppendCommand(new DeleteMessage(0, 0, 0));
+        node.Peers.Add(ArchiveScript.Archived(history));
+        node.Settle();
+
+        node.Apply(reclaim);
+        node.Settle();
+        Assert.True(node.Archiver is { IsReclaiming: true, Status.IsComplete: true });
+
+        node.Follow(history);
+        node.Settle();
+        Assert.False(node.Archiver.IsReclaiming);
+    }
+
     private static IEnumerable<int> ListOperations(ArchiveScript script)
     {
         ArchivingNode node = script.Start();
