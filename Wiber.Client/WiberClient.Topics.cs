@@ -66,9 +66,23 @@ public sealed partial class WiberClient
         return DeleteAsync(path, WiberErrorCodes.UnknownMessage, cancellationToken);
     }
 
-    private Task<TopicDescription> ChangeTopicAsync<T>(
-        HttpMethod method, string path, T body, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
-        ChangeAsync(method, path, body, type, WiberJsonContext.Default.TopicDescription, cancellationToken);
+    private async Task<TopicDescription> ChangeTopicAsync<T>(
+        HttpMethod method, string path, T body, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ChangeAsync(method, path, body, type, WiberJsonContext.Default.TopicDescription, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (body is TopicSettings { DeleteFinished: not null }
+            && error.Detail.Contains("\"partitions\"?", StringComparison.Ordinal)
+            && !error.Detail.Contains("\"deleteFinished\"?", StringComparison.Ordinal))
+        {
+            // An older leader rejects the field, and lists those that it knows.
+            throw new WiberApiException(
+                error.Code, error.Status, "the leader does not support deleteFinished; upgrade all nodes, then retry");
+        }
+    }
 
     /// <summary>Deletes what may be gone already, if an attempt that had no answer did it.</summary>
     private async Task DeleteAsync(string path, string goneCode, CancellationToken cancellationToken) => await _sender.SendAsync(

@@ -15,8 +15,8 @@ internal sealed partial class MessageBroker
         : null;
 
     /// <inheritdoc cref="RetentionPlanner.PlanFinished"/>
-    public PartitionBeginning[] PlanFinished(Func<long, long> findExpired) =>
-        new RetentionPlanner(_state.Topics).PlanFinished(Groups, findExpired);
+    public PartitionBeginning[] PlanFinished(Func<long, long> findExpired, long defaultAgeMs) =>
+        new RetentionPlanner(_state.Topics).PlanFinished(Groups, findExpired, defaultAgeMs);
 
     /// <summary>Returns the uncompressed size of a partition's messages, or null if it does not exist.</summary>
     public long? FindPartitionBytes(string topic, int partition) =>

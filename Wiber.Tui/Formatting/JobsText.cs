@@ -19,7 +19,7 @@ internal static class JobsText
                 Escape(job.Queue),
                 Escape(JobControl.PositionOf(job)),
                 new Cell(job.State, job.State is "dead" or "expired" ? Tone.Bad : job.State == "retrying" ? Tone.Warning : Tone.Plain),
-                Cell.Of(job.Attempts),
+                Escape(AttemptsOf(job)),
                 Escape(job.Id),
                 Escape(job.Key),
                 Escape(job.Worker),
@@ -40,7 +40,7 @@ internal static class JobsText
             ("job", JobControl.PositionOf(job)),
             ("state", job.State),
             ("since", job.Since is { } since ? TimestampConverter.ToText(since) : null),
-            ("attempts", $"{job.Attempts}"),
+            ("attempts", AttemptsOf(job)),
             ("id", job.Id),
             ("key", job.Key),
             ("worker", job.Worker),
@@ -50,6 +50,9 @@ internal static class JobsText
         ];
         return fields.Select(field => $"{field.Name,-10}{Escape(field.Value).Text}").Append("");
     }
+
+    /// <summary>A queue keeps no attempts for these states.</summary>
+    private static string? AttemptsOf(QueueJob job) => job.State is "done" or "unknown" ? null : $"{job.Attempts}";
 
     private static Cell Escape(string? text) => new(TerminalText.Escape(text ?? "-"));
 

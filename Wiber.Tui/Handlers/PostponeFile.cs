@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Text;
 
 namespace Wiber.Tui.Handlers;
@@ -28,9 +29,11 @@ internal sealed class PostponeFile : IDisposable
         using StreamReader reader = File.OpenText(Location);
         char[] buffer = new char[CharsMax];
         string text = new string(buffer, 0, reader.ReadBlock(buffer)).Trim();
-        message.Postpone(Quantity.TryParseTime(text, out long ms) && ms < TimeSpan.MaxValue.TotalMilliseconds
+        message.Postpone(Quantity.TryParseTime(text, out long ms) && ms <= RunningJob.PostponeDaysMax * TimeSpan.MillisecondsPerDay
             ? TimeSpan.FromMilliseconds(ms)
-            : throw new MessageFailedException($"the file {Variable} must contain a duration such as 90s or 5m, not \"{text}\""));
+            : throw new MessageFailedException(
+                $"the file {Variable} must contain a duration of at most {RunningJob.PostponeDaysMax}d, "
+                + $"such as 90s or 5m, not \"{text}\""));
     }
 
     public void Dispose()

@@ -129,7 +129,14 @@ internal static class GroupsVerb
         {
             using WiberClient client = await context.ConnectAsync();
             (string name, int limit) = (context.Arguments.GetRequiredValue(group), (int)context.Arguments.GetValue(max)!);
-            verbs.Print(context, await client.LimitQueueAsync(name, limit, context.CancellationToken));
+            GroupDescription queue = await client.LimitQueueAsync(name, limit, context.CancellationToken);
+            verbs.Print(context, queue);
+            if (queue is { Members.Count: 0, Partitions.Count: 0 })
+            {
+                context.Error.WriteLine(
+                    $"wiber: queue {name} is new and has no workers; if the name is wrong, run `wiber groups delete {name}`");
+            }
+
             return ExitCode.Done;
         });
         return verb;

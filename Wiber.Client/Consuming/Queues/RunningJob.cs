@@ -7,7 +7,7 @@ namespace Wiber.Client.Consuming.Queues;
 /// <summary>A job that was delivered to the application.</summary>
 internal sealed class RunningJob(LeasedJob job) : IRunningJob
 {
-    private const int PostponeDaysMax = 366;
+    public const int PostponeDaysMax = 366;
 
     public LeasedJob Job => job;
 

@@ -21,6 +21,11 @@ internal static class QuotaProblems
             OwnedResource.Partitions => ("partitions", "use fewer partitions, delete unused topics"),
             _ => (resource.Label(), $"delete unused {resource.Label()}"),
         };
+        if (max == 1)
+        {
+            unit = unit.Replace("s per ", " per ", StringComparison.Ordinal).TrimEnd('s');
+        }
+
         string detail = $"{(owner is null ? "the topic's owner" : $"token \"{owner}\"")} would exceed its quota of {max} {unit}; "
             + $"{remedy}, or ask an admin to raise the quota with `wiber quotas set`";
         return resource switch

@@ -21,7 +21,8 @@ internal sealed class RetentionPlanner(TopicTable topics)
         .SelectMany(topic => topic.Partitions.Select(partition => (partition, partition.FindRetained(topic.Config, findExpired)))));
 
     /// <summary>The partitions of topics with <see cref="TopicConfig.DeletesFinished"/> that can be trimmed, and how far.</summary>
-    public PartitionBeginning[] PlanFinished(ConsumerGroups groups, Func<long, long> findExpired)
+    /// <remarks>The default age applies to topics without retention limits; 0 keeps no finished messages.</remarks>
+    public PartitionBeginning[] PlanFinished(ConsumerGroups groups, Func<long, long> findExpired, long defaultAgeMs)
     {
         TopicState[] selected = Array.FindAll(
             topics.ToArray(), topic => topic.Config.DeletesFinished && topic.Partitions.Any(each => each.Bounds.FirstOffset < each.StableOffset));
@@ -29,8 +30,9 @@ internal sealed class RetentionPlanner(TopicTable topics)
         return
         [
             .. from topic in selected
+               let config = topic.Config.HasRetention ? topic.Config : (topic.Config with { RetentionMs = defaultAgeMs })
                from partition in topic.Partitions.Take(finished[topic.Number].Length)
-               let retained = topic.Config.HasRetention ? partition.FindRetained(topic.Config, findExpired) : long.MaxValue
+               let retained = config.HasRetention ? partition.FindRetained(config, findExpired) : long.MaxValue
                let first = Math.Min(Math.Min(finished[topic.Number][partition.Partition], retained), partition.StableOffset)
                where first > partition.Bounds.FirstOffset
                select new PartitionBeginning(topic.Number, partition.Partition, first),

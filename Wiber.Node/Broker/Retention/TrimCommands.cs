@@ -25,8 +25,16 @@ internal sealed record TrimPartitions(IReadOnlyList<PartitionBeginning> Beginnin
     /// </summary>
     public bool KeepsUnfinished { get; init; }
 
+    /// <summary>
+    /// Whether the trim enforces retention limits. It skips a topic that got <see cref="TopicConfig.DeletesFinished"/> while the
+    /// command was in flight. Requires <see cref="ClusterFeature.GroupRetention"/>.
+    /// </summary>
+    public bool IsForLimits { get; init; }
+
     private protected override BrokerCommandType Type =>
-        KeepsUnfinished ? BrokerCommandType.TrimFinished : BrokerCommandType.TrimPartitions;
+        KeepsUnfinished ? BrokerCommandType.TrimFinished
+        : IsForLimits ? BrokerCommandType.TrimToLimits
+        : BrokerCommandType.TrimPartitions;
 
     private protected override int FieldBytes => Beginnings.Count * BeginningBytes;
 
@@ -47,7 +55,7 @@ internal sealed record TrimPartitions(IReadOnlyList<PartitionBeginning> Beginnin
     }
 
     /// <summary>Reads the fields, or nothing if they are not whole and valid.</summary>
-    public static TrimPartitions? Read(ReadOnlySpan<byte> fields, bool keepsUnfinished = false)
+    public static TrimPartitions? Read(ReadOnlySpan<byte> fields, bool keepsUnfinished = false, bool isForLimits = false)
     {
         if (fields.Length % BeginningBytes != 0 || fields.Length > BrokerLimits.PartitionsPerTrim * BeginningBytes)
         {
@@ -64,7 +72,7 @@ internal sealed record TrimPartitions(IReadOnlyList<PartitionBeginning> Beginnin
             fields = fields[BeginningBytes..];
         }
 
-        var command = new TrimPartitions(beginnings) { KeepsUnfinished = keepsUnfinished };
+        var command = new TrimPartitions(beginnings) { KeepsUnfinished = keepsUnfinished, IsForLimits = isForLimits };
         return command.IsValid ? command : null;
     }
 
@@ -128,7 +136,7 @@ internal sealed class TrimApplier(AppliedState state)
         TopicState[] topics =
         [
             .. beginnings.Select(each => state.Topics.Find(each.Key)).OfType<TopicState>()
-                .Where(topic => !trim.KeepsUnfinished || topic.Config.DeletesFinished),
+                .Where(topic => topic.Config.DeletesFinished ? !trim.IsForLimits : !trim.KeepsUnfinished),
         ];
         Dictionary<int, long[]>? finished = trim.KeepsUnfinished ? state.Groups.FindFinished(topics) : null;
         foreach (TopicState topic in topics)

@@ -23,7 +23,7 @@ internal sealed class FinishedRetentionJob(RetentionParts parts) : IJob
         else if (nowMs >= _dueMs)
         {
             // Only what is still due goes, because a retention limit may have been raised meanwhile.
-            PartitionBeginning[] due = parts.Broker.PlanFinished(parts.Ages.FindExpired);
+            PartitionBeginning[] due = parts.Broker.PlanFinished(parts.Ages.FindExpired, parts.IsDiskFull() ? 0 : parts.FinishedAgeMs);
             PartitionBeginning[] waited =
             [
                 .. from now in due

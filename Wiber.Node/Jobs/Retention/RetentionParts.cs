@@ -45,6 +45,9 @@ internal sealed record RetentionParts(
 
     public long SnapshotIdleMs { get; init; } = 5 * 60 * 1000;
 
+    /// <summary>The default age until which a finished message stays, so that its id is still deduplicated.</summary>
+    public long FinishedAgeMs { get; init; } = 2 * 60 * 1000;
+
     public bool IsLeader => Status().Role == Role.Leader;
 
     /// <summary>The last entry before the active segment.</summary>
@@ -53,7 +56,7 @@ internal sealed record RetentionParts(
     /// <summary>A trim deletes messages on every node, so it must not rest on this node's state alone.</summary>
     public TrimPartitions? KeepConfirmed(TrimPartitions? trim) =>
         trim?.Beginnings.Where(each => IsTopicConfirmed(each.Topic)).ToArray() is [_, ..] confirmed
-            ? trim with { Beginnings = confirmed }
+            ? trim with { Beginnings = confirmed, IsForLimits = Broker.Supports(ClusterFeature.GroupRetention) }
             : null;
 
     /// <summary>The jobs must run in one <see cref="JobLane"/>, because <see cref="Ages"/> is not thread-safe.</summary>

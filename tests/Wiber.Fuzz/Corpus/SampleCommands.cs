@@ -39,6 +39,7 @@ internal static class SampleCommands
         new DeleteMessage(1, 0, 41),
         new TrimPartitions([new PartitionBeginning(1, 0, 5), new PartitionBeginning(2, 3, long.MaxValue)]),
         new TrimPartitions([new PartitionBeginning(1, 0, 5)]) { KeepsUnfinished = true },
+        new TrimPartitions([new PartitionBeginning(1, 0, 5)]) { IsForLimits = true },
         new AlterTopic("jobs", TopicConfig.Default with { DeletesFinished = true }),
         new IndexKeys(1, 0, 5, 9, [(new KeyHash(1, 2, 3), new KeyPlace(0, 7, 20))]),
         new ReportSilence([(new LogIndex(4), 1_250)]),

@@ -64,6 +64,7 @@ internal sealed partial class SimulatedNode
             IsStateConfirmed = () => Digests.IsConfirmed,
             IsTopicConfirmed = topic => _world.Mutant == Mutant.RetentionNotConfirmed || Digests.IsTopicConfirmed(topic),
             RequestRemovePrefix = _storage!.RequestRemovePrefix,
+            FinishedAgeMs = 500,
             SnapshotIdleMs = 20 * _profile.CompactionUs / 1000,
         };
         var lane = new JobLane(NullLogger.Instance, parts.CreateJobs());

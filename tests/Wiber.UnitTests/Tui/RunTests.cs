@@ -263,6 +263,8 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
             $"trap 'exit 0' TERM; : > {Out}; sleep 600 & wait",
         ];
         await _client.PublishAsync("steer", [.. scripts.Select((script, i) => OutgoingMessage.Text(script) with { Id = $"job{i}" })]);
+        Assert.Contains(
+            "is new", (await ConsoleRun.OfAsync(["groups", "limit", "steer", "2", "-c", _config])).Error, StringComparison.Ordinal);
         Assert.Contains("\"maxRunning\":1", await SucceedAsync("groups", "limit", "steer", "1", "--json"), StringComparison.Ordinal);
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
         Task<ConsoleRun> worker = ConsoleRun.OfAsync(
@@ -281,12 +283,24 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
 
         Assert.Equal("2 done\n", await SucceedAsync("jobs", "wait", "steer", "steer@0", "steer@1", "--within", "1m"));
         Assert.Equal(ExitCode.Done, (await worker).ExitCode);
+        Assert.Matches("@0 +done +- +job0", await SucceedAsync("jobs", "steer", "--id", "job0"));
         Assert.Equal("1\n1\n", await File.ReadAllTextAsync($"{Out}.1"));
         Assert.Equal(ExitCode.Failed, await ExitCodeAsync("wait", "steer", "steer@2"));
         Assert.Equal(ExitCode.Failed, await ExitCodeAsync("cancel", "steer", "steer@0"));
         Assert.Equal(ExitCode.Failed, await ExitCodeAsync("retry", "steer", "steer@0"));
 
         async Task<int> ExitCodeAsync(params string[] args) => (await ConsoleRun.OfAsync(["jobs", .. args, "-c", _config])).ExitCode;
+    }
+
+    [Fact]
+    public async Task A_postponement_that_is_too_long_fails_the_job()
+    {
+        await _client.PublishAsync("too-late", OutgoingMessage.Text("echo 999d > $WIBER_MESSAGE_POSTPONE_FILE"));
+
+        ConsoleRun run = await ConsoleRun.OfAsync(
+            ["run", "too-late", "-c", _config, "--queue", "too-late", "--max", "1", "--attempts", "1", "--", "sh"]);
+
+        Assert.Contains("a duration of at most 366d", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -125,7 +125,7 @@ internal enum JobPhase : byte
 
     Expired = 20,
 
-    /// <summary>Not a job: the outcomes before <see cref="JobNote.End"/> were not recorded, or their records were dropped.</summary>
+    /// <summary>Not a job: the outcomes from its offset to <see cref="JobNote.End"/> were not recorded, or were dropped.</summary>
     Horizon = 21,
 }
 

@@ -8,6 +8,9 @@ namespace Wiber.Node.Broker.Groups.Queues;
 /// </summary>
 internal sealed class JobLedger(GroupStep step, GroupEdit edit)
 {
+    /// <summary>Limits a partition's records of unknown outcomes, because they are never evicted.</summary>
+    private const int GapsMax = 1_000;
+
     private readonly JobQueue _queue = edit.Group.Queue!;
     private readonly SortedDictionary<TopicPartition, long> _scanOffsets = [];
     private OutcomeTotals _totals = edit.Group.Totals;
@@ -194,8 +197,8 @@ internal sealed class JobLedger(GroupStep step, GroupEdit edit)
 
     private void Remove(Job job)
     {
-        edit.RemoveJob(job);
         Touch(job.Id.Partition);
+        edit.RemoveJob(job);
     }
 
     private void Touch(TopicPartition partition)
@@ -209,8 +212,30 @@ internal sealed class JobLedger(GroupStep step, GroupEdit edit)
         _scanOffsets.Add(partition, next);
         if (HasJobControl && Ended.FindHorizon(partition) is null)
         {
-            RaiseHorizon(partition, next);
+            StartRecording(partition, next);
         }
+    }
+
+    /// <summary>
+    /// Sets the first horizon. After an upgrade it precedes the unfinished jobs, so that their success is known, and the offsets
+    /// between them are recorded as unknown.
+    /// </summary>
+    private void StartRecording(TopicPartition partition, long horizon)
+    {
+        int gaps = 0;
+        for (LinkedListNode<Job>? node = _queue.FindInPartition(partition)?.Last; node is not null && gaps < GapsMax; node = node.Previous)
+        {
+            long offset = node.Value.Id.Offset;
+            if (offset + 1 < horizon)
+            {
+                edit.SetRecord(new JobId(partition, offset + 1), RangeTo(horizon, JobPhase.Horizon));
+                gaps++;
+            }
+
+            horizon = Math.Min(horizon, offset);
+        }
+
+        RaiseHorizon(partition, horizon);
     }
 
     private void RaiseHorizon(TopicPartition partition, long offset)

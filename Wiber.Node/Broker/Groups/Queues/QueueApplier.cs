@@ -189,6 +189,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
             return false;
         }
 
+        CancelRepeatedCopies(scan);
         long sequence = (long)step.At.Value << ScanBits;
         foreach (JobRun run in scan.Runs)
         {
@@ -221,6 +222,27 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
         }
 
         return true;
+    }
+
+    /// <summary>
+    /// A letter that is sent back again is not deduplicated once its first copy is deleted. The new copy runs only if the first
+    /// was cancelled, has expired or is forgotten.
+    /// </summary>
+    private void CancelRepeatedCopies(JobScan scan)
+    {
+        foreach (SentBackJob job in scan.SentBack)
+        {
+            JobId copy = job.Original with { Offset = job.CopyOffset };
+            if (queue.Ended.Find(job.Original) is { Phase: JobPhase.SentBack, Details.Link: { } first }
+                && first.Offset < copy.Offset
+                && new JobFinder(edit.Group, queue).Find(first).Status is <= JobStatus.Dead and not JobStatus.Cancelling
+                && copy.Offset >= edit.Group.FindOffset(copy.Partition)?.NextToScan
+                && copy.Offset < step.Topics.FindBounds(copy.Partition)?.EndOffset
+                && queue.Ended.Find(copy) is null)
+            {
+                _ledger.CancelAhead(copy);
+            }
+        }
     }
 
     private List<Job> Lease()

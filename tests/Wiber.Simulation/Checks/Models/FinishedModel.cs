@@ -15,6 +15,9 @@ internal sealed class FinishedModel(ModelTopics topics)
     public TrimPartitions Limit(TrimPartitions trim) =>
         new([.. trim.Beginnings.Select(each => each with { FirstOffset = Math.Min(each.FirstOffset, FindFinished(each)) })]);
 
+    public TrimPartitions Exempt(TrimPartitions trim) =>
+        new([.. trim.Beginnings.Where(each => topics.Find(each.Topic) is not { Config.DeletesFinished: true })]);
+
     private long FindFinished(PartitionBeginning wanted)
     {
         var id = new TopicPartition(wanted.Topic, wanted.Partition);

@@ -177,6 +177,7 @@ internal sealed class LogModel
     {
         TrimLog trim => Offsets.Apply(index, trim),
         TrimPartitions { KeepsUnfinished: true } trim => Offsets.Apply(index, _finished.Limit(trim)),
+        TrimPartitions { IsForLimits: true } trim => Offsets.Apply(index, _finished.Exempt(trim)),
         TrimPartitions trim => Offsets.Apply(index, trim),
         CreateTopic create => ChangeTopics(_topics.Apply(index, create)),
         AlterTopic alter => ChangeTopics(_topics.Apply(index, alter)),

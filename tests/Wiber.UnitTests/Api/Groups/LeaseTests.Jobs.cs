@@ -91,6 +91,25 @@ public sealed partial class LeaseTests
     }
 
     [Fact]
+    public async Task A_letter_that_is_sent_back_again_after_its_copy_was_deleted_runs_once()
+    {
+        await _client.PublishAsync("resent", "x");
+        Worker worker = await JoinAsync("resent", "w", attempts: 1);
+        await worker.LeaseOneAsync();
+        await worker.SendAsync(worker.Request with { Failed = [Failure("resent", 0)] });
+        DeadLetter letter = await FindLetterAsync("resent.dead");
+        await _client.PublishAsync("resent", letter.ToOriginal());
+        await worker.LeaseOneAsync();
+        await worker.SendAsync(worker.Request with { Acknowledged = [At("resent", 1)] });
+        (await node.Http.DeleteAsync("/v1/topics/resent/messages")).EnsureSuccessStatusCode();
+
+        await _client.PublishAsync("resent", letter.ToOriginal());
+        await _client.PublishAsync("resent", "next");
+
+        Assert.Equal("next", (await worker.LeaseOneAsync()).GetText());
+    }
+
+    [Fact]
     public async Task A_compacted_topic_rejects_a_send_back_and_the_letter_stays()
     {
         await _client.CreateTopicAsync(new NewTopic { Topic = "cities", CleanupPolicy = CleanupPolicies.Compact });

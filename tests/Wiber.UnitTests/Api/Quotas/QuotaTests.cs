@@ -47,6 +47,7 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
         await working;
         await billing.WorkAsync();
         await billing.Client.PublishAsync($"{billing.Name}.new", "a new topic");
+        Assert.DoesNotContain("quota of 1 published bytes", last.Text, StringComparison.Ordinal);
         Assert.Contains($"quota of {max} ", last.Text, StringComparison.Ordinal);
         Assert.Equal(OwnerUsage.LocalResources.Contains(kind) ? 429 : 409, last.Status);
         Assert.Contains(

@@ -92,8 +92,32 @@ public sealed class GroupRetentionTests : IDisposable
         Assert.Equal(4, _bench.Apply(Plan()!).RemovedCount);
     }
 
+    [Fact]
+    public void Finished_messages_stay_for_the_default_age_unless_the_topic_has_a_limit()
+    {
+        static long FindExpired(long ageMs) => ageMs > 10_000 ? -1 : long.MaxValue;
+
+        _bench.Apply(new AlterTopic("t", Finished));
+        MoveTo("g", 10);
+        Assert.Empty(_bench.Broker.PlanFinished(FindExpired, 120_000));
+        Assert.Equal(10, Assert.Single(_bench.Broker.PlanFinished(FindExpired, 5_000)).FirstOffset);
+
+        _bench.Apply(new AlterTopic("t", Finished with { RetentionMs = 1_000 }));
+        Assert.Single(_bench.Broker.PlanFinished(FindExpired, 120_000));
+    }
+
+    [Fact]
+    public void Enabling_the_setting_stops_a_retention_trim_in_flight_but_not_an_explicit_trim()
+    {
+        var trim = new TrimPartitions([new(0, 0, 5)]);
+        _bench.Apply(new AlterTopic("t", Finished));
+
+        Assert.Equal(0, _bench.Apply(trim with { IsForLimits = true }).RemovedCount);
+        Assert.Equal(5, _bench.Apply(trim).RemovedCount);
+    }
+
     private TrimPartitions? Plan() =>
-        _bench.Broker.PlanFinished(_ => 0) is [_, ..] due ? new TrimPartitions(due) { KeepsUnfinished = true } : null;
+        _bench.Broker.PlanFinished(_ => 0, 0) is [_, ..] due ? new TrimPartitions(due) { KeepsUnfinished = true } : null;
 
     private void MoveTo(string group, long offset) => _bench.Apply(new ResetOffsets(group, [new PartitionOffset(default, offset)]));
 }

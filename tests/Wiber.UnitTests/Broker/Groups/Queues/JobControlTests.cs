@@ -117,6 +117,24 @@ public sealed class JobControlTests
         Assert.Equal((0, count, false), (_queue.Counts.Dead, _queue.Counts.Totals.Cancelled, _queue.Counts.IsFailing));
     }
 
+    [Fact]
+    public void Jobs_that_were_read_before_the_upgrade_and_succeed_after_it_are_done()
+    {
+        var old = new QueueBench("a");
+        old.Publish("a", key: 0, count: 4);
+        old.Lease("a", 4);
+        old.Report("a", JobResultKind.DeadLettered, 1);
+
+        old.Groups.Groups.SetVersion(ClusterVersion.Newest);
+        old.Acknowledge("a", 0, 4);
+
+        Assert.True(old.Groups.Groups.TryFindJobs(
+            "g",
+            jobs => Enumerable.Range(0, 4).Select(i => jobs.Find(new JobId(old.Partition, i)).Status).ToArray(),
+            out JobStatus[] states));
+        Assert.Equal([JobStatus.Done, JobStatus.Unknown, JobStatus.Done, JobStatus.Done], states);
+    }
+
     private void Cancel(params long[] offsets) =>
         _queue.Groups.Apply(new SteerJobs("g") { Cancelled = [.. offsets.Select(offset => new JobId(_queue.Partition, offset))] });
 
