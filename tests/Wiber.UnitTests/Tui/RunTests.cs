@@ -183,7 +183,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         Assert.Equal(1, (await _client.GetGroupAsync("g")).Partitions.Single(each => each.Topic == "deploy").Lag);
     }
 
-    [UnixFact("sessions and signals")]
+    [UnixFact("Windows has no Unix sessions")]
     public async Task A_program_in_its_own_session_is_killed_if_it_ignores_the_notification()
     {
         using RunningProgram program = SessionStarter.Start(
