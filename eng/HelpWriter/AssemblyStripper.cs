@@ -3,7 +3,7 @@ using Mono.Cecil;
 namespace Wiber.PowerShell.Help;
 
 /// <summary>
-/// Copies an assembly without the metadata that only compilers and debuggers read, to keep the module without programs under 1 MB.
+/// Copies an assembly without the metadata that only compilers and debuggers read, to keep the module without programs small.
 /// All types, public members and code stay, and so do the names in stack traces, except those of generated JSON code.
 /// </summary>
 internal static class AssemblyStripper
