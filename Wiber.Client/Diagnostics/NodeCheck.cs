@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Lifecycle;
 
 namespace Wiber.Client.Diagnostics;
 
@@ -85,7 +86,9 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 "Member",
                 Name(node),
                 "the node is in the configuration file but is not a cluster member",
-                $"{advice.TakeIn(Name(node))}, or remove it from the file.");
+                StaleConfig.WasRemoved(node, cluster.Status)
+                    ? "It was removed. Stop it, then remove it from the file."
+                    : $"{advice.TakeIn(Name(node))}, or remove it from the file.");
         }
 
         foreach (ClusterNodeStatus node in cluster.Status.Nodes.Where(node => !node.Configured))

@@ -4,10 +4,44 @@ using Wiber.Client.Processes;
 
 namespace Wiber.Client.Lifecycle;
 
-/// <summary>Rejects commands that an outdated cluster.toml would direct at the wrong nodes.</summary>
+/// <summary>Detects an outdated cluster.toml, which would direct commands at the wrong nodes.</summary>
 internal static class StaleConfig
 {
     public static bool HasData(NodeConfig? node) => node is not null && File.Exists(NodeFiles.Identity(node.DataDirectory));
+
+    /// <summary>A removed node needs seconds to learn that it is retired, but unlike a new node it has applied log entries.</summary>
+    public static bool WasRemoved(ClusterNodeStatus node, ClusterStatus status) =>
+        node.Member == false && (node.Health == "retired" || (node.AppliedIndex > 0 && status.Leader is not null));
+
+    /// <summary>Describes the running nodes that the file omits: processes in its data directory, and members elsewhere.</summary>
+    public static List<string> DescribeUnlisted(ClusterConfig config, ClusterStatus? status)
+    {
+        var running = new Dictionary<string, string>();
+        foreach (ClusterNodeStatus node in status?.Nodes ?? [])
+        {
+            if (node is { Id: { } id, Role: not null })
+            {
+                running[id] = node.Url;
+            }
+        }
+
+        // These options skip a directory that the caller cannot read.
+        string[] folders = config.Addresses is null && Directory.Exists(config.DataDirectory)
+            ? Directory.GetDirectories(config.DataDirectory, "*", new EnumerationOptions())
+            : [];
+        foreach (string folder in folders)
+        {
+            if (NodePidFile.FindCurrent(folder) is { } process && process.Cluster == config.Name)
+            {
+                running[process.Node] = $"pid {process.Pid}";
+            }
+        }
+
+        return running.Where(each => config.FindNode(each.Key) is null)
+            .Select(each => $"{each.Key} is still running ({each.Value}), because the configuration does not list it; "
+                + "stop it with a configuration file that does, or end its process")
+            .ToList();
+    }
 
     /// <exception cref="NodeControlException">The node runs at another address than the configured one.</exception>
     public static void ThrowIfMoved(ClusterNodeStatus? node, string action)

@@ -117,6 +117,11 @@ public abstract class ServiceManager
     /// <summary>Returns the install record of a node's service, or null if there is no service.</summary>
     internal InstalledService? FindRecord(NodeConfig node) => Read(NameOf(node));
 
+    /// <summary>Describes a service that has the node's ID but another cluster.toml, such as the one that a bundle installed.</summary>
+    internal string? DescribeOtherService(NodeConfig node) => FindRecord(node) is null && Read(Prefix + node.Id)?.ConfigPath is { } path
+        ? $"{node.Id} has no service for {Config.FilePath}, but {Prefix}{node.Id} uses {path}; specify that file with --config (-Config)"
+        : null;
+
     /// <summary>Returns a description of the failure if the service has failed, or is waiting to restart after one.</summary>
     internal abstract Task<string?> FindFailureAsync(NodeConfig node, CancellationToken cancellationToken);
 

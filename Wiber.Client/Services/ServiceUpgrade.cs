@@ -21,6 +21,9 @@ internal sealed class ServiceUpgrade(ServiceManager services, NodeConfig node, A
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>A healthy node has no leader just after its start, which is not worth a report.</summary>
+    private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(5);
+
     private static readonly ApiRequest Readiness =
         new() { Method = HttpMethod.Get, PathAndQuery = "/readyz", Timeout = RequestTimeout, AttemptTimeout = RequestTimeout };
 
@@ -33,7 +36,8 @@ internal sealed class ServiceUpgrade(ServiceManager services, NodeConfig node, A
     public async Task<string> RunAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         InstalledService installed = services.FindRecord(node) ?? throw SetupException.InvalidInput(
-            $"{node.Id} has no service on this machine; run the command on its host, or restart the node to load the new program");
+            services.DescribeOtherService(node)
+            ?? $"{node.Id} has no service on this machine; run the command on its host, or restart the node to load the new program");
         if (installed.IsManual)
         {
             throw SetupException.InvalidInput(
@@ -92,7 +96,7 @@ internal sealed class ServiceUpgrade(ServiceManager services, NodeConfig node, A
                     + $"node yet: {failure ?? error.Detail}");
             }
 
-            if (error.Detail != reported)
+            if (error.Detail != reported && Stopwatch.GetElapsedTime(start) >= ReportDelay)
             {
                 reported = error.Detail;
                 report($"waiting for {node.Id}: {reported}");

@@ -158,11 +158,20 @@ public sealed class StartWiberClusterCommand : ClusterCommand
         }
 
         _attempt.Succeed(Target with { Token = Token?.Copy() ?? Target.Token });
+        WarnOfRemoved(status);
         string leader = status.Leader is null ? "no leader is known yet" : $"{status.Leader} is the leader in term {status.Term}";
         Detail($"{leader}; the session is connected to {Target}");
         if (PassThru)
         {
             WriteObject(WiberCluster.Of(status, connection.ConfigOrAddresses));
+        }
+    }
+
+    private void WarnOfRemoved(ClusterStatus status)
+    {
+        foreach (ClusterNodeStatus node in status.Nodes.Where(each => StaleConfig.WasRemoved(each, status)))
+        {
+            WriteWarning($"{node.Id} was removed from the cluster; run Stop-WiberNode {node.Id}, then delete it from {Target}");
         }
     }
 

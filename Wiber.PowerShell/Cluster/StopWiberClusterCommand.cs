@@ -54,6 +54,7 @@ public sealed class StopWiberClusterCommand : ClusterCommand
         {
             Await(token => Task.WhenAll(
                 config.Nodes.Select(node => new NodeControl(config, node, () => connection.Client).KillAsync(token))));
+            StaleConfig.DescribeUnlisted(config, status: null).ForEach(WriteWarning);
         }
         else
         {
@@ -101,5 +102,7 @@ public sealed class StopWiberClusterCommand : ClusterCommand
                 Detail($"{node.Node.Id} {(node.Outcome == NodeStopOutcome.WasDown ? "was down" : "stopped")}");
             }
         }
+
+        StaleConfig.DescribeUnlisted(config, status).ForEach(WriteWarning);
     }
 }

@@ -47,9 +47,14 @@ public abstract class ServiceCommand : ClusterCommand
         WriteObject(new WiberService(node.Id, services.NameOf(node), state, Target.ToString())
         {
             Account = installed?.Account,
+            DataDirectory = installed?.DataDirectoryOf(node),
             Program = installed?.Program,
             Version = installed?.FindProcess(node)?.Version,
         });
+        if (services.DescribeOtherService(node) is { } other)
+        {
+            WriteWarning(other);
+        }
     }
 }
 
@@ -149,7 +154,7 @@ public sealed class UninstallWiberServiceCommand : ServiceCommand
     {
         if (ShouldProcess($"service {services.NameOf(node)}", "Uninstall") && !Await(token => services.UninstallAsync(node, token)))
         {
-            WriteWarning($"{node.Id} has no service");
+            WriteWarning(services.DescribeOtherService(node) ?? $"{node.Id} has no service");
         }
     }
 }
@@ -190,6 +195,9 @@ public sealed record WiberService(string Id, string Service, string? State, stri
 {
     /// <summary>Gets the account that runs the service, or null for a per-user service.</summary>
     public string? Account { get; init; }
+
+    /// <summary>Gets the node's data directory, or null if the service is not installed.</summary>
+    public string? DataDirectory { get; init; }
 
     /// <summary>Gets the path of the executable that the service runs.</summary>
     public string? Program { get; init; }

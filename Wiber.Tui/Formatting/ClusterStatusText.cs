@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Lifecycle;
 
 namespace Wiber.Tui.Formatting;
 
@@ -19,7 +20,7 @@ internal static class ClusterStatusText
             [
                 Name(node, status),
                 State(node),
-                Cell.Of(node.Role),
+                RoleOf(node, status),
                 Cell.Of(node.Term),
                 Cell.Of(node.CommitIndex),
                 Cell.Of(node.AppliedIndex),
@@ -42,7 +43,7 @@ internal static class ClusterStatusText
         var table = new TextTable("node", "url", ">pid", "role", ">term");
         foreach (ClusterNodeStatus node in status.Nodes)
         {
-            Cell role = node.Role is null ? State(node) : Cell.Of(node.Role);
+            Cell role = node.Role is null ? State(node) : RoleOf(node, status);
             table.Add(Name(node, status), Cell.Of(node.Url), Cell.Of(node.Pid), role, Cell.Of(node.Term));
         }
 
@@ -107,7 +108,13 @@ internal static class ClusterStatusText
             .Select(node => $"{node.Id} cannot store messages because its disk is full"))
         .Concat(status.Nodes
             .Where(node => node.Member is false)
-            .Select(node => $"{node.Id} is not a member of the cluster; run wiber node add {node.Id}"));
+            .Select(node => StaleConfig.WasRemoved(node, status)
+                ? $"{node.Id} was removed from the cluster; run wiber stop {node.Id} with this configuration file, "
+                    + "then delete the node from the file"
+                : $"{node.Id} is not a member of the cluster; run wiber node add {node.Id}"));
+
+    private static Cell RoleOf(ClusterNodeStatus node, ClusterStatus status) =>
+        Cell.Of(StaleConfig.WasRemoved(node, status) ? "removed" : node.Role);
 
     private static Cell Name(ClusterNodeStatus node, ClusterStatus status)
     {

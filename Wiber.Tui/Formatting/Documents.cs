@@ -184,6 +184,8 @@ internal sealed record ServiceDocument(string Id, string Service, string State)
 
     public string? Config { get; init; }
 
+    public string? DataDirectory { get; init; }
+
     public string? Program { get; init; }
 
     public string? Version { get; init; }

@@ -57,6 +57,9 @@ internal static class DownVerb
             context.Output.WriteLine(JsonLine.Of(status));
         }
 
-        return ExitCode.Done;
+        List<string> unlisted = StaleConfig.DescribeUnlisted(config, before);
+        return unlisted.Count == 0
+            ? ExitCode.Done
+            : throw new CommandException(ExitCode.Failed, string.Join(Environment.NewLine, unlisted));
     }
 }

@@ -76,8 +76,10 @@ internal static class RestartVerb
                     ? await RestartAsync(context, config, only)
                     : throw new CommandException(
                         ExitCode.Usage,
-                            "without --rolling, specify exactly one node and omit --with; "
-                            + "add --rolling to restart several nodes or all nodes");
+                        with is not null
+                            ? "--with requires --rolling"
+                            : $"specify one node, as in `wiber restart {config.Nodes[0].Id}`, "
+                                + "or add --rolling to restart several nodes or all nodes");
         });
         return verb;
     }

@@ -12,7 +12,7 @@ internal static class ServiceVerb
     private const string NodesNote = "Without NODE, applies to every node in cluster.toml whose address belongs to this machine.";
 
     private const string JsonNote = """
-        With --json, prints one line per node: {"id", "service", "state", "account", "config", "program", "version"}.
+        With --json, prints one line per node: {"id", "service", "state", "account", "config", "dataDirectory", "program", "version"}.
         """;
 
     public static Verb Create(CommandRunner runner)
@@ -181,9 +181,14 @@ internal static class ServiceVerb
         {
             Account = installed?.Account,
             Config = installed?.ConfigPath,
+            DataDirectory = installed?.DataDirectoryOf(node),
             Program = installed?.Program,
             Version = installed?.FindProcess(node)?.Version,
         };
         context.Output.WriteLine(context.IsJson ? JsonLine.Of(document) : $"{node.Id} {document.Service} {text ?? state}");
+        if (services.DescribeOtherService(node) is { } other)
+        {
+            context.Error.WriteLine(other);
+        }
     }
 }

@@ -60,6 +60,7 @@ public sealed class SingleHostTests(Guests guests, ITestOutputHelper output)
         await guest.EventuallyAsync("sudo journalctl -u wiber@n1 -p err | grep cluster.toml");
 
         await guest.RunAsync("sudo wiber start n1; wiber service status");
+        await guest.RunAsync("wiber service status --json | jq -r .dataDirectory | grep -x /var/lib/wiber/n1");
         await VerifyAsync(guest);
     }
 

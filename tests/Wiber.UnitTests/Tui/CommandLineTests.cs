@@ -155,6 +155,15 @@ public sealed class CommandLineTests : IDisposable
     }
 
     [Fact]
+    public async Task A_restart_without_a_node_suggests_one()
+    {
+        ConsoleRun run = await ConsoleRun.OfAsync(["restart", "--config", _config]);
+
+        Assert.Equal(ExitCode.Usage, run.ExitCode);
+        Assert.Contains("`wiber restart n1`", run.Error);
+    }
+
+    [Fact]
     public async Task The_status_of_a_cluster_that_is_down_is_a_document_of_nodes_that_are_down()
     {
         ConsoleRun json = await ConsoleRun.OfAsync(["status", "--json", "--config", _config]);

@@ -92,7 +92,7 @@ public sealed class FormattingTests
             Nodes =
             [
                 Status.Nodes[1],
-                Status.Nodes[0] with { Role = "waiting", Member = false },
+                Status.Nodes[0] with { Role = "waiting", Member = false, AppliedIndex = 0 },
                 Status.Nodes[0] with
                 {
                     Id = "n4",
@@ -114,6 +114,17 @@ public sealed class FormattingTests
                 "n1 is not a member of the cluster; run wiber node add n1",
             ],
             lines[5..]);
+    }
+
+    [Fact]
+    public void A_removed_node_is_to_be_stopped_even_before_it_knows_of_its_removal()
+    {
+        ClusterStatus status = Status with { Nodes = [Status.Nodes[0] with { Role = "candidate", Member = false, AppliedIndex = 4 }] };
+
+        string[] lines = ClusterStatusText.Short(status, new Palette(false)).ToArray();
+
+        Assert.Contains("removed", lines[1], StringComparison.Ordinal);
+        Assert.StartsWith("n1 was removed from the cluster; run wiber stop n1", lines[^1], StringComparison.Ordinal);
     }
 
     [Fact]

@@ -12,6 +12,25 @@ public sealed class StaleConfigTests : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
+    [Fact]
+    public void Running_nodes_that_the_file_omits_are_named()
+    {
+        var config = new ClusterConfig(
+            "stale", Path.Combine(_folder.FullName, "cluster.toml"), "data", new RaftOptions(), FreePorts.PickNodes(1));
+        foreach (string id in (string[])["n1", "n2", "n3"])
+        {
+            NodePidFile.OfThisProcess(id, id == "n3" ? "other" : config.Name)
+                .Write(Directory.CreateDirectory(Path.Combine(config.DataDirectory, id)).FullName);
+        }
+
+        var member = new ClusterNodeStatus { Id = "n4", Url = "far", State = "up", Role = "follower" };
+        var status = new ClusterStatus { Nodes = [member, member with { Id = "n5", State = "down", Role = null }] };
+
+        Assert.Equal(
+            ["n4 is still running (far)", $"n2 is still running (pid {Environment.ProcessId})"],
+            StaleConfig.DescribeUnlisted(config, status).Select(line => line.Split(',')[0]));
+    }
+
     [Theory]
     [InlineData("", "", "accepted")]
     [InlineData("n2", "", "accepted")]

@@ -93,8 +93,12 @@ public sealed class ManagedNodeTests(SingleNode ready) : IClassFixture<SingleNod
     {
         using var system = new FakeSystem();
         SystemdServices services = Define(CreateConfig(system, FreePorts.Pick(1)[0]), system.UserPlace);
+        var reports = new List<string>();
 
-        await AssertFailsAsync(() => CreateUpgrade(system, services).RunAsync(TimeSpan.Zero, default), "n1 is not ready");
+        await AssertFailsAsync(
+            () => CreateUpgrade(system, services, reports).RunAsync(TimeSpan.FromMilliseconds(200), default), "n1 is not ready");
+
+        Assert.StartsWith("restarting", Assert.Single(reports), StringComparison.Ordinal);
     }
 
     [LinuxFact]
@@ -128,11 +132,11 @@ public sealed class ManagedNodeTests(SingleNode ready) : IClassFixture<SingleNod
         return process;
     }
 
-    private static ServiceUpgrade CreateUpgrade(FakeSystem system, SystemdServices services)
+    private static ServiceUpgrade CreateUpgrade(FakeSystem system, SystemdServices services, List<string>? reports = null)
     {
         system.WriteTool("wiber-node", "echo 1.2.3");
         var withProgram = new SystemdServices(services.Config, system.UserPlace) { Program = system.UserPlace.Tool("wiber-node") };
-        return new ServiceUpgrade(withProgram, services.Config.Nodes[0], _ => { });
+        return new ServiceUpgrade(withProgram, services.Config.Nodes[0], line => reports?.Add(line));
     }
 
     private static ClusterConfig CreateConfig(FakeSystem system, int port) =>

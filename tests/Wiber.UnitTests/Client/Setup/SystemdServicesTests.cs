@@ -65,9 +65,11 @@ public sealed class SystemdServicesTests
         string unit = await File.ReadAllTextAsync(path);
 
         Assert.Null(await second.FindStateAsync(b.Nodes[0], default));
+        Assert.Contains($"wiber@n1 uses {a.FilePath}", second.DescribeOtherService(b.Nodes[0]), StringComparison.Ordinal);
         Assert.False(await second.UninstallAsync(b.Nodes[0], default));
         await second.InstallAsync(b.Nodes[0], default);
 
+        Assert.Null(second.DescribeOtherService(b.Nodes[0]));
         string name = second.NameOf(b.Nodes[0]);
         Assert.Matches("^wiber@n1-[0-9a-f]{8}$", name);
         Assert.Equal(unit, await File.ReadAllTextAsync(path));
