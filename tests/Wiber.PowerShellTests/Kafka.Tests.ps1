@@ -99,7 +99,13 @@ Describe 'A cluster of <Kind>' -ForEach $kinds -Tag NotOnWine {
         (Receive-WiberMessage many -Key k1).Payload | Should -HaveCount 10
         'empty' | Send-WiberMessage blank -Key ''
         Send-WiberMessage blank keyless
-        (Get-WiberMessage blank -Key '').Payload | Should -Be empty
+        if ($Kind -eq 'Wiber') {
+            { Get-WiberMessage blank -Key '' -ErrorAction Stop } | Should -Throw '*key*'
+        }
+        else {
+            (Get-WiberMessage blank -Key '').Payload | Should -Be empty
+        }
+
         (Receive-WiberMessage many -Text 49).Payload | Should -Be 49
         (Receive-WiberMessage many -From 40 -MaxMessages 2).Payload | Should -Be 41, 42
         Receive-WiberMessage many -Since 1h | Should -HaveCount 50
