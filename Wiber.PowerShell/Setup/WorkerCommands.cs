@@ -146,8 +146,8 @@ public sealed class GetWiberWorkerCommand : WiberCommand
 /// Shows the worker that would be removed.
 /// </example>
 /// <example>
-/// <code>Get-WiberWorker | Uninstall-WiberWorker -WhatIf</code>
-/// Shows the removal of all workers of this machine.
+/// <code>Uninstall-WiberWorker render -User -WhatIf</code>
+/// Shows the removal of a per-user worker.
 /// </example>
 [Cmdlet(VerbsLifecycle.Uninstall, "WiberWorker", SupportsShouldProcess = true)]
 public sealed class UninstallWiberWorkerCommand : WiberCommand
