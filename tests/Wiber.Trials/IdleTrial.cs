@@ -30,6 +30,8 @@ internal sealed class IdleTrial(int nodes, int messages)
         foreach ((_, Func<TestCluster, Task> run) in cases.Where(each => selection == "all" || each.Name == selection))
         {
             await using TestCluster cluster = await TestCluster.StartAsync(nodes, profile: TestProfile.Local);
+            await TestCluster.WaitUntilAsync(
+                async () => (await cluster.GetStatusesAsync()).All(node => node.ClusterVersion > 1), "the cluster version to be raised");
             await CreateTopicAsync(cluster, 0);
             await run(cluster);
         }
