@@ -51,7 +51,7 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
     [WindowsFact]
     public async Task A_cluster_is_started_used_broken_saved_restored_and_stopped()
     {
-        string leader = LeaderOf(await SucceedAsync(null, "up", "--json"));
+        string leader = LeaderOf(await UpAsync());
         await SucceedAsync(null, "send", "chat", Hello);
         await SucceedAsync("one\r\ntwo\r\n", "send", "chat");
         Assert.Equal([Hello, "one", "two"], await ReceiveAsync());
@@ -75,7 +75,7 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
         await StopAsync();
         Directory.Delete(Data, recursive: true);
         await SucceedAsync(null, "restore", Backup);
-        await SucceedAsync(null, "up");
+        await UpAsync();
         Assert.Equal([Hello, "one", "two", "three"], await ReceiveAsync());
         await StopAsync();
     }
@@ -208,6 +208,22 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
         // Under Wine, all code is compiled at its first use, which can take longer than the default timeout on a busy machine.
         WindowsRun run = await windows.WiberAsync(Folder, input, [.. arguments, "--timeout", "100"]);
         Assert.True(run.ExitCode == 0, $"wiber {string.Join(' ', arguments)}: exit code {run.ExitCode}: {run.Errors}{run.Output}");
+        return run.Output;
+    }
+
+    /// <summary>The command waits 15 s for a leader. On a busy machine, nodes without precompiled code can need longer.</summary>
+    private async Task<string> UpAsync()
+    {
+        const int NoLeader = 3;
+        long deadlineMs = Environment.TickCount64 + 180_000;
+        WindowsRun run;
+        do
+        {
+            run = await windows.WiberAsync(Folder, null, "up", "--json", "--timeout", "100");
+        }
+        while (run.ExitCode == NoLeader && Environment.TickCount64 < deadlineMs);
+
+        Assert.True(run.ExitCode == 0, $"wiber up: exit code {run.ExitCode}: {run.Errors}{run.Output}");
         return run.Output;
     }
 }
