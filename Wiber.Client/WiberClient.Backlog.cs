@@ -41,8 +41,8 @@ public sealed partial class WiberClient
             FetchStart start = FetchStart.At(firstJob ?? partition.EndOffset - partition.Lag);
             try
             {
-                FetchAnswer page = await FetchAsync(
-                    partition.Topic, start, limit: 1, partition: partition.Partition, cancellationToken: cancellationToken)
+                FetchAnswer page = await FetchPageAsync(
+                    partition.Topic, new(start, Limit: 1), partition.Partition, cancellationToken: cancellationToken)
                     .ConfigureAwait(false);
                 return page.Messages is [var first, ..] ? first : null;
             }

@@ -31,7 +31,8 @@ public sealed partial class WiberClient
 
     /// <summary>
     /// Fetches one page of messages from a topic. Any node can respond, preferably the leader; a follower might lag slightly
-    /// unless <paramref name="consistency"/> rules that out.
+    /// unless <paramref name="consistency"/> rules that out. A dead letter that was sent back is skipped, unless the call reads
+    /// its partition at or after the committed offset of the consumer group that must retry it.
     /// </summary>
     /// <param name="topic">The topic.</param>
     /// <param name="start">The start position.</param>
@@ -56,8 +57,8 @@ public sealed partial class WiberClient
         TimestampOrder? order = null,
         CancellationToken cancellationToken = default)
     {
-        Task<FetchAnswer> fetching =
-            FetchPageAsync(topic, new(start, limit, Wait: wait ?? default), partition, filter, consistency, order, cancellationToken);
+        var page = new PageRequest(start, limit, Wait: wait ?? default) { SentBack = "auto" };
+        Task<FetchAnswer> fetching = FetchPageAsync(topic, page, partition, filter, consistency, order, cancellationToken);
         return ClientTelemetry.RecordsReceive ? ClientTelemetry.ReceiveAsync(fetching) : fetching;
     }
 
@@ -78,9 +79,9 @@ public sealed partial class WiberClient
         }
 
         (FetchStart start, int limit, int? bytesMax, TimeSpan waiting) = page;
-        Dictionary<string, string> accept = bytesMax is null
-            ? EncodedMessages
-            : AcceptEncoded(string.Create(CultureInfo.InvariantCulture, $";bytes={bytesMax}"));
+        string parameters = (bytesMax is null ? "" : string.Create(CultureInfo.InvariantCulture, $";bytes={bytesMax}"))
+            + (page.SentBack is null ? "" : $";sent-back={page.SentBack}");
+        Dictionary<string, string> accept = parameters.Length == 0 ? EncodedMessages : AcceptEncoded(parameters);
         string limitPart = start.IsLast
             ? ""
             : string.Create(CultureInfo.InvariantCulture, $"&limit={limit}&waitMs={(long)waiting.TotalMilliseconds}");

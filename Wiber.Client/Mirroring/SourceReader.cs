@@ -19,11 +19,9 @@ internal sealed class SourceReader(PartitionPair pair, MirrorCheckpoint checkpoi
     {
         MirroredCluster source = pair.Context.Source;
         FetchAnswer page = await pair.Calls.RunAsync(
-            () => source.Client.FetchAsync(
+            () => source.Client.FetchPageAsync(
                 pair.Topic,
-                FetchStart.At(from),
-                MirroredCluster.PageMessages,
-                isFollowing ? FollowWait : null,
+                new(FetchStart.At(from), MirroredCluster.PageMessages, Wait: isFollowing ? FollowWait : TimeSpan.Zero),
                 pair.Partition,
                 consistency: isFollowing ? ReadConsistency.Local : ReadConsistency.Linearizable,
                 cancellationToken: cancellationToken),

@@ -15,9 +15,6 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan CatchUpPatience = TimeSpan.FromSeconds(10);
 
-    /// <summary>Whether <see cref="ReadAsync"/> also returns dead letters that were sent back to a group.</summary>
-    internal bool IncludesSentBack { get; init; }
-
     /// <summary>
     /// Reads up to the end that the topic has when the call starts. A read of <see cref="MessageFilter.Current"/> values continues
     /// until it has caught up, because a key that is overwritten meanwhile moves past that end. It returns each key once.
@@ -48,7 +45,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
             {
                 // Another node may answer than before; none may lead back, and what came after the end is not asked for.
                 if (!position.HasPassed(message) && (keys?.Add(message) ?? end.HasPassed(message))
-                    && (keys is not null || IncludesSentBack || !DeadLetter.IsSentBack(message)))
+                    && (keys is not null || source is ClusterSource { IncludesSentBack: true } || !DeadLetter.IsSentBack(message)))
                 {
                     position.Pass(message);
                     yield return message;
@@ -233,6 +230,9 @@ public sealed class ClusterSource(
     TimestampOrder? order = null)
     : IMessageSource
 {
+    /// <summary>Whether a fetch also returns dead letters that were sent back to a group.</summary>
+    internal bool IncludesSentBack { get; init; }
+
     internal bool ReadsCurrentValues => filter is { Current: true };
 
     internal TimeSpan PageDuration => client.TransferDuration;
@@ -244,5 +244,6 @@ public sealed class ClusterSource(
         client.ReceiveAsync(topic, start, partition, filter, waitsForMajority: false, cancellationToken);
 
     internal Task<FetchAnswer> FetchPageAsync(PageRequest page, CancellationToken cancellationToken) =>
-        client.FetchSurelyAsync(topic, page, partition, filter, consistency, order, cancellationToken);
+        client.FetchSurelyAsync(
+            topic, page with { SentBack = IncludesSentBack ? "true" : "false" }, partition, filter, consistency, order, cancellationToken);
 }

@@ -40,6 +40,27 @@ internal static class SentBackMark
         return isOtherTopic ? null : group;
     }
 
+    /// <summary>
+    /// Whether a marked message is the copy itself. Release 0.2.0 names no topic, so its mark also matches a message that has
+    /// inherited it, such as the copy's own dead letter.
+    /// </summary>
+    public static bool IsCopy(in MessageView marked)
+    {
+        bool endsWithMark = false;
+        MessageHeaderReader headers = marked.Headers;
+        while (headers.MoveNext())
+        {
+            if (headers.Name.SequenceEqual(TopicHeader) && !headers.IsNull)
+            {
+                return true;
+            }
+
+            endsWithMark = headers.Name.SequenceEqual(ToHeader);
+        }
+
+        return endsWithMark && marked.Id.StartsWith("dead:"u8);
+    }
+
     /// <summary>The id that the producer gave a message, or the original of a copy; null if it gave none.</summary>
     public static string? FindProducerId(in MessageView message, string topic) =>
         FindAddressee(message, topic) is not null

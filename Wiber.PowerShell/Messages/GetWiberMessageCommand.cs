@@ -87,10 +87,9 @@ public sealed class GetWiberMessageCommand : MessageReadCommand
 
     private async Task<Message> FindAsync(ClusterConnection connection, long offset, CancellationToken cancellationToken)
     {
-        FetchAnswer answer = await connection.Client.FetchAsync(
+        FetchAnswer answer = await connection.Client.FetchPageAsync(
             Topic,
-            FetchStart.At(offset),
-            1,
+            new(FetchStart.At(offset), Limit: 1),
             partition: Partition ?? 0,
             consistency: Consistency,
             cancellationToken: cancellationToken).ConfigureAwait(false);
@@ -221,7 +220,7 @@ public abstract class MessageReadCommand : ClusterCommand
     internal FetchStart Start(FetchStart fallback) =>
         (FetchStart?)From ?? (Since is DateTimeOffset time ? FetchStart.Since(time) : fallback);
 
-    internal TopicReader OpenReader(ClusterConnection connection, TimestampOrder? order = null, bool includesSentBack = true)
+    internal TopicReader OpenReader(ClusterConnection connection, TimestampOrder? order = null)
     {
         var key = KeyArgument.Read(Key);
         var filter = new MessageFilter
@@ -238,10 +237,7 @@ public abstract class MessageReadCommand : ClusterCommand
             Current = Current,
             Until = (DateTimeOffset?)Until,
         };
-        return new TopicReader(new ClusterSource(connection.Client, Topic, Partition, filter, Consistency, order), Warn)
-        {
-            IncludesSentBack = includesSentBack,
-        };
+        return new TopicReader(new ClusterSource(connection.Client, Topic, Partition, filter, Consistency, order), Warn);
     }
 
     internal WiberMessage Show(Message message, ClusterConnection connection)

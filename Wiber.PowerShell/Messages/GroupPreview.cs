@@ -27,7 +27,7 @@ internal sealed class GroupPreview(WiberClient client, string group, string topi
         foreach (int partition in described.Partitions.Select(each => each.Partition))
         {
             long? committed = progress?.Partitions.FirstOrDefault(each => each.Topic == topic && each.Partition == partition)?.Offset;
-            var reader = new TopicReader(new ClusterSource(client, topic, partition), warn) { IncludesSentBack = true };
+            var reader = new TopicReader(new ClusterSource(client, topic, partition) { IncludesSentBack = true }, warn);
             FetchStart from = committed is { } offset ? FetchStart.At(offset) : start;
             await foreach (Message message in reader.ReadAsync(from, cancellationToken).ConfigureAwait(false))
             {

@@ -77,8 +77,8 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
     /// </summary>
     private async Task<bool> IsReplacedAsync(Message message)
     {
-        FetchAnswer page = await _client.Value.FetchAsync(
-            message.Topic, FetchStart.At(message.Offset), limit: 1, partition: message.Partition).ConfigureAwait(false);
+        FetchAnswer page = await _client.Value.FetchPageAsync(
+            message.Topic, new(FetchStart.At(message.Offset), Limit: 1), message.Partition).ConfigureAwait(false);
         return page.Messages is [var stored] && stored.Offset == message.Offset && stored.Timestamp != message.Timestamp;
     }
 

@@ -238,8 +238,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         }
 
         ClusterConnection connection = ConnectToLeader();
-        TopicReader reader = OpenReader(
-            connection, isByTime ? new TimestampOrder { Window = (TimeSpan)Window } : null, includesSentBack: false);
+        TopicReader reader = OpenReader(connection, isByTime ? new TimestampOrder { Window = (TimeSpan)Window } : null);
         bool waits = Wait || Timeout is not null;
         FetchStart start = Start(Wait ? FetchStart.Latest : FetchStart.Earliest);
         if (waits && start == FetchStart.Latest)

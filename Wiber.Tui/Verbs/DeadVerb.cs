@@ -202,7 +202,7 @@ internal static class DeadVerb
     private static async IAsyncEnumerable<DeadLetter> ReadAsync(
         WiberClient client, CommandContext context, string topic, int? partition)
     {
-        var reader = new TopicReader(new ClusterSource(client, topic, partition), context.Error.WriteLine) { IncludesSentBack = true };
+        var reader = new TopicReader(new ClusterSource(client, topic, partition), context.Error.WriteLine);
         bool isFound = false;
         await foreach (Message message in reader.ReadAsync(FetchStart.Earliest, context.CancellationToken))
         {

@@ -41,6 +41,7 @@ Describe 'A handler' {
         Get-WiberDeadLetter picky.dead | Should -BeNullOrEmpty
         (Receive-WiberMessage picky -Group pickers).Payload | Should -Be 'bad'
         (Receive-WiberMessage picky).Offset | Should -Not -Contain 3
+        (Get-WiberMessage picky -Last 1).Offset | Should -Be 2
     }
 
     It 'gives one poisoned message among a thousand up while the leader dies, and gets none of the others again' {

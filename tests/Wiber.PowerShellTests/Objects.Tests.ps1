@@ -362,7 +362,8 @@ Describe 'A changed message' {
         foreach ($cmdlet in Get-Command -Module Wiber | Where-Object { $_.Parameters.InputObject.ParameterType.Name -in 'Object', 'WiberMessage[]' }) {
             $calls.Keys | Should -Contain $cmdlet.Name
             $topic = & $calls[$cmdlet.Name]
-            (Get-WiberMessage $topic -Last 1).Payload | Should -Be x -Because $cmdlet
+            $position = $cmdlet.Name -eq 'Restore-WiberDeadLetter' ? @{ Offset = 1 } : @{ Last = 1 }
+            (Get-WiberMessage $topic @position).Payload | Should -Be x -Because $cmdlet
         }
 
         Unregister-WiberHandler asked-again

@@ -108,6 +108,7 @@ internal abstract class ClientSession : IDisposable
         var read = new TopicRead
         {
             Topic = topic,
+            SkipsCopy = SentBackRule.SkipAll,
             MessagesMax = ApiLimits.StreamMessagesMax,
             BytesMax = ApiLimits.StreamBytesMax,
         };

@@ -153,7 +153,7 @@ internal sealed class MessageFilter
 internal readonly record struct HeaderCondition(byte[] Name, byte[] Value);
 
 /// <summary>Picks the messages of an entry that are wanted.</summary>
-internal sealed class EntryMatcher(MessageFilter filter, CurrentValues? snapshot, ReadBudget budget)
+internal sealed class EntryMatcher(TopicRead read, ReadBudget budget)
 {
     private LogEntry? _held;
 
@@ -165,6 +165,8 @@ internal sealed class EntryMatcher(MessageFilter filter, CurrentValues? snapshot
     /// <returns>Whether all matches were taken.</returns>
     public bool TakeAll(LogScanner scanner, Func<StoredMessage, bool> take)
     {
+        MessageFilter filter = read.Filter;
+        CurrentValues? snapshot = read.Snapshot;
         LogEntry entry = scanner.Entry;
         if (!filter.MatchesTime(entry.Header.TimestampUs))
         {
@@ -181,6 +183,8 @@ internal sealed class EntryMatcher(MessageFilter filter, CurrentValues? snapshot
             return true;
         }
 
+        // A copy that an earlier release stored in a compacted topic can be the only value of its key.
+        bool mayHaveCopy = read.SkipsCopy is not null && !filter.Current && SentBackMark.MayBeIn(body);
         MessageBatchReader batch = scanner.OpenBatch();
         while (batch.Skip())
         {
@@ -193,7 +197,8 @@ internal sealed class EntryMatcher(MessageFilter filter, CurrentValues? snapshot
                 && messages.IsReadable(offset)
                 && marks.IsIn(batch.CurrentRange)
                 && (snapshot is null || snapshot.Contains(scanner.Cursor.Partition, offset))
-                && (filter.IsNone || filter.Matches(Parse(body[batch.CurrentRange]), entry.Index, batch.Position));
+                && (filter.IsNone || filter.Matches(Parse(body[batch.CurrentRange]), entry.Index, batch.Position))
+                && !(mayHaveCopy && IsSkippedCopy(Parse(body[batch.CurrentRange]), scanner.Cursor.Partition, offset));
             if (isMatch && !take(ToMessage(entry, offset, batch)))
             {
                 return false;
@@ -212,6 +217,11 @@ internal sealed class EntryMatcher(MessageFilter filter, CurrentValues? snapshot
         return message;
     }
 
+    private bool IsSkippedCopy(in MessageView message, PartitionState partition, long offset) =>
+        SentBackMark.FindAddressee(message, read.Topic) is { } group
+        && SentBackMark.IsCopy(message)
+        && read.SkipsCopy!(new SentBackCopy(group, partition.Topic, partition.Partition, offset));
+
     private StoredMessage ToMessage(LogEntry entry, long offset, in MessageBatchReader batch)
     {
         (int start, int bytes) = batch.CurrentRange.GetOffsetAndLength(entry.Body.Length);
@@ -224,7 +234,7 @@ internal sealed class EntryMatcher(MessageFilter filter, CurrentValues? snapshot
     /// </summary>
     private LogEntry Hold(LogEntry entry)
     {
-        if (filter.IsNone)
+        if (read.Filter.IsNone)
         {
             return entry;
         }

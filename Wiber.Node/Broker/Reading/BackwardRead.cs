@@ -49,7 +49,7 @@ internal sealed class BackwardRead
         _before = before;
         _messagesLeft = read.MessagesMax;
         _bytesLeft = read.BytesMax;
-        _matcher = new EntryMatcher(read.Filter, read.Snapshot, _budget);
+        _matcher = new EntryMatcher(read, _budget);
         _take = TryTake;
         _windows = new BackwardWindows(partitions, previous, LogIndex.Min(before.Index, applied));
         _bounds = partitions.ToDictionary(partition => partition, partition => partition.BoundsBehind(previous));

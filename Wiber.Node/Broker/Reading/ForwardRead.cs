@@ -80,7 +80,7 @@ internal sealed class ForwardRead
 
     private bool Scan()
     {
-        var matcher = new EntryMatcher(_read.Filter, _read.Snapshot, _budget);
+        var matcher = new EntryMatcher(_read, _budget);
         Func<StoredMessage, bool> take = TryTake;
         long scanned = 0;
         while (!_budget.IsSpent && _messages.Count < _read.MessagesMax && _bytesLeft > 0)

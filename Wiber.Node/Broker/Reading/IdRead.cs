@@ -68,7 +68,7 @@ internal sealed class IdRead(
         var cursor = new PartitionCursor(partition, partition.StartAtOffset(offset, unavailable));
         cursor.SkipTo(from);
         var scanner = new LogScanner(log, [cursor], through, ReadBytes);
-        var matcher = new EntryMatcher(read.Filter, read.Snapshot, new ReadBudget());
+        var matcher = new EntryMatcher(read, new ReadBudget());
         while (cursor.Next <= lastOffset && scanner.MoveNext())
         {
             matcher.TakeAll(scanner, message =>

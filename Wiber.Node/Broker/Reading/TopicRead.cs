@@ -16,6 +16,9 @@ internal sealed record TopicRead
     /// <summary>Which messages.</summary>
     public MessageFilter Filter { get; init; } = MessageFilter.None;
 
+    /// <summary>Selects the sent-back copies to skip; null skips none. Unlike a filter, it keeps a read on the unfiltered path.</summary>
+    public Func<SentBackCopy, bool>? SkipsCopy { get; init; }
+
     /// <summary>Set by the broker while it scans for <see cref="MessageFilter.Current"/>.</summary>
     public CurrentValues? Snapshot { get; init; }
 
@@ -25,6 +28,9 @@ internal sealed record TopicRead
     /// <summary>Bounds the encoded messages together; one message is given even if it is larger.</summary>
     public required int BytesMax { get; init; }
 }
+
+/// <summary>A dead letter that was sent back to a group, and its new position.</summary>
+internal readonly record struct SentBackCopy(string Group, int Topic, int Partition, long Offset);
 
 /// <summary>Messages of one or several partitions of a topic.</summary>
 internal sealed record TopicReadResult

@@ -7,6 +7,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Duplicates;
@@ -118,7 +119,14 @@ internal sealed class HistoryPages
     }
 
     private TopicReadResult Read(Page page) => _broker.ReadLast(
-        new TopicRead { Topic = _topic, MessagesMax = page.MessagesMax, BytesMax = LineLimits.HistoryPageBytesMax }, page.Before);
+        new TopicRead
+        {
+            Topic = _topic,
+            SkipsCopy = SentBackRule.SkipAll,
+            MessagesMax = page.MessagesMax,
+            BytesMax = LineLimits.HistoryPageBytesMax,
+        },
+        page.Before);
 
     private readonly record struct Page(LogPlace Before, int MessagesMax);
 }

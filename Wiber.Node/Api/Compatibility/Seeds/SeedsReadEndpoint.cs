@@ -47,6 +47,7 @@ internal sealed class SeedsReadEndpoint(NodeContext node, ReadGate gate)
             Topic = SeedsTopic.Name,
             Partition = SeedsTopic.Partition,
             Filter = filter,
+            SkipsCopy = SentBackRule.SkipAll,
             MessagesMax = messagesMax,
             BytesMax = ApiLimits.AnswerBytesMax,
         };

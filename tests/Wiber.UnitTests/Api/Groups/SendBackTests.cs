@@ -53,11 +53,57 @@ public sealed class SendBackTests(SingleNode node) : IClassFixture<SingleNode>
 
         var source = new ClusterSource(client, "skipped");
         var reader = new TopicReader(source, _ => { });
-        var inspector = new TopicReader(source, _ => { }) { IncludesSentBack = true };
+        var inspector = new TopicReader(new ClusterSource(client, "skipped") { IncludesSentBack = true }, _ => { });
 
         Assert.Equal(1, (await reader.ReadAsync(FetchStart.Earliest, timeout.Token).FirstAsync(timeout.Token)).Offset);
         Assert.Equal(1, (await reader.FollowAsync(FetchStart.Earliest, timeout.Token).FirstAsync(timeout.Token)).Offset);
         Assert.Equal(0, (await inspector.ReadAsync(FetchStart.Earliest, timeout.Token).FirstAsync(timeout.Token)).Offset);
+    }
+
+    [Fact]
+    public async Task Only_a_request_that_could_be_a_members_receives_the_copy()
+    {
+        const string topic = "hidden";
+        using var client = new WiberClient([node.Http.BaseAddress!]);
+        await client.PublishAsync(topic, "original");
+        await client.ResetGroupAsync(topic, new() { Topic = topic, To = "latest" });
+        await client.PublishAsync(
+            topic, OutgoingMessage.Text("x") with { HeaderList = DeadLetter.CreateRepublishedHeaders([], topic, topic) });
+        async Task<bool> HasCopyAsync(string query, string accept = "application/json")
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, $"/v1/topics/{topic}/messages?{query}");
+            request.Headers.Add("Accept", accept);
+            using HttpResponseMessage response = await node.Http.SendAsync(request);
+            string body = await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
+            return body.Contains(DeadLetterHeaders.SentBackTo, StringComparison.Ordinal);
+        }
+
+        Assert.False(await HasCopyAsync("from=earliest"));
+        Assert.False(await HasCopyAsync("partition=0&offset=0"));
+        Assert.True(await HasCopyAsync("partition=0&offset=1"));
+        Assert.False(await HasCopyAsync("partition=0&offset=1", "application/json;sent-back=false"));
+        Assert.True(await HasCopyAsync("last=1", "application/json;sent-back=true"));
+        Assert.Equal(0, Assert.Single((await client.FetchAsync(topic, FetchStart.Last(1), partition: 0)).Messages).Offset);
+
+        // The requests of a released mirror, and of a released wiber history.
+        Assert.True(await HasCopyAsync("partition=0&offset=0", StoredMessageFrame.MediaType));
+        Assert.False(await HasCopyAsync("last=5", StoredMessageFrame.MediaType));
+
+        await client.ResetGroupAsync(topic, new() { Topic = topic, To = "latest" });
+        FetchAnswer page = await client.FetchAsync(topic, FetchStart.At(1), partition: 0);
+        Assert.Equal((0, 2L), (page.Messages.Count, page.NextOffset));
+    }
+
+    [Fact]
+    public async Task A_copy_by_release_0_2_is_skipped_but_its_dead_letter_is_not()
+    {
+        using var client = new WiberClient([node.Http.BaseAddress!]);
+        var mark = new MessageHeader(DeadLetterHeaders.SentBackTo, "g");
+        var reason = new MessageHeader(DeadLetterHeaders.Reason, "no price");
+        await client.PublishAsync("legacy", OutgoingMessage.Text("copy") with { Id = "dead:g:1:0:0", HeaderList = [mark] });
+        await client.PublishAsync("legacy", OutgoingMessage.Text("letter") with { Id = "dead:g:1:0:1", HeaderList = [mark, reason] });
+
+        Assert.Equal("letter", Assert.Single((await client.FetchAsync("legacy", FetchStart.Earliest)).Messages).GetText());
     }
 
     [Fact]

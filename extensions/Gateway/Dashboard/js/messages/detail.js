@@ -73,9 +73,12 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
   /** Asks for the message; for all of it without a limit. */
   async function ask(payloadCharsMax) {
     const url = path`/v1/topics/${topic}/messages` + query({ partition, offset, limit: 1 });
+
+    // The link of a retried job leads to its sent-back copy, which lists omit.
+    const accept = { Accept: 'application/json;sent-back=true' };
     const answer = payloadCharsMax
-      ? await get(url, undefined, undefined, headsOf(payloadCharsMax))
-      : await get(url, undefined, parseMessages);
+      ? await get(url, undefined, undefined, { ...accept, ...headsOf(payloadCharsMax) })
+      : await get(url, undefined, parseMessages, accept);
     if (answer.messages[0]?.offset !== offset) {
       throw new Error(`${place} was not found: it was deleted, has expired, or was never stored.`);
     }
