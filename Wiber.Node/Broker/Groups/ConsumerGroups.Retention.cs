@@ -11,21 +11,26 @@ internal sealed partial class ConsumerGroups
 {
     /// <summary>
     /// Of a topic with more groups, a trim visits only queues and groups with members; replicated. So many groups are mostly
-    /// abandoned ones, and each would cost a row in every trim.
+    /// abandoned ones, and each would cost a row in every trim. <see cref="GroupReader.CountExpired"/> derives the others' counts.
     /// </summary>
     public const int CountedReadersMax = 1_000;
+
+    /// <summary>Limits the skipped groups that a trim logs, so that abandoned groups do not displace the others.</summary>
+    private const int ReportedSkippedMax = 10;
 
     public OvertakenGroups Overtaken { get; } = new();
 
     /// <summary>The groups of <see cref="Overtaken"/> that were neither reset nor deleted since.</summary>
-    public string[] ListOvertaken() => Read(_ => Array.FindAll(Overtaken.ListNames(), name => _table.Find(name)?.ExpiredCount > 0));
+    public string[] ListOvertaken() =>
+        Read(reader => Array.FindAll(Overtaken.ListNames(), name => _table.Find(name) is { } group && reader.CountExpired(group) > 0));
 
     /// <summary>The groups that have lost messages. Of more than <paramref name="countMax"/>, those with members come first.</summary>
-    public (string Group, long Count)[] ListExpired(int countMax) => Read(_ => _table.Groups
+    public (string Group, long Count)[] ListExpired(int countMax) => Read(reader => _table.Groups
         .Where(group => group.ExpiredCount > 0)
         .OrderBy(group => !group.IsActive).ThenBy(group => group.Name, StringComparer.Ordinal)
+        .Concat(_table.Groups.Where(group => group.ExpiredCount == 0 && reader.CountExpired(group) > 0))
         .Take(countMax)
-        .Select(group => (group.Name, group.ExpiredCount))
+        .Select(group => (group.Name, reader.CountExpired(group)))
         .ToArray());
 
     /// <summary>
@@ -56,6 +61,11 @@ internal sealed partial class ConsumerGroups
             {
                 Expire(applier.Step, group, topic, cuts);
             }
+
+            if (readers.Count > CountedReadersMax)
+            {
+                ReportSkipped(readers.Take(CountedReadersMax), topic.Name, cuts);
+            }
         }
 
         return Change(entry.Index, changes, ExpireAll, entry.Header.TimestampUs);
@@ -71,6 +81,21 @@ internal sealed partial class ConsumerGroups
         .. topic.Partitions.Select(each => new TopicPartition(each.Topic, each.Partition))
             .Select(partition => readers.Length == 0 ? 0 : readers.Min(group => group.FindOffset(partition)?.Offset ?? 0)),
     ];
+
+    /// <summary>Changes no replicated state, so the sample may differ between nodes.</summary>
+    private void ReportSkipped(IEnumerable<ConsumerGroup> sample, string topic, (PartitionState Partition, long FirstOffset)[] cuts)
+    {
+        long CountLost(ConsumerGroup group) => cuts.Sum(cut =>
+            group.FindOffset(new TopicPartition(cut.Partition.Topic, cut.Partition.Partition)) is { Kafka.Offset: >= 0 } committed
+                ? cut.Partition.CountRetained(committed.Offset, cut.FirstOffset)
+                : 0);
+
+        IEnumerable<ConsumerGroup> overtaken = sample.Where(each => each is { IsActive: false, Queue: null } && CountLost(each) > 0);
+        foreach (ConsumerGroup skipped in overtaken.Take(ReportedSkippedMax))
+        {
+            Overtaken.Add(skipped.Name, topic, CountLost(skipped));
+        }
+    }
 
     private void Expire(GroupStep step, ConsumerGroup group, TopicState topic, (PartitionState Partition, long FirstOffset)[] cuts)
     {

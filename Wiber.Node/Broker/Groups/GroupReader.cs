@@ -32,6 +32,29 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
     public QueueReader? FindQueue(ConsumerGroup group) =>
         group.Queue is { } queue ? new QueueReader(table, topics, group, queue) : null;
 
+    /// <summary>
+    /// The stored count, or the removed offsets after the group's commits in topics whose trims skip empty groups. The stored count
+    /// may include some of those offsets, so the larger number applies.
+    /// </summary>
+    public long CountExpired(ConsumerGroup group)
+    {
+        if (group.Queue is not null)
+        {
+            return group.ExpiredCount;
+        }
+
+        long removed = 0;
+        foreach ((TopicPartition partition, CommittedOffset committed) in group.Offsets)
+        {
+            if (committed is { Kafka.Offset: >= 0 } && table.ReadersOf(partition.Topic).Count > ConsumerGroups.CountedReadersMax)
+            {
+                removed += Math.Max(0, (topics.FindBounds(partition)?.FirstOffset ?? 0) - committed.Offset);
+            }
+        }
+
+        return Math.Max(group.ExpiredCount, removed);
+    }
+
     public MemberAssignment? FindAssignment(string group, string member)
     {
         if (table.Find(group) is not { } found || found.FindMember(member) is not { } foundMember)
@@ -72,7 +95,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
             Kind = FindKind(group),
             ProtocolType = FindProtocolType(group),
             IsPaused = group.IsPaused,
-            Expired = group.ExpiredCount,
+            Expired = CountExpired(group),
             Jobs = FindQueue(group)?.Count(partitions.Sum(partition => partition.Lag)),
         };
     }

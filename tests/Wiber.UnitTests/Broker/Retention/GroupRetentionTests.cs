@@ -38,14 +38,17 @@ public sealed class GroupRetentionTests : IDisposable
     }
 
     [Fact]
-    public void A_trim_skips_the_empty_groups_of_a_topic_that_has_very_many()
+    public void The_empty_groups_of_a_topic_that_has_very_many_derive_their_counts()
     {
         Assert.All(Enumerable.Range(0, ConsumerGroups.CountedReadersMax + 1), each => MoveTo($"g{each}", 0));
         _bench.Apply(new JoinGroup("g7", "m", "", 1_000, ["t"]));
 
         _bench.Apply(new TrimPartitions([new(0, 0, 5)]));
 
-        Assert.Equal([("g7", 5L)], Groups.ListExpired(10));
+        Assert.Equal([("g7", 5L)], Groups.ListExpired(1));
+        Assert.Equal(Enumerable.Repeat(5L, 10), Groups.ListExpired(10).Select(each => each.Count));
+        Assert.Equal(5, Groups.DescribeGroup("g8")!.Expired);
+        Assert.Contains(Groups.ListOvertaken(), name => name != "g7");
     }
 
     [Fact]
