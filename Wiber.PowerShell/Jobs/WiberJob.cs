@@ -37,8 +37,8 @@ public sealed class WiberJob
     /// <summary>The first 200 bytes of the payload, or null if the message was removed.</summary>
     public string? Preview => _job.Preview;
 
-    /// <summary>The number of attempts, including a running one. It is not recorded for a job that is done.</summary>
-    public int Attempts => _job.Attempts;
+    /// <summary>The number of attempts, including a running one. Null for a job that is done, which keeps no record.</summary>
+    public int? Attempts => _job.RecordedAttempts;
 
     /// <summary>The member that holds the job, or else the one whose attempt failed last, or null.</summary>
     public string? Worker => _job.Worker;

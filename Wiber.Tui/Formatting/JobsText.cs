@@ -51,8 +51,7 @@ internal static class JobsText
         return fields.Select(field => $"{field.Name,-10}{Escape(field.Value).Text}").Append("");
     }
 
-    /// <summary>A queue keeps no attempts for these states.</summary>
-    private static string? AttemptsOf(QueueJob job) => job.State is "done" or "unknown" ? null : $"{job.Attempts}";
+    private static string? AttemptsOf(QueueJob job) => job.RecordedAttempts is { } attempts ? $"{attempts}" : null;
 
     private static Cell Escape(string? text) => new(TerminalText.Escape(text ?? "-"));
 

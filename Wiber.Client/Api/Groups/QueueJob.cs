@@ -1,8 +1,12 @@
+using System.Text.Json.Serialization;
+
 namespace Wiber.Client.Api.Groups;
 
 /// <summary>Describes a job of a queue. The position of its message identifies it.</summary>
 public sealed class QueueJob
 {
+    private int _attempts;
+
     /// <summary>Gets the queue name.</summary>
     public required string Queue { get; init; }
 
@@ -32,7 +36,8 @@ public sealed class QueueJob
     public string? Preview { get; init; }
 
     /// <summary>Gets the number of attempts, including a running one. It is not recorded for a job that is done.</summary>
-    public int Attempts { get; init; }
+    [JsonIgnore]
+    public int Attempts { get => _attempts; init => _attempts = value; }
 
     /// <summary>Gets the member that holds the job, or else the one whose attempt failed last, or null.</summary>
     public string? Worker { get; init; }
@@ -45,6 +50,16 @@ public sealed class QueueJob
 
     /// <summary>Gets the reason for the last failure, or null.</summary>
     public string? LastError { get; init; }
+
+    /// <summary>Null if the queue keeps no attempts. JSON omits it then, because earlier clients reject null.</summary>
+    [JsonInclude]
+    [JsonPropertyName("attempts")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal int? RecordedAttempts
+    {
+        get => State is "done" or "unknown" ? null : _attempts;
+        set => _attempts = value ?? 0;
+    }
 
     internal bool HasEnded => State is "done" or "dead" or "cancelled" or "expired" or "unknown";
 

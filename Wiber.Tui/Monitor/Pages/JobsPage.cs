@@ -56,7 +56,7 @@ internal sealed record JobDetailPage(QueueJob Job, int Top = 0) : TextPage(Top)
     {
         (string Label, string? Value)[] fields =
         [
-            ("state", Job.State), ("id", Job.Id), ("key", Job.Key), ("attempts", ShortText.Of(Job.Attempts)), ("worker", Job.Worker),
+            ("state", Job.State), ("id", Job.Id), ("key", Job.Key), ("attempts", ShortText.Of(Job.RecordedAttempts)), ("worker", Job.Worker),
             ("since", Job.Since?.ToString("u", CultureInfo.InvariantCulture)),
             ("next retry", Job.NextRetry?.ToString("u", CultureInfo.InvariantCulture)), ("payload", Job.Preview),
         ];

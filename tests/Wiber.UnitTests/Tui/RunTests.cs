@@ -284,6 +284,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         Assert.Equal("2 done\n", await SucceedAsync("jobs", "wait", "steer", "steer@0", "steer@1", "--within", "1m"));
         Assert.Equal(ExitCode.Done, (await worker).ExitCode);
         Assert.Matches("@0 +done +- +job0", await SucceedAsync("jobs", "steer", "--id", "job0"));
+        Assert.DoesNotContain("attempts", await SucceedAsync("jobs", "steer", "--id", "job0", "--json"), StringComparison.Ordinal);
         Assert.Equal("1\n1\n", await File.ReadAllTextAsync($"{Out}.1"));
         Assert.Equal(ExitCode.Failed, await ExitCodeAsync("wait", "steer", "steer@2"));
         Assert.Equal(ExitCode.Failed, await ExitCodeAsync("cancel", "steer", "steer@0"));
