@@ -13,6 +13,7 @@ internal static class CheckpointMutants
         Mutant.BrokerStoreLosesOlderChange when random.Next(4) == 0 =>
             delta with { Partitions = [], OffsetIndex = [], Producers = [] },
         Mutant.DeletionsNotStored => delta with { Holes = [] },
+        Mutant.OwnersNotStored => delta with { Owners = [] },
         Mutant.NumbersNotStored => delta with { RecordProducers = [] },
         Mutant.GroupOffsetsNotStored =>
             delta with { Groups = delta.Groups with { Changed = delta.Groups.Changed with { Offsets = [] } } },

@@ -242,6 +242,9 @@ public enum Mutant
     /// <summary>A run of a schedule plans the occurrence after the next.</summary>
     ScheduleSkipsOccurrence,
 
+    /// <summary>Checkpoints omit owners and quotas.</summary>
+    OwnersNotStored,
+
     /// <summary>Nodes treat all digests as those of another version.</summary>
     DigestsIgnored,
 

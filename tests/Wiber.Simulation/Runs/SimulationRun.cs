@@ -52,6 +52,7 @@ public sealed class SimulationRun
     private readonly List<ConditionalWriter> _conditional = [];
     private readonly DelayedProducer? _delayed;
     private readonly ScheduleClient? _scheduler;
+    private readonly OwnerClient? _owner;
     private readonly FillingProducer? _filler;
     private readonly TopicKeeper? _keeper;
     private readonly LogModel _model = new();
@@ -156,6 +157,7 @@ public sealed class SimulationRun
 
         _delayed = options.Seed % 3 == 2 ? new DelayedProducer(_world, DelayedClient, _nodes, _model.Topics) : null;
         _scheduler = options.Seed % 6 == 5 ? new ScheduleClient(_world, _nodes, _model.Schedule) : null;
+        _owner = options.Seed % 12 == 10 ? new OwnerClient(_world, _nodes) : null;
         _keeper = new TopicKeeper(_world, _nodes);
     }
 
@@ -263,6 +265,7 @@ public sealed class SimulationRun
         _conditional.ForEach(writer => writer.Step());
         _delayed?.Step();
         _scheduler?.Step();
+        _owner?.Step();
         _filler?.Step();
         _keeper?.Step();
         while (_world.Events.RunNext(_tick * World.TickUs))

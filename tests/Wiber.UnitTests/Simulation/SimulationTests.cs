@@ -122,6 +122,7 @@ public sealed class SimulationTests
     [InlineData(Mutant.TransactionsNotStored, 4)]
     [InlineData(Mutant.BatchNotMarked, 4)]
     [InlineData(Mutant.TransactionTimeoutIgnored, 1)]
+    [InlineData(Mutant.OwnersNotStored, 10)]
     public void A_bug_in_transactions_is_found(Mutant mutant, int firstSeed) => Assert.Contains(
         Enumerable.Range(0, 100),
         i => SimulationRun.Run(new SimulationOptions(firstSeed + (3 * i), Ticks, Nodes: 3, mutant)).Failure is not null);

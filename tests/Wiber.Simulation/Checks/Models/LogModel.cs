@@ -2,6 +2,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Broker.Schedules;
@@ -22,6 +23,7 @@ internal sealed class LogModel
     private readonly GroupModel _groups;
     private readonly TransactionModel _transactions;
     private readonly FinishedModel _finished;
+    private readonly OwnerModel _owners;
     private ulong _nextProducerId;
 
     public LogModel()
@@ -31,6 +33,7 @@ internal sealed class LogModel
         _groups = new GroupModel(Topics);
         _transactions = new TransactionModel(Topics, _groups);
         _finished = new FinishedModel(Topics);
+        _owners = new OwnerModel(Topics, _transactions);
         Schedule = new ScheduleModel(Topics);
         Messages = new MessageModel(Topics, _transactions, Schedule);
         Queue = new QueueModel(Topics);
@@ -58,6 +61,7 @@ internal sealed class LogModel
             _finished.Groups = broker.Groups;
             _expected.Add(Expect(entry));
             Queue.NoteEntry(entry, _expected[^1]);
+            _owners.Follow(entry.Index, broker);
         }
 
         // That nodes are equal is seen by their hashes; what a trim did to each partition is not in those.
@@ -80,6 +84,7 @@ internal sealed class LogModel
         Check.That(broker.ReclaimRequestedAt == reclaim, $"{node} does not know the reclaim at entry {reclaim}");
         _groups.CheckState(node, broker.AppliedIndex, broker.Groups);
         Schedule.CheckState(node, broker);
+        _owners.CheckState(node, broker);
     }
 
     /// <summary>Somebody was told what became of an entry.</summary>
@@ -188,6 +193,7 @@ internal sealed class LogModel
         TransactionCommand transaction => _transactions.Apply(entry, transaction),
         RaiseVersion raise => Raise(raise),
         ScheduleCommand schedule => Schedule.Apply(index, schedule),
+        OwnerCommand owner => _owners.Apply(index, owner),
         CompactPartitions compaction => Offsets.Apply(index, compaction),
         IndexKeys chunk => Offsets.Apply(index, chunk),
         ReportSilence => new Expectation(ApplyStatus.Advanced),

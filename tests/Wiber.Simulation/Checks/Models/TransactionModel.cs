@@ -23,12 +23,11 @@ internal sealed class TransactionModel(ModelTopics topics, GroupModel groups)
         {
             _ when holder is null => command is InitTransactions ? TransactionStatus.Done : TransactionStatus.UnknownProducer,
             InitTransactions init => Init(entry.Index, holder, init.Producer),
-            AddToTransaction add when add.Producer == holder.Current => Add(entry.Index, holder, add),
-            StageOffsets stage when stage.Producer == holder.Current => Stage(entry.Index, holder, stage),
+            AddToTransaction add => add.Producer == holder.Current ? Add(entry.Index, holder, add) : Reject(holder, add.Producer),
+            StageOffsets stage => stage.Producer == holder.Current ? Stage(entry.Index, holder, stage) : Reject(holder, stage.Producer),
             EndTransaction end => End(entry.Index, holder, end),
             AbortTransaction abort when holder.BeganAt == abort.BeganAt => Decide(entry.Index, holder, false, raisesEpoch: true),
-            AbortTransaction => TransactionStatus.InvalidState,
-            _ => TransactionStatus.Fenced,
+            _ => TransactionStatus.InvalidState,
         };
         return new Expectation(ApplyStatus.OfTransaction) { Transaction = status };
     }
@@ -48,6 +47,16 @@ internal sealed class TransactionModel(ModelTopics topics, GroupModel groups)
         holder.Partitions.Add(partition);
         partition.AddUndecided(holder.ProducerId, count);
     }
+
+    /// <summary>Aborts the transaction of an id, and forgets the id.</summary>
+    public void Remove(LogIndex index, string id)
+    {
+        Decide(index, _holders[id], isCommit: false, raisesEpoch: false);
+        _holders.Remove(id);
+    }
+
+    private static TransactionStatus Reject(Holder holder, ProducerEpoch sent) =>
+        sent.ProducerId == holder.ProducerId ? TransactionStatus.Fenced : TransactionStatus.UnknownProducer;
 
     private static TransactionStatus Stage(LogIndex index, Holder holder, StageOffsets stage)
     {
@@ -91,7 +100,7 @@ internal sealed class TransactionModel(ModelTopics topics, GroupModel groups)
         if (end.Producer != holder.Current)
         {
             bool isRetry = end.RaisesEpoch && end.Producer == holder.Previous && !isOpen && holder.WasCommitted is not null;
-            return isRetry ? repeated : TransactionStatus.Fenced;
+            return isRetry ? repeated : Reject(holder, end.Producer);
         }
 
         return isOpen || end is { RaisesEpoch: true, IsCommit: false } ? Decide(index, holder, end.IsCommit, end.RaisesEpoch)
