@@ -222,6 +222,8 @@ internal sealed class QueueWorker
         {
             var id = new JobId(new TopicPartition(result.Topic!.Value.Number, message.Partition), message.Offset);
             Check.That(!model.IsFinishedAt(id, _after), $"{_member} received {id} after its acknowledgement");
+            string? addressee = SentBackMark.FindAddressee(message.Open(), result.Topic.Value.Name);
+            Check.That(addressee is null or Group, $"{_member} received {id}, which was sent back to another group");
             _held.Add(id);
         }
 

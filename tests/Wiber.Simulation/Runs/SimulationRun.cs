@@ -34,6 +34,7 @@ public sealed class SimulationRun
     private const int FirstTransactional = 200;
     private const int DelayedClient = 300;
     private const int FirstConditional = 400;
+    private const int LetterClient = 450;
 
     private readonly SimulationOptions _options;
     private readonly World _world;
@@ -53,6 +54,7 @@ public sealed class SimulationRun
     private readonly DelayedProducer? _delayed;
     private readonly ScheduleClient? _scheduler;
     private readonly OwnerClient? _owner;
+    private readonly SendBackClient? _sender;
     private readonly FillingProducer? _filler;
     private readonly TopicKeeper? _keeper;
     private readonly LogModel _model = new();
@@ -158,6 +160,7 @@ public sealed class SimulationRun
         _delayed = options.Seed % 3 == 2 ? new DelayedProducer(_world, DelayedClient, _nodes, _model.Topics) : null;
         _scheduler = options.Seed % 6 == 5 ? new ScheduleClient(_world, _nodes, _model.Schedule) : null;
         _owner = options.Seed % 12 == 10 ? new OwnerClient(_world, _nodes) : null;
+        _sender = options.Seed % 12 == 9 ? new SendBackClient(_world, LetterClient, _nodes, _model) : null;
         _keeper = new TopicKeeper(_world, _nodes);
     }
 
@@ -266,6 +269,7 @@ public sealed class SimulationRun
         _delayed?.Step();
         _scheduler?.Step();
         _owner?.Step();
+        _sender?.Step();
         _filler?.Step();
         _keeper?.Step();
         while (_world.Events.RunNext(_tick * World.TickUs))

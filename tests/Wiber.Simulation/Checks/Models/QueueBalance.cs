@@ -12,6 +12,7 @@ internal sealed class QueueBalance(ModelTopics topics)
 {
     private readonly Dictionary<TopicPartition, (long End, long Count)> _published = [];
     private readonly HashSet<JobId> _dead = [];
+    private readonly HashSet<JobId> _sentBack = [];
     private TopicPartition[] _partitions = [];
     private (long Uncounted, long Done, long Dead)? _expected;
 
@@ -22,6 +23,37 @@ internal sealed class QueueBalance(ModelTopics topics)
     {
         int count = cancelled.Where(id => _partitions.Contains(id.Partition)).Count(_dead.Remove);
         _expected = _expected is { } before ? before with { Dead = before.Dead - count } : null;
+    }
+
+    /// <summary>The command affects only a job that is still dead.</summary>
+    public void SendBack(IEnumerable<SentBackJob> jobs)
+    {
+        foreach (SentBackJob job in jobs.Where(each => _partitions.Contains(each.Original.Partition) && _dead.Contains(each.Original)))
+        {
+            NoteCopy(job.Original);
+        }
+    }
+
+    /// <summary>A copy is not a new job: it replaces its dead original once. The original is null if another group has failed.</summary>
+    public void NoteCopy(JobId? original)
+    {
+        if (original is { } id)
+        {
+            if (_sentBack.Contains(id))
+            {
+                return;
+            }
+
+            if (_dead.Remove(id))
+            {
+                _sentBack.Add(id);
+            }
+        }
+
+        if (_expected is var (uncounted, done, dead) && (original is null || dead > 0))
+        {
+            _expected = (uncounted + 1, done, original is null ? dead : dead - 1);
+        }
     }
 
     public void Note(JobId id, JobResultKind result)

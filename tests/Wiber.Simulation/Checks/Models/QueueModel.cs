@@ -32,6 +32,7 @@ internal sealed class QueueModel(ModelTopics topics)
     private readonly Dictionary<JobId, LogIndex> _finishedAt = [];
     private readonly List<JobId> _justFinished = [];
     private readonly Dictionary<LogIndex, (JobId Id, LogIndex Lease)[]> _heldAfter = [];
+    private readonly List<(JobId Id, JobId? Original)> _unscannedCopies = [];
     private readonly QueueBalance _balance = new(topics);
     private ExchangeJobs? _exchange;
     private long _nowUs;
@@ -40,6 +41,9 @@ internal sealed class QueueModel(ModelTopics topics)
     private bool _isPaused;
 
     public bool HasJobControl { get; set; }
+
+    /// <summary>The dead jobs that the queue has a record of, until a client sends them back.</summary>
+    public Queue<JobId> Letters { get; } = new();
 
     public JobId[] ListUnfinished() => [.. _jobs.Select(job => job.Id).Where(_balance.IsVisible)];
 
@@ -76,7 +80,15 @@ internal sealed class QueueModel(ModelTopics topics)
         {
             (int partition, long offset) = places[batch.Position];
             var id = new JobId(new TopicPartition(topic.Number, partition), offset);
-            if (_stored.Add(id))
+            string? addressee = SentBackMark.FindAddressee(batch.Current, topic.Name);
+            if (addressee is not null)
+            {
+                long? original = SentBackMark.FindOriginal(batch.Current, topic.Number, partition);
+                JobId? replaced = addressee == Name ? id with { Offset = original ?? -1 } : null;
+                _unscannedCopies.Add((id, replaced));
+            }
+
+            if (_stored.Add(id) && addressee is null or Name)
             {
                 _jobs.Add(
                     new ModelJob(id, batch.Current.Has(MessageFields.Key) ? Encoding.UTF8.GetString(batch.Current.Key) : null));
@@ -113,6 +125,7 @@ internal sealed class QueueModel(ModelTopics topics)
         if (offsets is not null)
         {
             CheckJobs(index, offsets, ReadJobs(groups, offsets));
+            CountCopies(offsets);
         }
 
         // An older version leaves expired jobs in the queue, uncounted until they are leased.
@@ -143,6 +156,22 @@ internal sealed class QueueModel(ModelTopics topics)
 
     private static bool IsScanned(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, JobId id) =>
         offsets.TryGetValue(id.Partition, out CommittedOffset committed) && id.Offset < committed.NextToScan;
+
+    /// <summary>A copy that was removed before the scan is counted like any other removed message.</summary>
+    private void CountCopies(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
+    {
+        foreach ((JobId id, JobId? original) in _unscannedCopies.Where(copy => IsScanned(offsets, copy.Id)))
+        {
+            bool Covers(ScannedRange range) => range.Partition == id.Partition.Partition && range.From <= id.Offset && id.Offset < range.To;
+
+            if (_exchange?.Scan is { } scan && scan.Topic == id.Partition.Topic && scan.Ranges.Any(Covers) && !scan.Gaps.Any(Covers))
+            {
+                _balance.NoteCopy(original);
+            }
+        }
+
+        _unscannedCopies.RemoveAll(copy => IsScanned(offsets, copy.Id));
+    }
 
     private void CheckJobs(
         LogIndex index, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, Dictionary<JobId, JobState> tracked)
@@ -221,6 +250,7 @@ internal sealed class QueueModel(ModelTopics topics)
     private GroupStatus Steer(SteerJobs command)
     {
         _balance.Discard(command.Cancelled);
+        _balance.SendBack(command.SentBack);
         foreach (ModelJob job in _jobs)
         {
             job.DueUs = command.Retried.Contains(job.Id) ? 0 : job.DueUs;
@@ -286,6 +316,11 @@ internal sealed class QueueModel(ModelTopics topics)
                     _balance.Note(job.Id, result.Kind);
                     _jobs.Remove(job);
                     _justFinished.Add(job.Id);
+                    if (result.Kind == JobResultKind.DeadLettered && HasJobControl)
+                    {
+                        Letters.Enqueue(job.Id);
+                    }
+
                     break;
             }
         }
