@@ -197,6 +197,12 @@ internal static class JobsVerb
             string name = context.Arguments.GetRequiredValue(queue);
             using WiberClient client = await context.ConnectToLeaderAsync();
             JobRange[] jobs = await selection.FindAsync(client, context, name);
+            if (needsSelection && jobs.Length == 0)
+            {
+                context.Error.WriteLine($"wiber: queue {name} has no matching job");
+                return ExitCode.Done;
+            }
+
             return await run(context, client, name, jobs, selection.IsExact(context.Arguments));
         });
         parent.Subcommands.Add(verb);

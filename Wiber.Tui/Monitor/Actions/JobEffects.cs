@@ -1,5 +1,6 @@
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
@@ -24,12 +25,21 @@ internal static class JobEffects
         return new MonitorEvent.JobsLoaded(load.Request, await client.GetGroupAsync(load.Queue, cancellationToken), page);
     }
 
-    /// <summary>Reports the resulting state, because the job may have ended first.</summary>
+    /// <summary>Reports the resulting state, and the new position of a dead job.</summary>
+    /// <exception cref="WiberApiException">The request failed, or had no effect.</exception>
     public static async Task<string> SteerAsync(WiberClient client, Effect.SteerJob steer, CancellationToken cancellationToken)
     {
+        var control = new JobControl(client, steer.Job.Queue, _ => { });
         IReadOnlyList<QueueJob> result = await (steer.Command == MonitorCommand.CancelJob
-            ? client.CancelJobsAsync(steer.Job.Queue, [steer.Job.ToRange()], cancellationToken)
-            : client.RetryJobsAsync(steer.Job.Queue, [steer.Job.ToRange()], cancellationToken));
-        return $"{JobsPage.NameOf(result[0])} is {ActionText.Line(result[0].State)}";
+            ? control.CancelAsync([steer.Job.ToRange()], cancellationToken)
+            : control.RetryAsync([steer.Job.ToRange()], cancellationToken));
+        QueueJob job = result[0];
+        if (control.Errors.TryGetValue(job, out string? error))
+        {
+            throw new WiberApiException("invalid_argument", null, error);
+        }
+
+        string moved = job.Offset == steer.Job.Offset ? "" : $" as {JobsPage.NameOf(job)}";
+        return $"{JobsPage.NameOf(steer.Job)} is {ActionText.Line(job.State)}{moved}";
     }
 }

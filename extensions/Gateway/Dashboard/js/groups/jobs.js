@@ -11,7 +11,7 @@ import { Poll } from '../core/poll.js';
 import { jobCommands } from './commands.js';
 
 /**
- * @typedef {{ topic: string, topicNumber: number, partition: number, offset: number, state: string, attempts: number, id?: string,
+ * @typedef {{ topic: string, topicNumber: number, partition: number, offset: number, state: string, attempts?: number, id?: string,
  *   key?: string, preview?: string, worker?: string, nextRetry?: string, lastError?: string }} Job
  * @typedef {{ jobs: Job[], next?: string | null }} JobPage
  */
@@ -95,6 +95,7 @@ export function jobsPanel(changed) {
     keyed(rows, page.jobs, keyOf, (/** @type {Job} */ job) => jobRow(job, choose),
       (/** @type {ReturnType<jobRow>} */ row, /** @type {Job} */ job) => row.show(job, selected.has(keyOf(job))));
     all.checked = chosen > 0 && chosen === page.jobs.length;
+    all.indeterminate = chosen > 0 && !all.checked;
     setHidden(table, page.jobs.length === 0);
     setAvailable(retry, targets('retry').length > 0);
     setAvailable(cancel, targets('cancel').length > 0);
@@ -180,7 +181,9 @@ async function send(queue, action, jobs) {
   const result = await post(path`/v1/groups/${queue}/jobs/${action}`, {
     jobs: jobs.map(({ topic, topicNumber, partition, offset }) => ({ topic, topicNumber, partition, offset })),
   });
-  const missed = result.jobs.filter(job => !actions[action].to.includes(job.state));
+
+  // A job with a new offset was sent back, even if it has already failed again.
+  const missed = result.jobs.filter((job, i) => !actions[action].to.includes(job.state) && (action === 'cancel' || job.offset === jobs[i].offset));
   if (missed.length > 0) {
     throw new Error(`${actions[action].done} ${count(jobs.length - missed.length)} of ${plural(jobs.length, 'job')}; ${nameOf(missed[0])} is ${missed[0].state}`);
   }
@@ -206,6 +209,7 @@ function jobRow(job, choose) {
   const box = h('input', { type: 'checkbox', 'aria-label': `Select ${nameOf(job)}`, on: { change: () => choose([job], box.checked) } });
   const link = h('a', { text: nameOf(job), href: addressOf('messages', [topic], { offset, partition, open: `${partition}@${offset}` }) });
   const cells = Array.from({ length: 6 }, () => h('td'));
+  const preview = h('td', { class: 'place' });
   const error = button('', 'job-error', () => {
     const dialog = openDialog(`Last error of ${nameOf(job)}`, [h('pre', { class: 'job-error-text', text: error.textContent })],
       [button('Close', 'plain', () => dialog.close())]);
@@ -213,7 +217,7 @@ function jobRow(job, choose) {
   });
   return {
     element: h('tr', {},
-      h('td', {}, box), h('td', { class: 'place' }, link), ...cells, h('td', {}, error), h('td', { class: 'place', text: job.preview ?? '–' })),
+      h('td', {}, box), h('td', { class: 'place' }, link), ...cells, h('td', {}, error), preview),
 
     /**
      * @param {Job} now
@@ -224,6 +228,7 @@ function jobRow(job, choose) {
       [now.state, now.attempts || null, now.key, now.id, now.worker, now.nextRetry && moment(now.nextRetry)]
         .forEach((value, i) => setText(cells[i], value ?? '–'));
       setClass(cells[0], tones[now.state] ?? '');
+      setText(preview, now.preview ?? '–');
       setText(error, now.lastError);
       setHidden(error, !now.lastError);
     },
