@@ -44,9 +44,10 @@ internal sealed class WindowsWorkers : IWorkerServices
     {
         // An unchanged account is omitted, so that it keeps the password that an administrator has entered.
         InstalledService? installed = WindowsServiceRegistry.Read(files.Service);
-        if (installed is null || installed.Account != account || !installed.Command.SequenceEqual(host))
+        bool keepsAccount = string.Equals(installed?.Account, account, StringComparison.OrdinalIgnoreCase);
+        if (installed is null || !keepsAccount || !installed.Command.SequenceEqual(host))
         {
-            string[] logon = installed?.Account == account ? [] : ["obj=", account!];
+            string[] logon = keepsAccount ? [] : ["obj=", account!];
             await ControlAsync(
                 [installed is null ? "create" : "config", files.Service, "binPath=", WindowsServices.CommandLineOf(host), "start=", "auto", .. logon],
                 cancellationToken);
@@ -54,6 +55,9 @@ internal sealed class WindowsWorkers : IWorkerServices
 
         await GrantAsync(files, account!, cancellationToken);
         await ControlAsync(["failure", files.Service, "reset=", "60", "actions=", "restart/5000"], cancellationToken);
+
+        // The manager may have restarted a failed worker meanwhile. That process would not write the marker again.
+        await StopAsync(files, cancellationToken);
         File.Delete(files.ReadyMarker);
         ServiceTool start = await ServiceTool.RunAsync("sc.exe", ["start", files.Service], cancellationToken);
 

@@ -63,6 +63,11 @@ internal sealed class WorkerHost(WorkerFiles files, Action<string> log)
         stopPipe.Close();
         bool hasExited = await WaitOrKillAsync(worker, exit, timeout);
         await output.WaitAsync(OutputTimeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (hasExited && !stop.IsCancellationRequested)
+        {
+            log($"wiber: the worker exited with code {worker.ExitCode}");
+        }
+
         return hasExited && stop.IsCancellationRequested ? ExitCode.Done : ExitCode.Failed;
     }
 

@@ -83,9 +83,11 @@ public sealed class WorkerServiceTests
     public async Task A_worker_that_exits_by_itself_has_failed()
     {
         using var system = new FakeSystem();
-        var host = new WorkerHost(await InstallAsync(system, "exit 0"), _ => { }) { OnReady = () => Assert.Fail("it never joined") };
+        var log = new List<string>();
+        var host = new WorkerHost(await InstallAsync(system, "exit 0"), log.Add) { OnReady = () => Assert.Fail("it never joined") };
 
         Assert.Equal(1, await host.RunAsync(default));
+        Assert.Contains("wiber: the worker exited with code 0", log);
     }
 
     [LinuxFact]
