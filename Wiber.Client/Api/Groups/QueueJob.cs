@@ -37,6 +37,7 @@ public sealed class QueueJob
 
     /// <summary>Gets the number of attempts, including a running one. It is not recorded for a job that is done.</summary>
     [JsonIgnore]
+    [JsonPropertyName("ignoredAttempts")] // .NET 8 binds an ignored init property too, so it needs a distinct name.
     public int Attempts { get => _attempts; init => _attempts = value; }
 
     /// <summary>Gets the member that holds the job, or else the one whose attempt failed last, or null.</summary>

@@ -1,4 +1,5 @@
 using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.Monitor.Events;
