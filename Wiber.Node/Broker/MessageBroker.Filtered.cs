@@ -8,6 +8,13 @@ internal sealed partial class MessageBroker
     private readonly FilteredWaiters _filteredWaiters = new();
 
     /// <summary>
+    /// Whether a forward read waits only for the open transactions that contain a match, so that teams do not block each other in
+    /// a shared topic. Such a reader must wait for the topic, and not for the stable offset. Older nodes reject its cursors.
+    /// </summary>
+    public bool SkipsTransactions(TopicRead read) =>
+        IsReadPastStable(read.Topic) && read.Filter is { IsNone: false, Current: false, Id: null } && Supports(ClusterFeature.Owners);
+
+    /// <summary>
     /// Waits for a message that may match a filter. Even if the wait is canceled, it moves the cursor past the other messages that
     /// arrived meanwhile. Returns null if the reader must wait for any message instead: the filter has no field value, or the cursor
     /// is not at the end of an existing topic.
@@ -37,6 +44,9 @@ internal sealed partial class MessageBroker
         _filteredWaiters.Remove(waiter);
         return null;
     }
+
+    private static bool IsReadPastStable(string topic) =>
+        topic is Client.Api.ReplyAddress.RepliesTopic or Client.Mirroring.ClusterMirror.CheckpointTopic;
 
     private async Task WaitForMatchAsync(FilteredWaiter waiter, TopicCursor cursor, CancellationToken cancellationToken)
     {

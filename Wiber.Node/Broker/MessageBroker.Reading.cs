@@ -153,7 +153,7 @@ internal sealed partial class MessageBroker
 
         return found is null
             || (cursor.LastPartition < found.Partitions.Count
-                && found.Partitions.All(partition => cursor[partition.Partition] <= partition.StableOffset));
+                && found.Partitions.All(each => cursor[each.Partition] <= (IsReadPastStable(topic) ? each.EndOffset : each.StableOffset)));
     }
 
     /// <summary>The stable offset of the partition, or of each of the topic's.</summary>
@@ -209,7 +209,7 @@ internal sealed partial class MessageBroker
     private TopicReadResult ReadForward(TopicRead read, IReadOnlyList<PartitionState> partitions, TopicCursor from) =>
         read.Filter.Id is { } id
             ? _reader.ReadId(read, partitions, from, () => FindId(partitions[0].Topic, id))
-            : _reader.Read(read, partitions, from);
+            : _reader.Read(SkipsTransactions(read) ? read with { SkipsTransactions = true } : read, partitions, from);
 
     private TopicReadResult ReadBackward(TopicRead read, IReadOnlyList<PartitionState> partitions, LogPlace before) =>
         read.Filter.Id is { } id ? _reader.ReadLastId(read, partitions, before, () => FindId(partitions[0].Topic, id))

@@ -134,6 +134,10 @@ internal sealed partial class MessageBroker
             _waiters.Complete((outcome.Topic, outcome.Partition), outcome.BaseOffset + outcome.StoredCount);
             _waiters.Complete((outcome.Topic, AllPartitions), (long)entry.Index.Value);
         }
+        else if (outcome.StoredCount > 0 && IsReadPastStable(outcome.Topic))
+        {
+            _waiters.Complete((outcome.Topic, AllPartitions), (long)entry.Index.Value);
+        }
         else if (outcome.Status == ApplyStatus.TopicDeleted)
         {
             _waiters.CompleteAll(key => key.Topic == outcome.Topic);

@@ -93,6 +93,11 @@ internal sealed class AdmissionControl(
                 Deny(new Operation(caller, action, topic), AccessProblems.Denied(grant, action, topic, autoCreate: false)));
         }
 
+        if (CheckpointTopicRules.Check(broker, caller, command) is { } shared)
+        {
+            throw new ProblemException(Deny(operation, shared));
+        }
+
         ThrowIfRejected(_commands.ValidateCompaction(command) ?? _commands.ValidateSession(command));
         ThrowIfRejected(_commands.ValidateGroupVersion(command) ?? _commands.ValidateTopicOptions(command));
         if (command is TokenCommand && !broker.Supports(ClusterFeature.ReplicatedTokens))

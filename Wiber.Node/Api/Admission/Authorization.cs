@@ -101,7 +101,7 @@ internal static class Authorization
 
     public static bool NeedsEveryTopic(ClientAction action, string topic) =>
         IsShared(topic)
-        || (action is ClientAction.ReadTopic or ClientAction.ManageTopic or ClientAction.DeleteMessage or ClientAction.ConfigureTopic
+        || (action is ClientAction.ReadTopic or ClientAction.ManageTopic or ClientAction.DeleteMessage
             && topic == ClusterMirror.CheckpointTopic);
 
     /// <summary>Whether a token may manage the cluster, unlike the admin of one team.</summary>

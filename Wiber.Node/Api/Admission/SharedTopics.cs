@@ -10,7 +10,6 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
@@ -28,19 +27,12 @@ internal static partial class SharedTopics
     /// <summary>The reason why a batch would affect other teams, or null.</summary>
     public static Problem? Check(Grant grant, string topic, MessageBatchReader batch)
     {
-        if (!Contains(topic) || WritesEveryTopic(grant))
+        if (topic != ClusterMirror.CheckpointTopic || WritesEveryTopic(grant))
         {
             return null;
         }
 
-        if (topic == ReplyAddress.RepliesTopic && batch.Numbers is { } numbers && TransactionMark.IsSet(numbers))
-        {
-            return AccessProblems.Forbidden(
-                $"token \"{grant.Name}\" may not write to topic \"{topic}\" in a transaction, which would hold back the replies of "
-                + "other teams; reply after the commit, or use a reply topic of your own");
-        }
-
-        while (topic == ClusterMirror.CheckpointTopic && batch.MoveNext())
+        while (batch.MoveNext())
         {
             if (FindMirrored(batch.Current) is { } mirrored && !Authorization.Allows(grant.Rights, ClientAction.Publish, mirrored))
             {
@@ -61,23 +53,31 @@ internal static partial class SharedTopics
         string? scope = isOfTeam ? $"{grant.Name}/" : destination.DelayedFor;
         if (scope is null || !broker.Supports(ClusterFeature.Owners)
             || !MessageBatchReader.TryOpen(batch.Body, out MessageBatchReader source, out _)
-            || source.Numbers is not null || source.ExpectedOffset is not null)
+            || (source.Numbers is not null && !(isOfTeam && HasIds(source))) || source.ExpectedOffset is not null)
         {
-            // The cluster assigns the ids of Kafka producers, and their records have no message ids.
+            // The cluster assigns the producer ids of numbered batches. Only those of HTTP transactions have message ids.
             return batch;
         }
 
-        if (source.ProducerId != 0 && broker.IsRetry(source))
+        if (source.Numbers is null && source.ProducerId != 0 && broker.IsRetry(source))
         {
             // The first attempt was stored before the cluster was upgraded.
             return batch;
         }
 
-        ulong producerId = source.ProducerId == 0
-            ? 0
-            : BinaryPrimitives.ReadUInt64LittleEndian(Hash($"{scope}/{source.ProducerId}")) | 1;
         var target = new MessageBatchWriter(LogRecordHeader.Bytes, batch.Body.Length + sizeof(long));
-        target.Begin(destination.Topic, source.Partition, producerId, source.Sequence, source.ChosenOutOf);
+        if (source.Numbers is { } numbers)
+        {
+            target.Begin(destination.Topic, source.Partition, numbers);
+        }
+        else
+        {
+            ulong producerId = source.ProducerId == 0
+                ? 0
+                : BinaryPrimitives.ReadUInt64LittleEndian(Hash($"{scope}/{source.ProducerId}")) | 1;
+            target.Begin(destination.Topic, source.Partition, producerId, source.Sequence, source.ChosenOutOf);
+        }
+
         while (source.MoveNext())
         {
             if (!(isOfTeam
@@ -90,6 +90,9 @@ internal static partial class SharedTopics
 
         return EncodedBatch.Seal(target, batch.LargestPayloadBytes);
     }
+
+    private static bool HasIds(MessageBatchReader batch) =>
+        BatchSummary.TryRead(batch, out BatchSummary summary, out _) && (summary.Fields & MessageFields.Id) != 0;
 
     private static bool WritesEveryTopic(Grant grant) => grant.Rights.AllowsEvery(AccessOperation.Write, ResourceKind.Topic);
 

@@ -147,7 +147,7 @@ internal sealed class MessageSource(MessageBroker broker, NodeLimits limits, Top
         _isBehind
             ? Task.Delay(BehindPollMs, timeout)
             : broker.TryWaitForMatchAsync(read, _next, timeout) is { } match ? match
-            : read.Partition is { } partition
+            : read.Partition is { } partition && !broker.SkipsTransactions(read)
                 ? broker.WaitForMessagesAsync(
                     read.Topic, _topicNumber, partition, _topicNumber is null ? 0 : _next[partition], timeout)
                 : broker.WaitForTopicAsync(read.Topic, _through, timeout),

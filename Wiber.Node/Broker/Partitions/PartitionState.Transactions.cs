@@ -18,6 +18,9 @@ internal sealed partial class PartitionState
     private long _firstUndecided = NoOpenTransaction;
     private long _heldKeyCount;
 
+    // The base offset of a transactional entry between HoldEnd and AddUndecided.
+    private long _appendingFrom = long.MaxValue;
+
     /// <summary>For the applying thread.</summary>
     public bool HasOpenTransaction => _firstUndecided != NoOpenTransaction;
 
@@ -35,6 +38,7 @@ internal sealed partial class PartitionState
         lock (_gate)
         {
             _firstUndecided = Stable;
+            _appendingFrom = _row.EndOffset;
         }
     }
 
@@ -43,6 +47,7 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
+            _appendingFrom = long.MaxValue;
             if (range.Start == range.End)
             {
                 _firstUndecided = FindFirstUndecided();
@@ -137,6 +142,25 @@ internal sealed partial class PartitionState
         lock (_gate)
         {
             return StartAt(0, FindBounds(previous) with { EndOffset = _row.EndOffset, UnstableCount = 0 });
+        }
+    }
+
+    /// <summary>Begins a read that passes the stable offset. From there on, it must check each match with <see cref="IsCommitted"/>.</summary>
+    public PartitionStart StartPastStable(long offset, LogIndex previous, out long stableOffset)
+    {
+        lock (_gate)
+        {
+            stableOffset = Stable;
+            return StartAt(offset, FindBounds(previous).EndingAt(Math.Min(_appendingFrom, _row.EndOffset)));
+        }
+    }
+
+    /// <summary>Whether a message exists, and is not in an open or aborted transaction.</summary>
+    public bool IsCommitted(long offset)
+    {
+        lock (_gate)
+        {
+            return offset >= _row.FirstOffset && !IsUncommitted(offset) && !IsHole(offset);
         }
     }
 

@@ -364,6 +364,8 @@ internal readonly record struct PartitionBounds(long FirstOffset, long EndOffset
 
     /// <summary>The offset that the next message gets.</summary>
     public long HighWatermark => EndOffset + UnstableCount;
+
+    public PartitionBounds EndingAt(long offset) => this with { EndOffset = offset, UnstableCount = HighWatermark - offset };
 }
 
 /// <summary>What went when a partition was trimmed.</summary>

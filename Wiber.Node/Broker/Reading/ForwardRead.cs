@@ -81,7 +81,7 @@ internal sealed class ForwardRead
     private bool Scan()
     {
         var matcher = new EntryMatcher(_read, _budget);
-        Func<StoredMessage, bool> take = TryTake;
+        Func<StoredMessage, bool> take = _read.SkipsTransactions ? TryTakeCommitted : TryTake;
         long scanned = 0;
         while (!_budget.IsSpent && _messages.Count < _read.MessagesMax && _bytesLeft > 0)
         {
@@ -127,6 +127,18 @@ internal sealed class ForwardRead
         return cursor.Next > from;
     }
 
+    /// <summary>A match in an open transaction ends the read of its partition, which keeps the matches in order.</summary>
+    private bool TryTakeCommitted(StoredMessage message)
+    {
+        PartitionCursor cursor = _scanner.Cursor;
+        if (message.Offset >= cursor.UnstableFrom && !cursor.Partition.IsCommitted(message.Offset))
+        {
+            cursor.EndAt(message.Offset);
+        }
+
+        return message.Offset >= cursor.Bounds.EndOffset || TryTake(message);
+    }
+
     private bool TryTake(StoredMessage message)
     {
         if (_messages.Count > 0 && (_messages.Count == _read.MessagesMax || message.Bytes > _bytesLeft))
@@ -159,7 +171,10 @@ internal sealed class PartitionCursor
 
     public PartitionState Partition { get; }
 
-    public PartitionBounds Bounds { get; }
+    public PartitionBounds Bounds { get; private set; }
+
+    /// <summary>The stable offset, if <see cref="Bounds"/> may reach past it.</summary>
+    public long UnstableFrom { get; init; } = long.MaxValue;
 
     /// <summary>The next offset wanted.</summary>
     public long Next { get; private set; }
@@ -175,6 +190,8 @@ internal sealed class PartitionCursor
 
     /// <summary>Nothing more is wanted.</summary>
     public bool IsDone => Next >= Bounds.EndOffset;
+
+    public void EndAt(long offset) => Bounds = Bounds.EndingAt(Math.Min(offset, Bounds.EndOffset));
 
     /// <summary>Goes over an entry of the partition.</summary>
     public void Pass(LogIndex index, PartitionEntry entry)

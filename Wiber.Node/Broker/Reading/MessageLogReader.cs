@@ -27,7 +27,9 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
             LogIndex whole = applied();
-            PartitionCursor[] cursors = FindCursors(partitions, partition => from[partition]);
+            PartitionCursor[] cursors = read.SkipsTransactions
+                ? [.. partitions.Select(each => FindCursorPastStable(each, from[each.Partition]))]
+                : FindCursors(partitions, partition => from[partition]);
 
             // Of one partition, the last entry is that of the bounds, so that the answer fits the end that it names.
             LogIndex last = cursors.Length == 1
@@ -37,7 +39,8 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
             if (run.TryRun())
             {
                 Array.ForEach(cursors, cursor => cursor.LeaveHint());
-                return Found(cursors) with { Messages = run.Messages, IsComplete = run.IsComplete, Through = last };
+                LogIndex through = read.SkipsTransactions ? whole : last;
+                return Found(cursors) with { Messages = run.Messages, IsComplete = run.IsComplete, Through = through };
             }
         }
 
@@ -210,6 +213,12 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
 
     private PartitionCursor FindCursor(PartitionState partition, long from) =>
         new(partition, partition.StartAtOffset(from, unavailable()));
+
+    private PartitionCursor FindCursorPastStable(PartitionState partition, long from)
+    {
+        PartitionStart start = partition.StartPastStable(from, unavailable(), out long stableOffset);
+        return new PartitionCursor(partition, start) { UnstableFrom = stableOffset };
+    }
 
     private static BatchReadResult Found(PartitionCursor cursor, IReadOnlyList<StoredBatch> batches, bool isComplete) =>
         new(ReadStatus.Found, batches, cursor.Next, cursor.Bounds.EndOffset, isComplete);

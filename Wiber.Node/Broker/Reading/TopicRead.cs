@@ -22,6 +22,9 @@ internal sealed record TopicRead
     /// <summary>Set by the broker while it scans for <see cref="MessageFilter.Current"/>.</summary>
     public CurrentValues? Snapshot { get; init; }
 
+    /// <summary>Set by the broker; see <see cref="MessageBroker.SkipsTransactions"/>.</summary>
+    public bool SkipsTransactions { get; init; }
+
     /// <summary>1 to <see cref="BrokerLimits.ReadMessagesMax"/>.</summary>
     public required int MessagesMax { get; init; }
 

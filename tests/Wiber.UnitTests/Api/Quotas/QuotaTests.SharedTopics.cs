@@ -1,4 +1,5 @@
 using System.Text;
+using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Mirroring;
 using Wiber.Node.Api.Kafka.Protocol;
@@ -39,15 +40,70 @@ public sealed partial class QuotaTests
         Assert.Equal(WiberErrorCodes.QuotaExceeded, error.Code);
     }
 
-    [Fact]
-    public async Task A_teams_transaction_cannot_hold_back_replies()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_open_transaction_holds_back_only_the_readers_of_its_replies(bool isCommit)
     {
+        const string Topic = ReplyAddress.RepliesTopic;
         using Team shop = await node.AddTeamAsync();
-        await shop.Client.PublishAsync(ReplyAddress.RepliesTopic, "plain");
-        var producer = new WireProducer(await shop.ConnectAsync(), shop.Name);
-        await producer.InitAsync();
+        using Team billing = await node.AddTeamAsync();
+        await shop.Client.PublishAsync(Topic, "creates the topic");
+        var producer = new WireProducer(await shop.ConnectAsync(), shop.Name) { Key = shop.Name };
+        await producer.InitAsync(timeoutMs: 600_000);
+        Assert.Equal(KafkaError.None, await producer.SendAsync(Topic, "undecided"));
+        await shop.Client.PublishAsync(Topic, OutgoingMessage.Text("later") with { Key = shop.Name }, Acks.Quorum, 0);
+        Task<FetchAnswer> blocked = FetchAsync(shop.Name, waitSeconds: 50);
+        Task<FetchAnswer> unrelated = FetchAsync(billing.Name, waitSeconds: 50);
 
-        Assert.Equal(KafkaError.TopicAuthorizationFailed, await producer.SendAsync(ReplyAddress.RepliesTopic, "undecided"));
+        await billing.Client.PublishAsync(Topic, OutgoingMessage.Text("reply") with { Key = billing.Name }, Acks.Quorum, 0);
+
+        FetchAnswer page = await unrelated;
+        Assert.Equal("reply", Assert.Single(page.Messages).GetText());
+        string resume = $"GET /v1/topics/{Topic}/messages?partition=0&cursor={page.Cursor}&header=correlation-id:{new string('x', 32)}";
+        Assert.Equal(200, (await billing.SendAsync(resume)).Status);
+        Assert.Empty((await FetchAsync(shop.Name, waitSeconds: 0)).Messages);
+        Assert.Equal(KafkaError.None, await producer.EndAsync(isCommit));
+        Assert.Equal(isCommit ? "undecided later" : "later", string.Join(' ', (await blocked).Messages.Select(each => each.GetText())));
+
+        Task<FetchAnswer> FetchAsync(string key, int waitSeconds) => shop.Admin.FetchAsync(
+            Topic, FetchStart.Earliest, wait: TimeSpan.FromSeconds(waitSeconds), partition: 0, filter: new MessageFilter { Key = key });
+    }
+
+    [Fact]
+    public async Task A_reply_in_a_transaction_has_its_teams_id()
+    {
+        const string Topic = ReplyAddress.RepliesTopic;
+        using Team shop = await node.AddTeamAsync();
+        OutgoingMessage reply = OutgoingMessage.Text("reply") with { Id = "1", Key = shop.Name };
+
+        await shop.Client.CommitTransactionAsync(
+            shop.Name,
+            await shop.Client.InitTransactionsAsync(shop.Name, null, default),
+            WiberClient.EncodeFrame(Topic, 0, [reply], 4_096),
+            default);
+
+        FetchAnswer page = await shop.Admin.FetchAsync(Topic, FetchStart.Earliest, filter: new MessageFilter { Key = shop.Name });
+        Assert.Equal($"{shop.Name}/1", Assert.Single(page.Messages).Id);
+    }
+
+    [Fact]
+    public async Task An_open_transaction_does_not_hide_another_teams_mirror_checkpoints()
+    {
+        const string Topic = ClusterMirror.CheckpointTopic;
+        using Team shop = await node.AddTeamAsync();
+        using Team billing = await node.AddTeamAsync();
+        await shop.Client.PublishAsync(Topic, OutgoingMessage.Text("first") with { Key = $"{shop.Name}/0" });
+        Assert.Equal(200, (await shop.SendAsync($"PATCH /v1/topics/{Topic}", """{"cleanupPolicy":"compact"}""")).Status);
+        var killed = new WireProducer(await shop.ConnectAsync(), shop.Name) { Key = $"{shop.Name}/0" };
+        await killed.InitAsync(timeoutMs: 600_000);
+        Assert.Equal(KafkaError.None, await killed.SendAsync(Topic, "undecided"));
+
+        await billing.Client.PublishAsync(Topic, OutgoingMessage.Text("claim") with { Key = $"{billing.Name}/owner" });
+
+        Assert.Equal("claim", Assert.Single((await billing.Client.FetchAsync(Topic, FetchStart.Earliest)).Messages).GetText());
+        Assert.Equal("first", Assert.Single((await shop.Client.FetchAsync(Topic, FetchStart.Earliest)).Messages).GetText());
+        Assert.Equal(KafkaError.None, await killed.EndAsync(isCommit: false));
     }
 
     [Fact]
@@ -72,5 +128,9 @@ public sealed partial class QuotaTests
         Assert.Equal(403, (await shop.SendAsync($"PUT /v1/groups/{shop.Name}/members/m", $$"""{"topics":["{{Topic}}"]}""")).Status);
         Assert.Equal(403, (await shop.SendAsync($"GET /v1/topics/{Topic}/batches")).Status);
         Assert.Equal(403, (await shop.SendAsync($"DELETE /v1/topics/{Topic}")).Status);
+        foreach (string change in (string[])["""{"cleanupPolicy":"delete","retentionMs":1000}""", """{"messageBytesMax":1}"""])
+        {
+            Assert.Equal(403, (await shop.SendAsync($"PATCH /v1/topics/{Topic}", change)).Status);
+        }
     }
 }

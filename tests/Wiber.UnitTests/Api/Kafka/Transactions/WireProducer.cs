@@ -11,6 +11,8 @@ internal sealed record WireProducer(KafkaWire Wire, string Id, bool IsSecondProt
 {
     private readonly Dictionary<(string Topic, short Epoch), int> _sequences = [];
 
+    public string Key { get; init; } = "key";
+
     public long ProducerId { get; set; } = -1;
 
     public short Epoch { get; set; } = -1;
@@ -39,7 +41,7 @@ internal sealed record WireProducer(KafkaWire Wire, string Id, bool IsSecondProt
         return [.. response.ResultsByTopicV3AndBelow.Select(topic => (KafkaError)topic.ResultsByPartition[0].PartitionErrorCode)];
     }
 
-    /// <summary>Sends one message, whose key is "key", to partition 0.</summary>
+    /// <summary>Sends one message to partition 0.</summary>
     public async Task<KafkaError> SendAsync(string topic, string value)
     {
         int sequence = _sequences.GetValueOrDefault((topic, Epoch));
@@ -88,7 +90,8 @@ internal sealed record WireProducer(KafkaWire Wire, string Id, bool IsSecondProt
     {
         using var writer = new RecordBatchWriter();
         writer.Begin(0, -1, RecordBatchFormat.IsTransactional);
-        writer.Add(0, 1_700_000_000_000, "key"u8, hasKey: true, Encoding.UTF8.GetBytes(value), hasValue: true, headerCount: 0);
+        writer.Add(
+            0, 1_700_000_000_000, Encoding.UTF8.GetBytes(Key), hasKey: true, Encoding.UTF8.GetBytes(value), hasValue: true, headerCount: 0);
         writer.End();
         byte[] batch = writer.Written.ToArray();
         BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(RecordBatchFormat.ProducerId), ProducerId);
