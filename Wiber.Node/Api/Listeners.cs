@@ -41,11 +41,12 @@ internal sealed class Listeners(
     }
 
     /// <summary>Listens for a protocol of its own, if the node has a port for it.</summary>
-    public void AddRaw(int? port, string protocol, ResourceLimit limit, Func<ConnectionContext, Task> serve)
+    public void AddRaw(
+        int? port, string protocol, ResourceLimit limit, Func<ConnectionContext, Task> serve, ConnectionReserve? reserve = null)
     {
         if (port is { } known)
         {
-            Listen(known, protocol, new ConnectionLimit(limit, reserve: null), _clientTls, listen => listen.Run(serve));
+            Listen(known, protocol, new ConnectionLimit(limit, reserve), _clientTls, listen => listen.Run(serve));
         }
     }
 

@@ -35,7 +35,10 @@ internal static class NodeWebServer
         ILoggerFactory loggers)
     {
         ILogger logger = loggers.CreateLogger(node.Node.Id);
-        var guard = new ConnectionGuard(node.Limits.Files, logger) { AdminPort = node.Tokens is null ? null : node.Node.Port };
+        var guard = new ConnectionGuard(node.Limits.Files, logger)
+        {
+            AdminPorts = node.Tokens is null ? default((int?, int?)) : (node.Node.Port, node.Node.KafkaPort),
+        };
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddSingleton(loggers);
         builder.Services.AddRoutingCore();
@@ -67,12 +70,13 @@ internal static class NodeWebServer
         builder.WebHost.ConfigureKestrel(options =>
         {
             var listeners = new Listeners(options, addresses, node.Security.Tls, node.Clients);
-            listeners.AddHttp(node.Node, node.Limits, node.Tokens is null ? null : new ConnectionReserve(node.Limits.Files, node.Clients));
+            listeners.AddHttp(node.Node, node.Limits, CreateReserve(node, ConnectionReserve.ConnectionsMax));
             listeners.AddRaw(node.Node.LinePort, "lines", node.Limits.LineConnections, lines.HandleAsync);
             listeners.AddRaw(node.Node.ChatPort, "chat", node.Limits.ChatConnections, chat.HandleAsync);
             if (kafka is not null)
             {
-                listeners.AddRaw(node.Node.KafkaPort, "kafka", node.Limits.KafkaConnections, kafka.Connections.HandleAsync);
+                ConnectionReserve? reserve = CreateReserve(node, ConnectionReserve.KafkaConnectionsMax);
+                listeners.AddRaw(node.Node.KafkaPort, "kafka", node.Limits.KafkaConnections, kafka.Connections.HandleAsync, reserve);
             }
         });
 
@@ -140,6 +144,9 @@ internal static class NodeWebServer
         app.Lifetime.ApplicationStopped.Register(forwarder.Dispose);
         return new NodeServer(app, peerServer, kafka);
     }
+
+    private static ConnectionReserve? CreateReserve(NodeContext node, int connectionsMax) =>
+        node.Tokens is null ? null : new ConnectionReserve(node.Limits.Files, node.Clients, connectionsMax);
 
     /// <summary>
     /// Threads that serve another node, or the disk, tell clients what became of their messages. A client that has sent its next request

@@ -20,7 +20,11 @@ internal sealed class ConnectedClients
     /// <param name="protocol">What is spoken there.</param>
     public Func<ConnectionDelegate, ConnectionDelegate> Keep(string protocol) => next => async connection =>
     {
-        var client = new ConnectedClient(protocol, connection.RemoteEndPoint, DateTimeOffset.UtcNow) { Connection = connection };
+        var client = new ConnectedClient(protocol, connection.RemoteEndPoint, DateTimeOffset.UtcNow)
+        {
+            Connection = connection,
+            Reserved = connection.Features.Get<ReservedConnection>(),
+        };
         connection.Features.Set(client);
         _open.TryAdd(client, 0);
         try
@@ -141,6 +145,9 @@ internal sealed class ConnectedClient(string protocol, EndPoint? address, DateTi
     public Grant? Grant { get; set; }
 
     public required ConnectionContext Connection { get; init; }
+
+    /// <summary>Null unless the connection is in a <see cref="ConnectionReserve"/>.</summary>
+    public ReservedConnection? Reserved { get; init; }
 
     /// <summary>The token that the connection is charged to, or null.</summary>
     public string? Owner { get; set; }

@@ -5,18 +5,21 @@ using Wiber.Node.Api.Limits;
 namespace Wiber.Node.Api.Connections;
 
 /// <summary>
-/// Holds the HTTP connections that exceed a node's limit, so that an admin can always connect. A token is known only after the
+/// Holds the connections that exceed a port's limit, so that an admin can always connect. A token is known only after the
 /// first request, so every connection is accepted: the oldest one is closed instead, and those of admins last.
 /// </summary>
-internal sealed class ConnectionReserve(OpenFiles? files, ConnectedClients clients)
+internal sealed class ConnectionReserve(OpenFiles? files, ConnectedClients clients, int connectionsMax)
 {
     public const int ConnectionsMax = 96;
+
+    /// <summary>The Kafka port has its own reserve, so that reconnecting Kafka clients cannot evict an admin's HTTP connection.</summary>
+    public const int KafkaConnectionsMax = 32;
 
     private readonly Lock _gate = new();
     private readonly List<ReservedConnection> _open = [];
 
-    // Half of the descriptors stay free for new connections while the evicted ones close.
-    private readonly long _max = Math.Clamp(files?.AdminsMax / 2 ?? ConnectionsMax, 1, ConnectionsMax);
+    // Both reserves leave a third of the descriptors free for new connections while the evicted ones close.
+    private readonly long _max = Math.Clamp((files?.AdminsMax * connectionsMax / (2 * ConnectionsMax)) ?? connectionsMax, 1, connectionsMax);
 
     /// <summary>Whether a connection uses a file descriptor that other clients may not have.</summary>
     public bool IsRequiredFor(ConnectionContext connection) =>

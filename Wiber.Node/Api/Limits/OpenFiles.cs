@@ -81,8 +81,8 @@ internal sealed class ConnectionGuard(OpenFiles? files, ILogger logger)
 
     private long _nextLog = Environment.TickCount64;
 
-    /// <summary>The port that has a <see cref="Connections.ConnectionReserve"/>, or null.</summary>
-    public int? AdminPort { get; init; }
+    /// <summary>The ports that have a <see cref="Connections.ConnectionReserve"/>.</summary>
+    public (int? Http, int? Kafka) AdminPorts { get; init; }
 
     /// <summary>Says so if there are not files enough for as many connections as may be.</summary>
     public void CheckRoomFor(long connectionsMax)
@@ -116,6 +116,8 @@ internal sealed class ConnectionGuard(OpenFiles? files, ILogger logger)
                 files.Max);
         }
 
-        return connection.LocalEndPoint is IPEndPoint local && local.Port == AdminPort && files.MayStayForAdmin(connection);
+        return connection.LocalEndPoint is IPEndPoint local
+            && (local.Port == AdminPorts.Http || local.Port == AdminPorts.Kafka)
+            && files.MayStayForAdmin(connection);
     }
 }

@@ -5,6 +5,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Security;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Owners;
@@ -38,6 +39,15 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
     /// <returns>The reason to reject the connection, or null.</returns>
     public Problem? ChargeConnection(Connections.ConnectedClient client, Grant grant)
     {
+        if (client.Reserved is { } reserved)
+        {
+            reserved.IsAdmin = Authorization.IsAdmin(grant);
+            if (!reserved.IsAdmin)
+            {
+                return AccessProblems.NodeFull();
+            }
+        }
+
         if (client.Owner == grant.Name)
         {
             return null;

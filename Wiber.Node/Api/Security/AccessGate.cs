@@ -81,11 +81,8 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
             return;
         }
 
-        bool isAdmin = Authorization.IsAdmin(grant);
-        ReservedConnection? reserved = context.Features.Get<ReservedConnection>();
-        reserved?.IsAdmin = isAdmin;
-        client.IsManagingQuotas = isAdmin && context.Request.Path.StartsWithSegments(QuotasEndpoint.Path);
-        Problem? problem = reserved is null || isAdmin ? node.Admission.Quotas.ChargeConnection(client, grant) : AccessProblems.NodeFull();
+        client.IsManagingQuotas = Authorization.IsAdmin(grant) && context.Request.Path.StartsWithSegments(QuotasEndpoint.Path);
+        Problem? problem = node.Admission.Quotas.ChargeConnection(client, grant);
         if (problem is null)
         {
             return;

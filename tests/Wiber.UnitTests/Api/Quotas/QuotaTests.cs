@@ -109,6 +109,23 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
     }
 
     [Fact]
+    public async Task Only_an_admin_logs_in_to_a_full_Kafka_port()
+    {
+        using Team shop = await node.AddTeamAsync();
+        await WaitAsync(() => node.Context.Limits.KafkaConnections.Used == 0);
+        for (int i = 0; i < TeamsNode.Attempts; i++)
+        {
+            await shop.ConnectAsync();
+        }
+
+        Assert.NotNull(await Record.ExceptionAsync(() => shop.ConnectAsync()));
+        using KafkaWire admin = await KafkaWire.ConnectAsync(node, node.TokenOf(ApiRole.Admin));
+
+        await shop.Admin.ReleaseUsageAsync(shop.Name, ["connections"], default);
+        await WaitAsync(() => node.Context.Limits.KafkaConnections.Used == 0);
+    }
+
+    [Fact]
     public async Task A_rejected_token_keeps_no_connection()
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, "/v1/topics") { Headers = { Authorization = new("Bearer", "old") } };
