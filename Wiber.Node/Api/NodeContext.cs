@@ -1,5 +1,6 @@
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Limits;
@@ -63,6 +64,9 @@ internal sealed record NodeContext(
 
     /// <inheritdoc cref="Wiber.Node.Peers.RetiredPeers"/>
     public required RetiredPeers RetiredPeers { get; init; }
+
+    /// <summary>Holds clients until a new cluster has raised its version.</summary>
+    public required VersionGate VersionGate { get; init; }
 
     /// <summary>Whether this node is a usable copy.</summary>
     public HealthVerdict Health => Loop.Status.JudgeHealth(Self, Applier.AppliedIndex, Archiver.Status.LacksRange);

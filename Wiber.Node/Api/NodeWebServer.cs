@@ -113,6 +113,7 @@ internal static class NodeWebServer
         app.UseWebSockets();
         app.Use(cluster.CheckAsync);
         app.Use(RetirementGate.Of(node.Retirement));
+        app.Use(node.VersionGate.Hold);
         app.UseMiddleware<AccessGate>(node);
         app.Use(cluster.ListMembersAsync);
         app.Use(ConnectedClients.NoteRequest);

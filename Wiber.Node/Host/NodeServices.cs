@@ -1,6 +1,7 @@
 using Wiber.Client.Configuration;
 using Wiber.Node.Api;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Reading;
@@ -182,6 +183,7 @@ internal sealed class NodeServices : IAsyncDisposable
         var stall = new StallWatch(() => Loop.Status, () => Applier.AppliedIndex, cluster.Raft.ElectionTimeoutMsMax);
         var tokenPeers = new TokenPeers(self, Loop, addresses, PeerClient);
         var tokenLoader = new TokenLoader(broker, Loop, new ReadGate(Loop, leadership, Applier, stopping), tokenPeers, settings);
+        var versionSignal = new JobSignal();
         Context = new NodeContext(
             cluster,
             node,
@@ -209,6 +211,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Usage = usage,
             Stall = stall,
             Retirement = retirement,
+            VersionGate = new VersionGate(() => VersionGate.IsRaising(broker, Loop, Peers), versionSignal),
             RetiredPeers = new RetiredPeers(_logger),
             Digests = digests,
             Jobs = _jobs,
@@ -269,7 +272,8 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add([new GroupSessionWatch(broker, groupSessions, () => Loop.Status, _logger)]);
         _jobs.Add([transactions]);
         _jobs.Add([digests], _digestPoller.Responded);
-        _jobs.Add([new VersionRaiser(broker, () => Loop.Status, () => VersionRaiser.AllowedBy(Peers.CommonVersion), _logger)]);
+        _jobs.Add(
+            [new VersionRaiser(broker, () => Loop.Status, () => VersionRaiser.AllowedBy(Peers.CommonVersion), _logger)], versionSignal);
         var deliveryJob = new DelayedDeliveryJob(
             broker,
             () => Loop.Status,

@@ -52,6 +52,7 @@ internal abstract class ClientSession : IDisposable
         try
         {
             Ended.ThrowIfCancellationRequested();
+            await Node.VersionGate.WaitAsync(Ended);
             await AnswerAllAsync();
         }
         catch (Exception exception) when (exception is OperationCanceledException or IOException)
