@@ -58,7 +58,7 @@ internal sealed class GroupApplier(GroupStep step)
     {
         foreach (ConsumerGroup group in Sort(step.Table.ReadersOf(topic)))
         {
-            TopicPartition[] owned = OfTopic(group.Ownerships.Keys, topic);
+            TopicPartition[] owned = group.Ownerships.Count == 0 ? [] : OfTopic(group.Ownerships.Keys, topic);
             TopicPartition[] committed = OfTopic(group.Offsets.Keys, topic);
             GroupEdit edit = step.Edit(group);
             Array.ForEach(owned, edit.RemoveOwnership);

@@ -170,6 +170,11 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
     /// </summary>
     public void Rebalance(ITopicPartitions topics)
     {
+        if (Group.Members.Count == 0 && Group.Ownerships.Count == 0)
+        {
+            return;
+        }
+
         Dictionary<TopicPartition, string> targets = Group.IsPaused || Group.Queue is not null
             ? []
             : RangeAssignor.IsPreferred(Group.Members.Values) ? RangeAssignor.Assign(Group.Members.Values, topics.FindTopic)
