@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Wiber.Client.Api;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Owners;
 using Wiber.Node.Jobs.Delays;
 
@@ -41,6 +42,17 @@ internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients,
 
     public LimitUsage[] ListLocal() =>
         [.. ListOwners().SelectMany(_ => LocalResources, Describe).Where(usage => usage.Used > 0)];
+
+    /// <summary>An owner's share of two cluster limits that have no quota. It visits each of the owner's groups.</summary>
+    public LimitUsage[] ListGroupShares(string owner)
+    {
+        GroupTotals totals = broker.Groups.Measure(broker.Owners.List(owner, OwnedResource.Groups));
+        return
+        [
+            new() { Owner = owner, Resource = "group_members", Used = totals.Members, Max = null },
+            new() { Owner = owner, Resource = "group_offsets", Used = totals.Offsets, Max = null },
+        ];
+    }
 
     private LimitUsage Describe(string owner, OwnedResource resource) => new()
     {

@@ -133,7 +133,7 @@ internal sealed class QuotasEndpoint(NodeContext node, ReadGate gate, TopicChang
         IEnumerable<string> owners = owner is null ? Usage.ListOwners().Union(remote.Select(each => each.Key)) : [owner];
         IEnumerable<LimitUsage> rows = owners.Where(name => Authorization.MaySeeOwner(caller.Grant, name))
             .Order(StringComparer.Ordinal)
-            .SelectMany(_ => OwnedResources.All, Describe)
+            .SelectMany(name => OwnedResources.All.Select(resource => Describe(name, resource)).Concat(Usage.ListGroupShares(name)))
             .Where(row => row.Used > 0 || row.Max is not null);
         UnconfirmedNode[] unconfirmed = NodeTokens.Unconfirmed(
             peers.Select(peer => peer is { Problem: null, Usage: null } ? peer with { Problem = "runs an older release" } : peer));

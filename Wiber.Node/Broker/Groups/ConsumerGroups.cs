@@ -124,6 +124,11 @@ internal sealed partial class ConsumerGroups
     public IEnumerable<GroupSummary> Summarize(IEnumerable<string> names) =>
         names.Chunk(GroupsPerLock).SelectMany(chunk => Read(reader => reader.List(chunk)));
 
+    /// <summary>Adds up what some groups use of the shared limits. It releases the lock between chunks.</summary>
+    public GroupTotals Measure(IEnumerable<string> names) => names.Chunk(GroupsPerLock).Aggregate(
+        default(GroupTotals),
+        (before, chunk) => Read(_ => chunk.Aggregate(before, (sum, name) => _table.Find(name) is { } found ? sum.Add(found, 1) : sum)));
+
     /// <summary>The names of all groups, in order.</summary>
     public IReadOnlyList<string> ListNames() => Read(_ => _table.Names);
 

@@ -140,6 +140,7 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
         using Team shop = await node.AddTeamAsync(("partitions", 3));
         await shop.Admin.CreateTopicAsync(new NewTopic { Topic = shop.Name });
         await shop.WorkAsync();
+        Assert.Contains((await shop.Client.GetUsageAsync(default)).Usage, each => each is { Resource: "group_offsets", Used: 1 });
         await shop.Admin.PublishAsync(shop.Name, "does not take it back");
         Assert.Equal(200, (await shop.SendAsync($"PATCH /v1/topics/{shop.Name}", """{"partitions":3}""")).Status);
         Assert.Equal(409, (await shop.SendAsync($"PATCH /v1/topics/{shop.Name}", """{"partitions":4}""")).Status);
