@@ -82,23 +82,10 @@ internal sealed class Founder : IJob, IAsyncDisposable
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         UpdateRetirement();
+        StartAttemptIfDue(nowMs);
+
+        // Last, so that a marker file that cannot be written does not keep the node from rejoining.
         _retirement.Store();
-
-        // The interval backs off until the decision changes.
-        bool hasChanged = Interlocked.Exchange(ref _hasChanged, false);
-        IntervalMs = hasChanged ? PollMsMin : Math.Clamp(IntervalMs * 3 / 2, PollMsMin, PollMsMax);
-        if (hasChanged || !_attempt.IsIdle())
-        {
-            return [];
-        }
-
-        if (HasPlace(nowMs))
-        {
-            IntervalMs = SettledPollMs;
-            return [];
-        }
-
-        _attempt.Start(AttemptAsync());
         return [];
     }
 
@@ -107,6 +94,25 @@ internal sealed class Founder : IJob, IAsyncDisposable
         await _stop.CancelAsync();
         await _attempt.DrainAsync();
         _stop.Dispose();
+    }
+
+    private void StartAttemptIfDue(long nowMs)
+    {
+        // The interval backs off until the decision changes.
+        bool hasChanged = Interlocked.Exchange(ref _hasChanged, false);
+        IntervalMs = hasChanged ? PollMsMin : Math.Clamp(IntervalMs * 3 / 2, PollMsMin, PollMsMax);
+        if (hasChanged || !_attempt.IsIdle())
+        {
+            return;
+        }
+
+        if (HasPlace(nowMs))
+        {
+            IntervalMs = SettledPollMs;
+            return;
+        }
+
+        _attempt.Start(AttemptAsync());
     }
 
     private void UpdateRetirement()

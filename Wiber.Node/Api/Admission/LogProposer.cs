@@ -104,8 +104,14 @@ internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, Admis
     /// <summary>If the claim fails, the next batch for the topic repeats it.</summary>
     private async Task ClaimAsync(ClaimResource claim)
     {
-        await AppendAsync([Encode(claim)]);
-        _claimsInFlight.TryRemove(claim, out _);
+        try
+        {
+            await AppendAsync([Encode(claim)]);
+        }
+        finally
+        {
+            _claimsInFlight.TryRemove(claim, out _);
+        }
     }
 
     private async Task<PublishResult> AppendAsync(IReadOnlyList<PendingProposal> group)
