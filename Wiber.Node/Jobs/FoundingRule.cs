@@ -58,7 +58,9 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
         ClusterMember? member = newest.Members.FirstOrDefault(each => each.Id == self.Value);
         if (member is null)
         {
-            return isFinal ? new FoundingStep.Retire(NotMember().Reason) : NotMember();
+            return isFinal
+                ? new FoundingStep.Retire($"{NotMember().Reason} --host HOST --port PORT; if it was removed on purpose, stop it")
+                : NotMember();
         }
 
         if (member.Disk == DiskText.Of(self.Disk))

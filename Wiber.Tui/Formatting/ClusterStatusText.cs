@@ -174,7 +174,8 @@ internal static class MembersText
 
         foreach (NodeConfig node in config.Nodes.Where(node => members.Nodes.All(member => member.Id != node.Id)))
         {
-            yield return $"{node.Id} is in cluster.toml but is not a member; run wiber node add {node.Id}";
+            yield return $"{node.Id} is in cluster.toml but is not a member; run wiber node add {node.Id}, "
+                + "or stop it and delete it from the file if it was removed";
         }
     }
 }

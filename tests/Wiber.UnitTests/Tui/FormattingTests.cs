@@ -175,7 +175,7 @@ public sealed class FormattingTests
                 "n4    joining  http://127.0.0.1:9104  10104      3  no      00000000000000bb",
                 "a membership change is not committed yet",
                 "n4 is a member of the cluster but is not in cluster.toml",
-                "n2 is in cluster.toml but is not a member; run wiber node add n2",
+                "n2 is in cluster.toml but is not a member; run wiber node add n2, or stop it and delete it from the file if it was removed",
             ],
             MembersText.Of(members, config, new Palette(false)));
     }
