@@ -21,24 +21,24 @@ namespace Wiber.PowerShell.Tokens;
 [OutputType(typeof(WiberQuota))]
 public sealed class GetWiberQuotaCommand : TokenCommand
 {
-    /// <summary>Specifies the name of the token. Wildcards are permitted.</summary>
+    /// <summary>Specifies the names of the tokens. Wildcards are permitted.</summary>
     [Parameter(Position = 0, ValueFromPipelineByPropertyName = true)]
     [SupportsWildcards]
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNullOrEmpty]
-    public string Name { get; set; } = "*";
+    public string[] Name { get; set; } = ["*"];
 
     internal override void ProcessInput()
     {
         ClusterConnection connection = Connect();
         UsageReport report = Await(connection.Client.GetUsageAsync);
-        var pattern = new WildcardPattern(Name, WildcardOptions.IgnoreCase);
+        WildcardPattern[] patterns = [.. Name.Select(name => new WildcardPattern(name, WildcardOptions.IgnoreCase))];
         foreach (UnconfirmedNode node in report.Unconfirmed)
         {
             WriteWarning($"The connections to {node.Node} are unknown: {node.Problem}");
         }
 
-        foreach (LimitUsage usage in report.Usage.Where(each => pattern.IsMatch(each.Owner)))
+        foreach (LimitUsage usage in report.Usage.Where(each => patterns.Any(pattern => pattern.IsMatch(each.Owner))))
         {
             WriteObject(new WiberQuota(usage, connection.ConfigOrAddresses));
         }

@@ -23,6 +23,9 @@ internal static class QuotasVerb
         ("publish_rate", "Limit the bytes that it publishes per second, such as 5M."),
     ];
 
+    private static readonly string[] Releasable =
+        ["connections", "transactional_ids", "schedules", "delayed_messages", "topics", "groups"];
+
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("quotas", "Show, limit and release what each token uses.", """
@@ -96,6 +99,13 @@ internal static class QuotasVerb
             Description = "One or more of connections, transactional_ids, schedules, delayed_messages, topics and groups.",
             Arity = ArgumentArity.OneOrMore,
         };
+        resources.Validators.Add(result =>
+        {
+            if (Normalize([.. result.Tokens.Select(token => token.Value)]).Except(Releasable).FirstOrDefault() is { } unknown)
+            {
+                result.AddError($"cannot release \"{unknown}\"; RESOURCE must be one of: {string.Join(", ", Releasable)}");
+            }
+        });
         var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask for confirmation." };
         verb.Arguments.Add(name);
         verb.Arguments.Add(resources);

@@ -134,7 +134,7 @@ Describe 'A token from a vault' {
             { Set-WiberQuota till -Topics '' } | Should -Throw
 
             Clear-WiberUsage till topics -WhatIf
-            Get-WiberQuota till | Where-Object Resource -eq topics | ForEach-Object { "$($_.Used) $($_.Max) $($_.OwnedTopics)" } |
+            Get-WiberQuota nobody, till | Where-Object Resource -eq topics | ForEach-Object { "$($_.Used) $($_.Max) $($_.OwnedTopics)" } |
                 Should -Be '1 1 till.a'
             Clear-WiberUsage till topics -Confirm:$false
             Set-WiberQuota till -Remove topics

@@ -91,6 +91,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("node add ../n4 --no-start", "id must be")]
     [InlineData("node add n3 --host elsewhere --no-start", "n3 is already in")]
     [InlineData("node remove", "ID")]
+    [InlineData("quotas release shop topic", "RESOURCE must be one of")]
     [InlineData("history chat 0", "N must be")]
     [InlineData("history chat many", "many")]
     [InlineData("logs n1 --tail -1", "--tail")]
