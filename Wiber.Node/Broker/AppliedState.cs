@@ -226,7 +226,7 @@ internal sealed class AppliedState
     public void Written()
     {
         Invariant.Require(_writing is not null);
-        _writing.Written(_frozen.Index);
+        _writing.Written();
         _writing = null;
         Ids.Written();
         Keys.Written();

@@ -109,7 +109,7 @@ internal sealed partial class BatchApplier(AppliedState state)
                 var produced = new ProducedBatch(
                     batch.Sequence, step.Entry.Index, outcome.BaseOffset, count, outcome.StoredCount, summary.Fingerprint);
                 producer.Window.Add(produced);
-                state.Changes.Add(producer, produced);
+                state.Changes.NoteBatch(producer);
                 return outcome;
         }
     }

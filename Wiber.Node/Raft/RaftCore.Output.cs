@@ -94,6 +94,21 @@ public sealed partial class RaftCore
         return ready;
     }
 
+    /// <summary>
+    /// Evicts the cached entries that the state machine has taken and that every active follower has stored, so that they are
+    /// collected in generation 0. Call it only with entries that a <see cref="Ready"/> has reported as applicable.
+    /// </summary>
+    internal void Evict(LogIndex taken)
+    {
+        LogIndex through = LogIndex.Min(taken, ApplicableIndex);
+        foreach (Progress follower in _followers)
+        {
+            through = follower.IsRecentlyActive ? LogIndex.Min(through, follower.Match) : through;
+        }
+
+        _log.Evict(through);
+    }
+
     /// <summary>Every write up to this sequence is on disk.</summary>
     public void Persisted(ulong sequence)
     {

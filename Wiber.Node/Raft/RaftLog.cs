@@ -135,11 +135,7 @@ internal sealed class RaftLog
     public void RemovePrefix(LogLink last)
     {
         Invariant.Require(TermAt(last.Index) == last.Term);
-        while (_tail.Count > 0 && _tail.First <= last.Index)
-        {
-            _tail.RemoveFirst();
-        }
-
+        Evict(last.Index);
         int gone = _terms.FindLastIndex(start => start.FirstIndex <= last.Index);
         if (gone >= 0)
         {
@@ -163,6 +159,15 @@ internal sealed class RaftLog
         _tail = new EntryTail(previous.Index.Next);
         Previous = previous;
         LastChecksum = previous.Checksum;
+    }
+
+    /// <summary>Removes the entries up to an index from memory.</summary>
+    public void Evict(LogIndex through)
+    {
+        while (_tail.Count > 0 && _tail.First <= through)
+        {
+            _tail.RemoveFirst();
+        }
     }
 
     public bool IsInTail(LogIndex index) => index >= _tail.First && index <= LastIndex;

@@ -51,7 +51,7 @@ public sealed record RaftOptions
     /// </summary>
     public int TransitTicksMax { get; init; } = 3_000;
 
-    /// <summary>Bytes of recent entries kept in memory for followers and readers.</summary>
+    /// <summary>Bytes of recent entries kept in memory for a follower or a state machine that lags.</summary>
     public long TailBytesMax { get; init; } = 8 * 1024 * 1024;
 
     /// <summary>Bytes of entries that a leader accepts before it refuses more until some are committed.</summary>

@@ -38,6 +38,9 @@ internal sealed class Applier : IAsyncDisposable
     private ulong _appliedIndex;
     private bool _awaitsSnapshot;
 
+    // The job that was dequeued but left to the thread pool. After a TryPeek, the queue would keep referencing dequeued jobs.
+    private ApplierJob? _deferred;
+
     /// <param name="broker">The state machine.</param>
     /// <param name="log">Where entries are that are no longer in memory.</param>
     /// <param name="install">Puts a received snapshot into the broker.</param>
@@ -94,17 +97,18 @@ internal sealed class Applier : IAsyncDisposable
         {
             _turn.Begin();
             isLast = _isOver;
-            while (_jobs.TryPeek(out ApplierJob? job))
+            while (TakeNext() is { } job)
             {
                 if (!isPatient && (done.Count == LightJobsMax || !IsLight(job)))
                 {
+                    _deferred = job;
+
                     // With the turn, which nobody else can have until it is done.
                     ThreadPool.UnsafeQueueUserWorkItem(_runAll, null, preferLocal: false);
                     done.ForEach(Tell);
                     return;
                 }
 
-                _jobs.TryDequeue(out _);
                 RunGuarded(job);
                 if (job is ApplyJob apply)
                 {
@@ -127,6 +131,13 @@ internal sealed class Applier : IAsyncDisposable
             // Those who take the turn later find that nothing may be applied any more.
             _ended.TrySetResult();
         }
+    }
+
+    private ApplierJob? TakeNext()
+    {
+        ApplierJob? job = _deferred;
+        _deferred = null;
+        return job is not null || _jobs.TryDequeue(out job) ? job : null;
     }
 
     private bool IsLight(ApplierJob job) => job is ApplyJob { Bytes: <= LightBytesMax, Entries.Count: <= LightEntriesMax }

@@ -378,6 +378,8 @@ internal sealed partial class Replica
             _applyInflightBytes += job.Bytes ?? 0;
             _applyInflight.Enqueue((to, job.Bytes ?? 0, job.Waiting));
         }
+
+        _core.Evict(_handedOver);
     }
 
     /// <summary>

@@ -11,41 +11,73 @@ internal sealed class PositionTable(LogIndex first)
 {
     private const int InitialCapacity = 64;
 
-    private volatile int[] _positions = [];
-    private volatile uint[] _tags = [];
+    /// <summary>The table grows by chunks, because doubling it would leave as much garbage on the large object heap as it holds.</summary>
+    private const int ChunkEntries = 8 * 1024;
+
+    private volatile Chunk[] _chunks = [];
 
     /// <summary>Records an entry. Entries are added in order.</summary>
     public void Add(LogIndex index, long position, uint tag)
     {
-        int slot = SlotOf(index);
-        if (slot == _positions.Length)
+        (int number, int slot) = Locate(index);
+        if (number == _chunks.Length)
         {
-            _positions = Grow(_positions);
-            _tags = Grow(_tags);
+            _chunks = [.. _chunks, Chunk.Create(number == 0 ? InitialCapacity : ChunkEntries)];
+        }
+        else if (slot == _chunks[number].Tags.Length)
+        {
+            // Only the first chunk starts small.
+            _chunks = [_chunks[0].Grow()];
         }
 
-        _positions[slot] = checked((int)position);
-        _tags[slot] = tag;
+        Chunk chunk = _chunks[number];
+        chunk.Positions[slot] = checked((int)position);
+        chunk.Tags[slot] = tag;
     }
 
-    public long PositionOf(LogIndex index) => _positions[SlotOf(index)];
+    public long PositionOf(LogIndex index)
+    {
+        (int number, int slot) = Locate(index);
+        return _chunks[number].Positions[slot];
+    }
 
-    public uint TagOf(LogIndex index) => _tags[SlotOf(index)];
+    public uint TagOf(LogIndex index)
+    {
+        (int number, int slot) = Locate(index);
+        return _chunks[number].Tags[slot];
+    }
 
     /// <summary>The first selected entry between two entries, both included; null if there is none.</summary>
     public LogIndex? Find(LogIndex from, LogIndex to, TagRange tags)
     {
-        ReadOnlySpan<uint> candidates = _tags.AsSpan(SlotOf(from)..(SlotOf(to) + 1));
-        int found = tags.Contains(candidates[0]) ? 0 : candidates.IndexOfAnyInRange(tags.Low, tags.High);
-        return found < 0 ? null : from + (ulong)found;
+        while (from <= to)
+        {
+            (int number, int slot) = Locate(from);
+            ReadOnlySpan<uint> candidates = _chunks[number].Tags.AsSpan(slot, Math.Min(ChunkEntries - slot, (int)(to - from) + 1));
+            int found = tags.Contains(candidates[0]) ? 0 : candidates.IndexOfAnyInRange(tags.Low, tags.High);
+            if (found >= 0)
+            {
+                return from + (ulong)found;
+            }
+
+            from += (ulong)candidates.Length;
+        }
+
+        return null;
     }
 
-    private static T[] Grow<T>(T[] items)
+    private (int Chunk, int Slot) Locate(LogIndex index) => Math.DivRem(checked((int)(index - first)), ChunkEntries);
+
+    private sealed record Chunk(int[] Positions, uint[] Tags)
     {
-        var grown = new T[Math.Max(InitialCapacity, 2 * items.Length)];
-        items.CopyTo(grown, 0);
-        return grown;
-    }
+        public static Chunk Create(int capacity) => new(new int[capacity], new uint[capacity]);
 
-    private int SlotOf(LogIndex index) => checked((int)(index - first));
+        public Chunk Grow()
+        {
+            Chunk grown = Create(2 * Tags.Length);
+            Positions.CopyTo(grown.Positions, 0);
+            Tags.CopyTo(grown.Tags, 0);
+            return grown;
+        }
+    }
 }

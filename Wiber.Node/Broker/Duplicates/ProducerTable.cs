@@ -54,6 +54,12 @@ internal sealed class ProducerTable
 /// <summary>A producer in a partition.</summary>
 internal sealed class ProducerState(PartitionState partition, ulong producerId)
 {
+    // The batches of the checkpoint in flight, which the store may or may not have yet.
+    private IReadOnlyList<ProducedBatch> _writing = [];
+
+    // Until then, the store may have batches from before this producer was last forgotten.
+    private bool _isStored;
+
     public PartitionState Partition { get; } = partition;
 
     public ulong ProducerId { get; } = producerId;
@@ -68,9 +74,6 @@ internal sealed class ProducerState(PartitionState partition, ulong producerId)
     /// <summary>The producer was dropped for newer ones; what was not written of it need not be.</summary>
     public bool Forgotten { get; set; }
 
-    /// <summary>Batches since the last checkpoint; null if there are none. The next checkpoint takes the list.</summary>
-    public List<ProducedBatch>? Unwritten { get; set; }
-
     /// <summary>The changes that this producer was noted in.</summary>
     public ChangesId? NotedIn { get; set; }
 
@@ -80,7 +83,8 @@ internal sealed class ProducerState(PartitionState partition, ulong producerId)
     {
         if (Window.EvictedCount > 0 && sequence <= Window.EvictedThrough)
         {
-            IReadOnlyList<ProducedBatch> stored = store.FindBatches(Key, Window.EvictedThrough);
+            IReadOnlyList<ProducedBatch> stored = _isStored ? store.FindBatches(Key, Window.EvictedThrough) : [];
+            stored = [.. stored.Union(_writing.Where(each => each.Sequence <= Window.EvictedThrough)).OrderBy(each => each.Sequence)];
             if (stored.Count < Window.EvictedCount)
             {
                 throw new BrokerStoreException($"the state store lacks batches of producer {ProducerId}") { IsCorrupt = true };
@@ -90,6 +94,30 @@ internal sealed class ProducerState(PartitionState partition, ulong producerId)
         }
 
         return Window.Find(sequence, out batch);
+    }
+
+    /// <summary>Returns the changes since the last checkpoint, and makes room in the window for those until the next one.</summary>
+    /// <param name="buffer">The unused space for the batches of the checkpoint.</param>
+    public ProducerRow Freeze(ref ArraySegment<ProducedBatch> buffer)
+    {
+        ulong floor = Window.Floor;
+        ArraySegment<ProducedBatch> added = buffer[..Window.AddedCount];
+        buffer = buffer[added.Count..];
+        Window.TakeAdded(added, LastUsed);
+        _writing = added;
+        var row = new ProducerRow(Key, LastUsed, floor, _writing, floor == 0 ? Window.DroppedCount : 0);
+        Window.DroppedCount = 0;
+        Window.Evict();
+        return row;
+    }
+
+    /// <summary>Records that the store has the row from <see cref="Freeze"/>.</summary>
+    public void Written() => (_writing, _isStored) = ([], true);
+
+    public void Restore(ProducerRow row)
+    {
+        Window.Restore(row);
+        _isStored = true;
     }
 }
 
@@ -107,6 +135,7 @@ internal sealed class ProducerWindow
     private ProducedBatch[] _ring = new ProducedBatch[FirstCapacity];
     private int _start;
     private int _count;
+    private LogIndex _takenThrough;
 
     public int Count => _count + EvictedCount;
 
@@ -114,6 +143,9 @@ internal sealed class ProducerWindow
 
     /// <summary>Evicted sequences are at most this one, and those in memory are higher.</summary>
     public ulong EvictedThrough { get; private set; }
+
+    /// <summary>The number of batches in the window that were added since the last checkpoint.</summary>
+    public int AddedCount { get; private set; }
 
     /// <summary>The number of batches that have left the window since the last checkpoint.</summary>
     public int DroppedCount { get; set; }
@@ -148,6 +180,7 @@ internal sealed class ProducerWindow
         if (IsFull)
         {
             Invariant.Require(position > 0);
+            AddedCount -= At(0).Index > _takenThrough ? 1 : 0;
             _start = Wrap(_start + 1);
             _count--;
             position--;
@@ -164,12 +197,28 @@ internal sealed class ProducerWindow
 
         At(position) = batch;
         _count++;
+        AddedCount++;
     }
 
-    /// <summary>Evicts the batches that are written and that a client is unlikely to retry.</summary>
-    public void Evict(LogIndex written)
+    /// <summary>Copies the <see cref="AddedCount"/> new batches, whose entries are at or before <paramref name="through"/>.</summary>
+    public void TakeAdded(Span<ProducedBatch> added, LogIndex through)
     {
-        while (_count > 1 && At(0).Index <= written && Newest.Sequence - At(0).Sequence >= BrokerLimits.SequencesPerProducer)
+        for (int position = _count - 1; AddedCount > 0; position--)
+        {
+            Invariant.Require(position >= 0);
+            if (At(position).Index > _takenThrough)
+            {
+                added[--AddedCount] = At(position);
+            }
+        }
+
+        _takenThrough = through;
+    }
+
+    /// <summary>Evicts the batches that a client is unlikely to retry. A checkpoint must have taken all of them.</summary>
+    public void Evict()
+    {
+        while (_count > 1 && Newest.Sequence - At(0).Sequence >= BrokerLimits.SequencesPerProducer)
         {
             EvictedThrough = At(0).Sequence;
             EvictedCount++;
@@ -194,6 +243,8 @@ internal sealed class ProducerWindow
 
         EvictedCount = Math.Min(row.EvictedCount, BrokerLimits.SequencesPerProducer - _count);
         EvictedThrough = EvictedCount > 0 ? At(0).Sequence - 1 : 0;
+        (AddedCount, _takenThrough) = (0, row.LastUsed);
+        Evict();
     }
 
     /// <summary>Reverts the eviction. The stored batches may begin with some that have left the window since the last checkpoint.</summary>

@@ -5,7 +5,6 @@ using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Lookups;
 
@@ -37,6 +36,7 @@ internal sealed class BrokerChanges
     private readonly List<ProducerKey> _forgottenRecordProducers = [];
     private readonly List<FieldFilterRow> _fieldFilters = [];
     private readonly List<OpenBlock> _openBlocks = [];
+    private readonly RowBuffers _buffers = new();
     private int _batches;
     private int _filterBytes;
 
@@ -129,10 +129,9 @@ internal sealed class BrokerChanges
         }
     }
 
-    public void Add(ProducerState producer, ProducedBatch batch)
+    public void NoteBatch(ProducerState producer)
     {
         Note(producer);
-        (producer.Unwritten ??= []).Add(batch);
         _batches++;
     }
 
@@ -160,6 +159,8 @@ internal sealed class BrokerChanges
         ConsumerGroups groups)
     {
         ForgetDeleted();
+        _producers.RemoveAll(producer => producer.Forgotten);
+        ArraySegment<ProducedBatch> batches = _buffers.Rent<ProducedBatch>(_producers.Sum(producer => producer.Window.AddedCount));
         return new BrokerDelta(
             applied,
             clusterVersion,
@@ -168,31 +169,32 @@ internal sealed class BrokerChanges
             nextTopic,
             _topics.ConvertAll(topic => topic.ToRow()),
             [.. _deletedTopics],
-            _partitions.ConvertAll(partition => partition.ToRow()),
+            _buffers.Convert(_partitions, partition => partition.ToRow()),
             _offsetIndex,
             _skipped,
             _holes,
             _trimmed.ConvertAll(partition => partition.ToTrim()),
             MessageIds,
             _forgottenProducers,
-            [.. _producers.Where(producer => !producer.Forgotten).Select(ToRow)],
+            _buffers.Convert(_producers, producer => producer.Freeze(ref batches)),
             horizon,
             _forgottenRecordProducers,
             [.. _recordProducers.Where(producer => !producer.IsForgotten).Select(producer => producer.ToRow())],
             groups.Freeze(Groups),
             _fieldFilters,
-            [.. _openBlocks.Where(block => !block.IsEmpty).Select(block => block.Freeze())],
+            _buffers.Convert([.. _openBlocks.Where(block => !block.IsEmpty)], block => block.Freeze()),
             Compaction)
         {
             Transactions = Transactions.Freeze(),
         };
     }
 
-    /// <summary>What <see cref="Freeze"/> gave is in the store.</summary>
-    public void Written(LogIndex through)
+    /// <summary>What <see cref="Freeze"/> gave is in the store, and must no longer be used.</summary>
+    public void Written()
     {
         _openBlocks.ForEach(block => block.Written());
-        _producers.ForEach(producer => producer.Window.Evict(through));
+        _producers.ForEach(producer => producer.Written());
+        _buffers.Return();
     }
 
     private void ForgetDeleted()
@@ -222,17 +224,6 @@ internal sealed class BrokerChanges
                 MessageIds.Remove(key);
             }
         }
-    }
-
-    private static ProducerRow ToRow(ProducerState producer)
-    {
-        ulong floor = producer.Window.Floor;
-        List<ProducedBatch> added = producer.Unwritten ?? [];
-        producer.Unwritten = null;
-        added.RemoveAll(batch => batch.Sequence < floor);
-        int dropped = floor == 0 ? producer.Window.DroppedCount : 0;
-        producer.Window.DroppedCount = 0;
-        return new ProducerRow(producer.Key, producer.LastUsed, floor, added, dropped);
     }
 }
 

@@ -9,10 +9,10 @@ internal sealed class BrokerCheckpointer : IDisposable
 {
     private const int PartitionsPerInterval = 5_000;
 
-    /// <summary>The approximate size of the rows and lists that a checkpoint allocates for a partition.</summary>
-    private const long GarbageBytesPerPartition = 1_024;
+    /// <summary>The approximate size of the unpooled objects that a checkpoint allocates for a partition.</summary>
+    private const long GarbageBytesPerPartition = 200;
 
-    private const int GarbageDivisor = 8;
+    private const int GarbageDivisor = 16;
 
     private readonly MessageBroker _broker;
     private readonly IBrokerStore _store;
@@ -110,8 +110,8 @@ internal sealed class BrokerCheckpointer : IDisposable
     }
 
     /// <summary>
-    /// The rows of a checkpoint live long enough to reach generation 2, which the GC lets double before it collects. With many
-    /// partitions, a background collection therefore starts when those rows take an eighth of the heap.
+    /// The objects of a checkpoint live long enough to reach generation 2, which the GC lets double before it collects. With many
+    /// partitions, a background collection therefore starts when they take a sixteenth of the heap.
     /// </summary>
     private void CollectGarbage(int partitions)
     {

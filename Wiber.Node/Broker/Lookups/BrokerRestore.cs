@@ -45,8 +45,7 @@ internal static class BrokerRestore
             ProducerState producer =
                 partition.Producers.Use(partition, row.Key.ProducerId, row.LastUsed, out ProducerState? forgotten);
             Invariant.Require(forgotten is null);
-            producer.Window.Restore(row);
-            producer.Window.Evict(state.Applied.Index);
+            producer.Restore(row);
         }
 
         foreach (RecordProducerRow row in state.RecordProducers.OrderBy(row => row.LastUsed))

@@ -123,7 +123,7 @@ internal readonly record struct FieldFilterRow(
 /// <param name="TimestampUsMin">The earliest time of the messages.</param>
 /// <param name="TimestampUsMax">The latest time of the messages.</param>
 /// <param name="Values">Hashes of field values, sorted and each once if it comes from a store.</param>
-internal sealed record OpenBlockRow(
+internal readonly record struct OpenBlockRow(
     int Topic, int Partition, long Block, bool IsContinued, long TimestampUsMin, long TimestampUsMax, uint[] Values)
 {
     /// <summary>The row as it is to be stored where there was another one, or none.</summary>

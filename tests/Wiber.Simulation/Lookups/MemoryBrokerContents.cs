@@ -210,13 +210,14 @@ internal sealed class MemoryBrokerContents
 
         foreach (OpenBlockRow row in delta.OpenBlocks)
         {
-            OpenBlocks[(row.Topic, row.Partition)] = row.After(OpenBlocks.GetValueOrDefault((row.Topic, row.Partition)));
+            OpenBlocks[(row.Topic, row.Partition)] = row.After(
+                OpenBlocks.TryGetValue((row.Topic, row.Partition), out OpenBlockRow stored) ? stored : null);
         }
 
         // The block after a full one may not have begun.
         foreach (FieldFilterRow row in delta.FieldFilters)
         {
-            if (OpenBlocks.TryGetValue((row.Topic, row.Partition), out OpenBlockRow? open) && open.Block <= row.Block)
+            if (OpenBlocks.TryGetValue((row.Topic, row.Partition), out OpenBlockRow open) && open.Block <= row.Block)
             {
                 OpenBlocks.Remove((row.Topic, row.Partition));
             }

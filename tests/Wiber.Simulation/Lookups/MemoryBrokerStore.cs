@@ -99,7 +99,7 @@ internal sealed class MemoryBrokerStore : IBrokerStore
     {
         lock (_gate)
         {
-            OpenBlockRow? found = _flushed.OpenBlocks.GetValueOrDefault((topic, partition));
+            OpenBlockRow? found = _flushed.OpenBlocks.TryGetValue((topic, partition), out OpenBlockRow flushed) ? flushed : null;
             foreach (BrokerDelta delta in _unflushed)
             {
                 foreach (OpenBlockRow row in delta.OpenBlocks)
@@ -140,7 +140,14 @@ internal sealed class MemoryBrokerStore : IBrokerStore
         lock (_gate)
         {
             ThrowIfFull();
-            _unflushed.Add(delta);
+
+            // The broker reuses the arrays of these rows.
+            _unflushed.Add(delta with
+            {
+                Partitions = [.. delta.Partitions],
+                Producers = [.. delta.Producers.Select(row => row with { Batches = [.. row.Batches] })],
+                OpenBlocks = [.. delta.OpenBlocks],
+            });
         }
     }
 

@@ -210,6 +210,23 @@ public sealed class FlowControlTests
         Assert.Equal(10ul, group[1].Core.TailFirst.Value);
     }
 
+    [Fact]
+    public void Applied_entries_stay_cached_only_while_an_active_follower_lacks_them()
+    {
+        RaftGroup group = Group(options => options);
+        RaftCore leader = group[1].Core;
+        group.Isolate(3);
+        ProposeMany(group, 10);
+        group.Settle();
+
+        leader.Evict(new LogIndex(8));
+        Assert.Equal(2ul, leader.TailFirst.Value);
+
+        group.Tick(50 * RaftGroup.HeartbeatTicks);
+        leader.Evict(new LogIndex(8));
+        Assert.Equal(9ul, leader.TailFirst.Value);
+    }
+
     private static RaftGroup Group(Func<RaftOptions, RaftOptions> change) => RaftGroup.Of(3, change).Elect(1);
 
     /// <summary>A leader whose memory holds two of its many entries, and a third member that has none of them.</summary>

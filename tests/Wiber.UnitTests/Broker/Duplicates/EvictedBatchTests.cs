@@ -15,7 +15,7 @@ public sealed class EvictedBatchTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
-    public void Only_written_batches_far_before_the_newest_leave_memory()
+    public void Only_batches_far_before_the_newest_leave_memory()
     {
         var window = new ProducerWindow();
         foreach (ulong sequence in (ulong[])[1, 2, 5_000, 5_001])
@@ -23,10 +23,33 @@ public sealed class EvictedBatchTests : IDisposable
             window.Add(new ProducedBatch(sequence, new LogIndex(sequence), 0, 1, 1, 0));
         }
 
-        window.Evict(new LogIndex(1));
-        Assert.Equal(1, window.EvictedCount);
-        window.Evict(new LogIndex(9_000));
+        window.TakeAdded(new ProducedBatch[4], new LogIndex(9_000));
+        window.Evict();
         Assert.Equal((2, 4), (window.EvictedCount, window.Count));
+    }
+
+    [Fact]
+    public void A_forgotten_producer_that_returns_does_not_load_its_former_batches()
+    {
+        var log = new TestLog();
+        using var store = new MemoryBrokerStore();
+        MessageBroker broker = TestBroker.Open(store, log);
+        ApplyOutcome Publish(ulong producer, ulong sequence) => broker.Apply(log.AppendBatch("t", producer, sequence, new TestMessage("m")));
+        broker.Apply(log.AppendTopic("t"));
+        Publish(1, 2);
+        broker.Checkpoint(store);
+        for (ulong other = 0; other < BrokerLimits.ProducersPerPartition; other++)
+        {
+            Publish(2 + other, 1);
+        }
+
+        Publish(1, 1);
+        Publish(1, 3);
+        Publish(1, 5_000);
+        broker.TryFreeze();
+
+        Assert.Equal(ApplyStatus.DuplicateBatch, Publish(1, 1).Status);
+        Assert.NotEqual(ApplyStatus.DuplicateBatch, Publish(1, 2).Status);
     }
 
     [Theory]
