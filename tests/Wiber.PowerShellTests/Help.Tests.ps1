@@ -127,11 +127,9 @@ Describe 'The help' {
         $help.description.Text | Should -Not -BeNullOrEmpty
         $help.examples.example.Count | Should -BeGreaterOrEqual 2
         $common = [System.Management.Automation.PSCmdlet]::CommonParameters
-        foreach ($parameter in (Get-Command $Name).Parameters.Values | Where-Object { $_.Name -notin $common -and $_.Attributes.DontShow -notcontains $true }) {
-            $told = Get-Help $Name -Parameter $parameter.Name
-            $told.description.Text | Should -Not -BeNullOrEmpty -Because "-$($parameter.Name) is documented"
-            $told.defaultValue | Should -Not -BeNullOrEmpty -Because "-$($parameter.Name) has a default, or None"
-        }
+        $expected = (Get-Command $Name).Parameters.Values.Where({ $_.Name -notin $common -and $_.Attributes.DontShow -notcontains $true }).Name
+        $documented = @($help.parameters.parameter).Where({ $_.description.Text -and $_.defaultValue }).name
+        $expected | Where-Object { $_ -notin $documented } | Should -BeNullOrEmpty -Because 'a parameter has a description, and a default or None'
     }
 
     It 'tells that -<Parameter> of <Name> is <Default> by default' -ForEach @(

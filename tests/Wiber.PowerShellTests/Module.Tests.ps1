@@ -27,11 +27,15 @@ Describe 'The module' {
             `$process.Refresh()
             [int] (`$process.TotalProcessorTime - `$before).TotalMilliseconds
 "@
-        $times = 1..5 | ForEach-Object { [int] (Invoke-PowerShell $script) }
+        $limitMs = 500
+        $times = foreach ($attempt in 1..5) {
+            ($time = [int] (Invoke-PowerShell $script))
+            if ($time -lt $limitMs) { break }
+        }
         Write-Host "    imported with $($times -join ', ') ms of processor time"
 
         # 150 ms are promised where nothing else runs. Processors that others use as well take twice as long for the same.
-        ($times | Measure-Object -Minimum).Minimum | Should -BeLessThan 500
+        ($times | Measure-Object -Minimum).Minimum | Should -BeLessThan $limitMs
     }
 
     It 'has short names that go by the verb, and takes none of PowerShell itself' {
