@@ -49,9 +49,9 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
     }
 
     [WindowsFact]
-    public async Task A_cluster_is_started_used_broken_saved_restored_and_stopped()
+    public async Task A_cluster_is_started_used_broken_saved_restored_updated_and_stopped()
     {
-        string leader = LeaderOf(await UpAsync());
+        string leader = LeaderOf(await UpAsync(windows.Programs));
         await SucceedAsync(null, "send", "chat", Hello);
         await SucceedAsync("one\r\ntwo\r\n", "send", "chat");
         Assert.Equal([Hello, "one", "two"], await ReceiveAsync());
@@ -75,8 +75,10 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
         await StopAsync();
         Directory.Delete(Data, recursive: true);
         await SucceedAsync(null, "restore", Backup);
-        await UpAsync();
-        Assert.Equal([Hello, "one", "two", "three"], await ReceiveAsync());
+        await UpAndRemoveProgramsAsync();
+        await SucceedAsync(null, "send", "chat", "four");
+        await SucceedAsync(null, "restart", "--rolling");
+        Assert.Equal([Hello, "one", "two", "three", "four"], await ReceiveAsync());
         await StopAsync();
     }
 
@@ -115,27 +117,6 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
         Assert.Equal(["n1 wiber@n1 none", "n2 wiber@n2 none", "n3 wiber@n3 none"], LinesOf(await SucceedAsync(null, "service", "status")));
         Assert.Contains(
             "stopping: service manager", File.ReadAllText(NodeFiles.ConsoleLog(Path.Combine(Data, "n1"))), StringComparison.Ordinal);
-    }
-
-    [WindowsFact]
-    public async Task Programs_are_replaced_while_their_nodes_run()
-    {
-        string installed = Path.Combine(_root.FullName, "installed");
-        foreach (string file in Directory.EnumerateFiles(windows.Programs))
-        {
-            Directory.CreateDirectory(installed);
-            File.Copy(file, Path.Combine(installed, Path.GetFileName(file)));
-        }
-
-        string console = Path.Combine(installed, "wiber.exe");
-        Assert.Equal(0, (await windows.RunAsync(Folder, console, "up")).ExitCode);
-
-        WindowsRun removal = await windows.RunAsync(Folder, "cmd.exe", "/c", "rmdir", "/s", "/q", installed.Replace('/', '\\'));
-
-        Assert.False(Directory.Exists(installed), removal.Errors + removal.Output);
-        await SucceedAsync(null, "send", "chat", Hello);
-        await SucceedAsync(null, "restart", "--rolling");
-        Assert.Equal([Hello], await ReceiveAsync());
     }
 
     [WindowsFact]
@@ -211,15 +192,29 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
         return run.Output;
     }
 
+    /// <summary>An update replaces the installed programs while their nodes run, so the nodes must not lock them.</summary>
+    private async Task UpAndRemoveProgramsAsync()
+    {
+        string installed = _root.CreateSubdirectory("installed").FullName;
+        foreach (string file in Directory.EnumerateFiles(windows.Programs))
+        {
+            File.Copy(file, Path.Combine(installed, Path.GetFileName(file)));
+        }
+
+        await UpAsync(installed);
+        WindowsRun removal = await windows.RunAsync(Folder, "cmd.exe", "/c", "rmdir", "/s", "/q", installed.Replace('/', '\\'));
+        Assert.False(Directory.Exists(installed), removal.Errors + removal.Output);
+    }
+
     /// <summary>The command waits 15 s for a leader. On a busy machine, nodes without precompiled code can need longer.</summary>
-    private async Task<string> UpAsync()
+    private async Task<string> UpAsync(string programs)
     {
         const int NoLeader = 3;
         long deadlineMs = Environment.TickCount64 + 180_000;
         WindowsRun run;
         do
         {
-            run = await windows.WiberAsync(Folder, null, "up", "--json", "--timeout", "100");
+            run = await windows.RunAsync(Folder, Path.Combine(programs, "wiber.exe"), "up", "--json", "--timeout", "100");
         }
         while (run.ExitCode == NoLeader && Environment.TickCount64 < deadlineMs);
 

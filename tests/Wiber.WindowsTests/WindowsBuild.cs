@@ -42,10 +42,13 @@ public sealed class WindowsBuild : IAsyncLifetime
         Assert.True(boot.ExitCode == 0, $"wineboot: {boot.Output}{boot.Errors}");
 
         // Wine 8 cannot map precompiled code out of a single-file program. Services get these variables only from the registry, at boot.
-        foreach (string name in (string[])["DOTNET_ReadyToRun", "DOTNET_EnableWriteXorExecute"])
+        // The programs exit before it pays off to optimize any but their hottest methods.
+        (string Name, string Value)[] variables =
+            [("DOTNET_ReadyToRun", "0"), ("DOTNET_EnableWriteXorExecute", "0"), ("DOTNET_TC_CallCountThreshold", "FFFF")];
+        foreach ((string name, string value) in variables)
         {
             WindowsRun setting = await RunAsync(
-                _wine, "reg", "add", @"HKLM\System\CurrentControlSet\Control\Session Manager\Environment", "/v", name, "/d", "0", "/f");
+                _wine, "reg", "add", @"HKLM\System\CurrentControlSet\Control\Session Manager\Environment", "/v", name, "/d", value, "/f");
             Assert.True(setting.ExitCode == 0, $"reg: {setting.Output}{setting.Errors}");
         }
 
