@@ -16,6 +16,20 @@ public sealed class SectionTests(DashboardFixture fixture) : DashboardTests(fixt
 {
     private const int StopsMore = 40;
 
+    /// <summary>Axe lays out every line of a log. This keeps more than a screenful, and one older line of each markup.</summary>
+    private const string ShortenLogs = """
+        () => {
+          const seen = new Set();
+          for (const line of document.querySelectorAll('.log-line:nth-last-child(n + 60)')) {
+            const markup = [line, ...line.children].map(each => each.className).join();
+            if (seen.has(markup)) {
+              line.remove();
+            }
+            seen.add(markup);
+          }
+        }
+        """;
+
     private static readonly Dictionary<string, BrowserNewContextOptions> Screens = new()
     {
         ["desk"] = new() { ViewportSize = new() { Width = 1440, Height = 900 } },
@@ -67,6 +81,7 @@ public sealed class SectionTests(DashboardFixture fixture) : DashboardTests(fixt
         {
             await page.EvaluateAsync("section => { location.hash = section; }", section);
             await page.Locator($"#section-{section.Split('/', '?')[0]} {shown}:visible").First.WaitForAsync();
+            await page.EvaluateAsync(ShortenLogs);
             bool checksContrast = screen == "desk" || (screen == "phone" && RestyledWhenNarrow.Contains(section));
             await AxeCheck.PassAsync(page, $"{section} on a {screen}", checksContrast);
         }
