@@ -101,6 +101,7 @@ public sealed partial class RaftCore
     /// <summary>
     /// Sends new entries to every follower that has capacity. Under light load, it also sends a new commit index immediately, so
     /// that the follower's readers need not wait for the next tick. Under heavy load, the next entries carry it soon enough.
+    /// Pipelined entries share one such message.
     /// </summary>
     private void Replicate()
     {
@@ -108,6 +109,7 @@ public sealed partial class RaftCore
         {
             SendEntries(follower);
             if (_recentCommits < 2 * _options.LightLoadCommitsPerTick
+                && CommitIndex == _log.LastIndex
                 && follower.IsReplicating
                 && follower.CommitSent < LogIndex.Min(CommitIndex, follower.Next.Previous))
             {

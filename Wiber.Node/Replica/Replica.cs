@@ -15,6 +15,9 @@ internal sealed partial class Replica
     /// <summary>Proposals that may be appended together.</summary>
     public const int ProposalGroupMax = 1_024;
 
+    /// <summary>With fewer uncommitted entries, batching saves little, and waiting would add a round trip to the latency.</summary>
+    public const ulong PipelinedEntriesMax = 4;
+
     private readonly RaftCore _core;
     private readonly IReplicaOutput _output;
     private readonly HybridClock _clock;
@@ -90,9 +93,9 @@ internal sealed partial class Replica
     /// <summary>The leader of this term, as far as this node knows.</summary>
     public NodeId? Leader => _core.Leader;
 
-    /// <summary>Whether something is on its way to this node's disk or, if it leads, to those of a majority.</summary>
+    /// <summary>Whether new proposals should wait: for this node's disk or, under load, for the majority.</summary>
     public bool IsWriting => _handedToDisk > _persistedSequence
-        || (_core.Role == Role.Leader && _core.CommitIndex < _core.LastIndex);
+        || (_core.Role == Role.Leader && _core.LastIndex - _core.CommitIndex >= PipelinedEntriesMax);
 
     /// <summary>Whether somebody waits for an answer from here, or more is to be handed over to the state machine.</summary>
     public bool IsBusy => _proposals.Count > 0

@@ -344,8 +344,8 @@ internal sealed class ReplicaLoop : IAsyncDisposable
 
     /// <summary>
     /// While the disks write what came before, small proposals would only wait behind it, and cost every follower a message and a
-    /// sync of their own: they wait until a majority is done, and go together. Ticks take them in all the same, for disks that
-    /// hang or are far away, and so does a large one.
+    /// sync of their own: they wait while <see cref="Replica.IsWriting"/>, and form one batch. A large proposal ends the wait, and
+    /// so does a tick, because a disk may hang or be far away.
     /// </summary>
     private int HandleProposals()
     {

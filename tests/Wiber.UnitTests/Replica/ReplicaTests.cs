@@ -86,6 +86,24 @@ public sealed partial class ReplicaTests
     }
 
     [Fact]
+    public void Proposals_wait_for_the_local_disk_and_only_under_load_for_the_majority()
+    {
+        BecomeLeader();
+        Acknowledge(Second);
+        for (ulong uncommitted = 0; uncommitted < Node.Replica.Replica.PipelinedEntriesMax; uncommitted++)
+        {
+            Assert.False(_replica.IsWriting);
+            Propose();
+            Assert.True(_replica.IsWriting);
+            PersistAll();
+        }
+
+        Assert.True(_replica.IsWriting);
+        Acknowledge(Second);
+        Assert.False(_replica.IsWriting);
+    }
+
+    [Fact]
     public void A_vote_leaves_only_after_it_is_on_disk()
     {
         Receive(Second, new RequestVote(new Term(1), LogIndex.Zero, Term.Zero, false, false));
