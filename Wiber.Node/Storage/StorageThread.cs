@@ -309,8 +309,11 @@ internal sealed class StorageThread : IDisposable
 
     private bool TakeQueued(List<PersistBatch> batches)
     {
-        batches.AddRange(_queue);
-        _queue.Clear();
+        while (_queue.TryDequeue(out PersistBatch? batch))
+        {
+            batches.Add(batch);
+        }
+
         _queuedBytes = 0;
         return batches.Count > 0;
     }

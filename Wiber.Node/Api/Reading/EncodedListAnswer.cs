@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text.Json;
+using Microsoft.Extensions.Primitives;
 using Microsoft.Net.Http.Headers;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Json;
@@ -17,6 +18,10 @@ namespace Wiber.Node.Api.Reading;
 internal static class EncodedListAnswer
 {
     private const byte RunsMark = StoredMessageFrame.Mark + 1;
+
+    /// <summary>A fetch consults its Accept header several times, and a consumer sends the same one with each fetch.</summary>
+    [ThreadStatic]
+    private static (StringValues Header, MediaTypeHeaderValue? Type) s_parsed;
 
     /// <summary>Whether a client asks for it. Programs that know JSON only do not.</summary>
     public static bool IsWanted(HttpRequest request) => FindAccepted(request) is not null;
@@ -59,8 +64,16 @@ internal static class EncodedListAnswer
         }
     }
 
-    private static MediaTypeHeaderValue? FindAccepted(HttpRequest request) =>
-        request.GetTypedHeaders().Accept.FirstOrDefault(type => type.MediaType == StoredMessageFrame.MediaType);
+    private static MediaTypeHeaderValue? FindAccepted(HttpRequest request)
+    {
+        StringValues header = request.Headers.Accept;
+        if (header != s_parsed.Header)
+        {
+            s_parsed = (header, request.GetTypedHeaders().Accept.FirstOrDefault(type => type.MediaType == StoredMessageFrame.MediaType));
+        }
+
+        return s_parsed.Type;
+    }
 
     private static NameValueHeaderValue? FindParameter(HttpRequest request, string name) =>
         NameValueHeaderValue.Find(FindAccepted(request)?.Parameters, name);
