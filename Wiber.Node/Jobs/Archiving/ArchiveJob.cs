@@ -26,7 +26,7 @@ internal sealed class ArchiveJob : IJob
         _peers = peers;
         _stopping = stopping;
         _pacer = new ArchivePacer(
-            () => NodeActivity.Of(parts.Broker), () => Archiver!.IsUrgent ? null : Archiver.BacklogBytes, stopping);
+            () => NodeActivity.Of(parts.Broker, parts.Log), () => Archiver!.IsUrgent ? null : Archiver.BacklogBytes, stopping);
         Archiver = new Archiver(parts with { Fetch = Fetch, Pace = _pacer.Pace });
     }
 
