@@ -119,6 +119,6 @@ internal sealed record SyncLatency(TimeSpan Median, TimeSpan Max)
         }
 
         took.Sort();
-        return new SyncLatency(took[Writes / 2], took[^1]);
+        return new SyncLatency((took[(Writes - 1) / 2] + took[Writes / 2]) / 2, took[^1]);
     }
 }

@@ -15,32 +15,35 @@ internal sealed record BenchmarkOptions
         Publishes the same load to Wiber and to other systems on this machine, in turns. Prints which goals are met, and a table of each
         workload.
 
+          --goals                    five short rounds of the workloads and cases that the main goals need, and one import of 30
+                                     million ids; later options override its settings
           --systems wiber,nats,...   what to measure: wiber; wiber-http, which is JSON over HTTP and has only A and B; wiber-kafka, which
                                      is a client of Kafka and has A to D; wiber-archive, which runs D on archived messages;
                                      wiber-baseline, which is another build; kafka-mock, which is a Kafka client and next to no server;
+                                     wiber-tls, which has TLS and tokens; wiber-2ms and nats-2ms, whose hosts are 2 ms apart (needs root);
                                      kafka; nats; nats-sync, which syncs every write; rabbitmq; etcd (all); one that is not installed is skipped
           --floor                    in A and B also measure the least that three synced copies cost
           --workloads A,B,...        A one in flight, B 64 producers, C 4,096 outstanding, D read back, E leader kill,
                                      F cold start, H empty jobs through a queue, I eight workers against one,
                                      J from publish to handler at a fixed rate (all)
-          --sizes 256,1024           bytes of a payload for A to D; E, J and the cases have the first
+          --sizes 256,1024           bytes of a payload for A to D; E, J and the cases have the first (cases: 64)
           --rounds N                 how often everything is measured; tables have the medians (3)
-          --seconds N                how long A, B, C, I, J and the timed cases take each (10)
+          --seconds N                how long A, B, C, I and the timed cases take each; J takes twice as long (10)
           --warm-up N                seconds of load of each kind before anything but F is measured (20)
-          --messages N               how many messages D reads back; fewer where storing them takes over 30 s (5,000,000)
+          --messages N               how many messages D reads back; fewer if storing them takes 3 times --seconds (5,000,000)
           --jobs N                   how many jobs H measures; its backlog is five times as many (200,000)
           --rate N                   messages per second of J (500)
-          --kills N                  how often E kills the leader in each round (5)
+          --kills N                  how often E kills the leader in each round; fewer once they have taken twice --seconds (5)
           --markdown FILE            write the tables with the machine and the settings to a file too
           --quick                    only Wiber and the floor, fractions of a second each: whether it works, not how fast it is
 
         Instead of the workloads, it can measure cases of everyday use, each as a ratio to a baseline. --markdown then replaces only
         their section of the file.
 
-          --cases all|NAME,...       send-loop, handler, ids, keys, ndjson, tls, follower, nats
+          --cases all|NAME,...       send-loop, handler, ids, keys, ndjson, tls, follower
           --lines N,...              the lines that `wiber send` gets in the case ids; the other cases use the lowest number
-                                     (300000,3000000)
-          --short                    all cases in about three minutes: --cases all --seconds 1.5 --lines 300000
+                                     (300000,3000000). Each higher number is measured only once
+          --short                    all cases in about two minutes: --cases all --seconds 1.5 --lines 300000
 
         Or it measures the CLI, the module and the library on slow links, each as a ratio to kcat. A cell has as many payloads as its
         link carries in --seconds.
@@ -59,6 +62,7 @@ internal sealed record BenchmarkOptions
           WIBER_PWSH                 the PowerShell of the cases (pwsh on the PATH)
           WIBER_MODULE               the Wiber.psd1 of the cases (that of the build)
           WIBER_BASELINE_NODE        the wiber-node of wiber-baseline, such as that of the last release
+          WIBER_BASELINE_MODULE      the Wiber.psd1 of the same build, for the cases handler and tls
           KAFKA_HOME                 the folder of Apache Kafka; java must be on the PATH, or its folder in JAVA_HOME
           NATS_SERVER                the nats-server to measure (that on the PATH); nats-sync needs 2.10 or later
         """;
@@ -78,6 +82,12 @@ internal sealed record BenchmarkOptions
 
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>How long J runs, because its tail needs many samples, and the total downtime after which E stops killing.</summary>
+    public TimeSpan LongDuration => 2 * Duration;
+
+    /// <summary>How long D stores messages at most. A slow system has fewer to read.</summary>
+    public TimeSpan FillMax => 3 * Duration;
+
     public TimeSpan WarmUp { get; init; } = TimeSpan.FromSeconds(20);
 
     public long ReadBackMessages { get; init; } = 5_000_000;
@@ -86,7 +96,14 @@ internal sealed record BenchmarkOptions
 
     public double Rate { get; init; } = 500;
 
-    /// <summary>The everyday cases to measure instead of the workloads.</summary>
+    /// <summary>Whether the cases run after the workloads, rather than instead of them.</summary>
+    public bool HasMainGoals { get; init; }
+
+    public bool HasWorkloads => this is { LinkMegabits: [], Faults: [] } and ({ HasMainGoals: true } or { Cases: [] });
+
+    public int CasePayloadBytes { get; init; } = 64;
+
+    /// <summary>The everyday cases to measure.</summary>
     public IReadOnlyList<string> Cases { get; init; } = [];
 
     public IReadOnlyList<long> Lines { get; init; } = [300_000, 3_000_000];
@@ -128,6 +145,12 @@ internal sealed record BenchmarkOptions
                 continue;
             }
 
+            if (name == "--goals")
+            {
+                options = options.WithMainGoals();
+                continue;
+            }
+
             if (name == "--short")
             {
                 options = options with { Cases = EverydayCase.Ids, Duration = TimeSpan.FromSeconds(1.5), Lines = [300_000] };
@@ -145,14 +168,8 @@ internal sealed record BenchmarkOptions
             {
                 "--systems" => options with { Systems = Choices(name, value, SystemNames.All) },
                 "--workloads" => options with { Workloads = Choices(name, value, AllWorkloads) },
-                "--sizes" => options with
-                {
-                    PayloadBytes =
-                    [
-                        .. value.Split(',').Select(
-                            size => (int)Number(name, size, Payload.NumberBytes, MessageBatchLimits.PayloadBytesMax)),
-                    ],
-                },
+                "--sizes" => options.WithSizes(
+                    [.. value.Split(',').Select(size => (int)Number(name, size, Payload.NumberBytes, MessageBatchLimits.PayloadBytesMax))]),
                 "--rounds" => options with { Rounds = (int)Number(name, value, 1, 100) },
                 "--seconds" => options with { Duration = TimeSpan.FromSeconds(Number(name, value, 0.1, 3600)) },
                 "--warm-up" => options with { WarmUp = TimeSpan.FromSeconds(Number(name, value, 0.1, 3600)) },
@@ -171,6 +188,28 @@ internal sealed record BenchmarkOptions
 
         return options;
     }
+
+    private BenchmarkOptions WithSizes(int[] sizes) => this with { PayloadBytes = sizes, CasePayloadBytes = sizes[0] };
+
+    private BenchmarkOptions WithMainGoals() => this with
+    {
+        HasMainGoals = true,
+        Systems =
+        [
+            SystemNames.Wiber, SystemNames.WiberTls, SystemNames.WiberBaseline, SystemNames.Nats, SystemNames.WiberDistant,
+            SystemNames.NatsDistant,
+        ],
+        HasFloor = true,
+        Workloads = ["A", "B", "C", "D", "E", "F", "J"],
+        PayloadBytes = [256],
+        Rounds = 5,
+        Duration = TimeSpan.FromSeconds(2),
+        WarmUp = TimeSpan.FromSeconds(1),
+        ReadBackMessages = 1_000_000,
+        Kills = 3,
+        Cases = EverydayCase.Ids,
+        Lines = [300_000, 30_000_000],
+    };
 
     private static string[] Choices(string name, string value, string[] all)
     {

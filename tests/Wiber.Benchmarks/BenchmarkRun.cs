@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Wiber.Benchmarks.Floor;
 using Wiber.Benchmarks.Load;
-using Wiber.Benchmarks.Machine;
 using Wiber.Benchmarks.Reports;
 using Wiber.Benchmarks.Systems;
 using Wiber.Benchmarks.Workloads;
@@ -20,6 +19,7 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(1);
 
     private readonly ResultSet _results = new();
+    private readonly HashSet<IBenchmarkSystem> _started = [];
     private int _topics;
 
     /// <summary>Measures.</summary>
@@ -48,6 +48,7 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
                     // Each client has exceptions of its own, and the others can still be measured.
                     _results.AddFailure(name, error.Message);
                     tell($"  failed: {error.Message}");
+                    ReportFailures(name);
                 }
             }
         }
@@ -58,7 +59,7 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
     private async Task MeasureAsync(IBenchmarkSystem system, CancellationToken cancellationToken)
     {
         bool hasColdStart = options.Workloads.Contains(ColdStart) && system.Measures(ColdStart);
-        if (hasColdStart)
+        if (hasColdStart && _started.Add(system))
         {
             // What the load generator does for the first time is not part of a start of servers.
             await StartAsync(system, (_, _) => Task.CompletedTask, cancellationToken);
@@ -71,13 +72,13 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
                 if (hasColdStart)
                 {
                     await Task.Delay(Settling, cancellationToken);
-                    long idleBytes = ProcessUsage.ResidentBytes(cluster.ServerPids);
-                    var measured = new Measurement { Times = [coldStart], IdleBytes = idleBytes };
+                    var measured = new Measurement { Times = [coldStart], Usage = new UsageMeter(cluster.ServerPids).Read() };
                     Add(system.Name, ColdStart, ColdStartTitle, 0, measured);
                 }
 
                 await cluster.ReviveAsync(cancellationToken);
                 await WarmUpAsync(cluster, cancellationToken);
+                ReportFailures("warm-up");
                 foreach (IWorkload workload in Workloads().Where(
                     each => system.Measures(each.Letter) && (each.Variant is null || system.Name == SystemNames.Wiber)))
                 {
@@ -159,11 +160,11 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
                 new ProducersWorkload("A", 1, bytes, options.Duration),
                 new ProducersWorkload("B", 64, bytes, options.Duration),
                 new PipelineWorkload(bytes, options.Duration),
-                new ReadBackWorkload(bytes, options.ReadBackMessages),
+                new ReadBackWorkload(bytes, options.ReadBackMessages, options.FillMax),
             ]),
             .. QueueWorkload.Create(options.Jobs, options.Duration),
-            new HandlerLatencyWorkload(options.PayloadBytes[0], options.Rate, options.Duration),
-            new LeaderKillWorkload(options.PayloadBytes[0], options.Kills),
+            new HandlerLatencyWorkload(options.PayloadBytes[0], options.Rate, options.LongDuration),
+            new LeaderKillWorkload(options.PayloadBytes[0], options.Kills, options.LongDuration),
         ];
         return all.Where(workload => options.Workloads.Contains(workload.Letter));
     }
@@ -177,6 +178,15 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
     {
         _results.Add(new WorkloadKey(letter, payloadBytes, title), system, measured);
         tell($"  {ResultText.Line(letter, payloadBytes, measured)}");
+        ReportFailures(letter);
+    }
+
+    private void ReportFailures(string phase)
+    {
+        foreach (string failure in PublishFailures.Take())
+        {
+            tell($"    {phase}: {failure}");
+        }
     }
 
     private static string CreateFolder(string system) => Directory.CreateTempSubdirectory($"wiber-benchmark-{system}-").FullName;

@@ -35,15 +35,16 @@ catch (Exception error) when (error is ArgumentException or FileNotFoundExceptio
 
 IBenchmarkSystem[] known =
 [
-    wiber, new WiberSystem(WiberWay.Http), new WiberSystem(WiberWay.Kafka), new WiberSystem(WiberWay.Archive),
+    wiber, new WiberSystem(WiberWay.Client) { IsSecure = true },
+    new WiberSystem(WiberWay.Http), new WiberSystem(WiberWay.Kafka), new WiberSystem(WiberWay.Archive),
     new WiberBaselineSystem(), new KafkaMockSystem(), new ApacheKafkaSystem(),
     new NatsSystem(isSynced: false), new NatsSystem(isSynced: true), new RabbitMqSystem(), new EtcdSystem(),
+    new DistantSystem(SystemNames.WiberDistant, wiber), new DistantSystem(SystemNames.NatsDistant, new NatsSystem(isSynced: false)),
 ];
 var systems = new List<IBenchmarkSystem>();
 var skipped = new List<string>();
 foreach (IBenchmarkSystem system in known.Where(
-    system => options is { Cases: [], LinkMegabits: [], Faults: [] }
-        && options.Systems.Contains(system.Name) && options.Workloads.Any(system.Measures)))
+    system => options.HasWorkloads && options.Systems.Contains(system.Name) && options.Workloads.Any(system.Measures)))
 {
     if (system.FindObstacle() is { } obstacle)
     {
@@ -79,28 +80,37 @@ try
             options, [wiber, new NatsSystem(isSynced: false), new NatsSystem(isSynced: true), new EtcdSystem()], stop.Token);
     }
 
-    if (options.Cases.Count > 0)
+    string commandLine = string.Join(' ', args);
+    ResultSet results = options.HasWorkloads ? await new BenchmarkRun(options, systems, Console.WriteLine).RunAsync(stop.Token) : new();
+    PrintGoals("Goals", [.. GoalTable.Rows(Goal.Others, results)]);
+    foreach ((string heading, IEnumerable<string> table) in ResultText.Tables(results))
     {
-        return await EverydayRun.RunAsync(options, string.Join(' ', args), wiber.IsNative, stop.Token);
+        Print(heading, table);
     }
 
-    ResultSet results = await new BenchmarkRun(options, systems, Console.WriteLine).RunAsync(stop.Token);
-    bool hasGoals = results.Workloads.Any(workload => Goal.All.Any(goal => goal.IsFor(workload)));
-    foreach ((string heading, IEnumerable<string> table) in
-        hasGoals ? ResultText.Tables(results).Prepend(("Goals", GoalTable.Write(results))) : ResultText.Tables(results))
+    if (options is { HasWorkloads: true, MarkdownFile: { } file })
     {
-        Console.WriteLine($"\n{heading}\n\n{string.Join('\n', table)}");
-    }
-
-    if (options.MarkdownFile is { } file)
-    {
-        string report = MarkdownReport.Write(options, string.Join(' ', args), wiber.IsNative, systems, skipped, results);
+        string report = MarkdownReport.Write(options, commandLine, wiber.IsNative, systems, skipped, results);
         File.WriteAllText(file, report + MarkdownReport.ReadOtherMeasurements(file));
     }
 
-    return results.CountLost(wiber.Name) == 0 && results.Failures.All(failure => failure.System != wiber.Name) ? 0 : 1;
+    (bool hasFailed, string[][] caseGoals) =
+        options.Cases is [] ? (false, []) : await EverydayRun.RunAsync(options, commandLine, wiber.IsNative, stop.Token);
+    PrintGoals("Main goals", [.. GoalTable.Rows(Goal.Main, results), .. caseGoals]);
+    string[] judged = [SystemNames.Wiber, SystemNames.WiberTls, SystemNames.WiberDistant];
+    return hasFailed || judged.Sum(results.CountLost) > 0 || results.Failures.Any(failure => judged.Contains(failure.System)) ? 1 : 0;
 }
 catch (OperationCanceledException) when (stop.IsCancellationRequested)
 {
     return 130;
+}
+
+static void Print(string heading, IEnumerable<string> table) => Console.WriteLine($"\n{heading}\n\n{string.Join('\n', table)}");
+
+static void PrintGoals(string heading, string[][] rows)
+{
+    if (rows.Length > 0)
+    {
+        Print(heading, GoalTable.Write(rows));
+    }
 }

@@ -51,7 +51,7 @@ internal static class DelaysTrial
     {
         double[] sorted = [.. lateMs.Order()];
         Console.WriteLine(
-            $"{what}: {sorted.Length} messages, median {sorted[sorted.Length / 2]:F1} ms late, 99 % {sorted[sorted.Length * 99 / 100]:F1}, "
+            $"{what}: {sorted.Length} messages, median {sorted.Median():F1} ms late, 99 % {sorted[sorted.Length * 99 / 100]:F1}, "
             + $"worst {sorted[^1]:F1}, earliest {sorted[0]:F1}");
     }
 }

@@ -33,7 +33,7 @@ internal static class LeaderKillTrial
         await load.StopAsync();
         gaps.Sort();
         Console.WriteLine(
-            $"failover: median {gaps[gaps.Count / 2].TotalMilliseconds:F0} ms, "
+            $"failover: median {gaps.Median().TotalMilliseconds:F0} ms, "
             + $"worst {gaps[^1].TotalMilliseconds:F0} ms of {times}");
         return await TrialReport.EndAsync(
             cluster,

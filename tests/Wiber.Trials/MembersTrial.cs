@@ -42,7 +42,7 @@ internal static class MembersTrial
         {
             times.Sort();
             Console.WriteLine(
-                $"{step}: median {times[times.Count / 2].TotalMilliseconds:F0} ms, "
+                $"{step}: median {times.Median().TotalMilliseconds:F0} ms, "
                 + $"worst {times[^1].TotalMilliseconds:F0} ms of {times.Count}");
         }
 

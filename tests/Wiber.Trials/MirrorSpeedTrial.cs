@@ -40,7 +40,7 @@ internal static class MirrorSpeedTrial
                 await target.Client.DeleteTopicAsync(MirrorTrial.Topic);
             }
 
-            double[] medians = [.. seconds.Select(each => each.Order().ElementAt(Rounds / 2))];
+            double[] medians = [.. seconds.Select(each => each.Median())];
             Console.WriteLine($"{messages:N0} messages to {name}: old {Describe(0)}, new {Describe(1)}");
             isSlower |= medians[1] > medians[0];
 

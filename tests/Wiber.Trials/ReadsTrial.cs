@@ -54,7 +54,7 @@ internal static class ReadsTrial
             // On a machine that does something else too, this is what can be compared.
             double processorMs = (ProcessorTime(process) - before).TotalMilliseconds / Times;
             Console.WriteLine(
-                $"{what,-15} first {times[0],6:F1} ms, p50 {Median(times),6:F1} ms, worst {times.Max(),6:F1} ms, "
+                $"{what,-15} first {times[0],6:F1} ms, p50 {times.Median(),6:F1} ms, worst {times.Max(),6:F1} ms, "
                     + $"processor {processorMs,5:F1} ms");
             if (times.Max() > BoundMs)
             {
@@ -134,9 +134,9 @@ internal static class ReadsTrial
         foreach ((string what, Uri address, Func<byte[], int> countOf) in reads)
         {
             (double[] times, int bytes) = await MeasureAsync(http, address, count, countOf);
-            double payloadsPerSecond = (double)count * PayloadBytes / Median(times) / 1000;
+            double payloadsPerSecond = (double)count * PayloadBytes / times.Median() / 1000;
             Console.WriteLine(
-                $"{count} as {what,-8} p50 {Median(times),6:F1} ms, {bytes / 1e6:F1} MB, {payloadsPerSecond:F0} MB/s of payloads");
+                $"{count} as {what,-8} p50 {times.Median(),6:F1} ms, {bytes / 1e6:F1} MB, {payloadsPerSecond:F0} MB/s of payloads");
         }
     }
 
@@ -182,8 +182,6 @@ internal static class ReadsTrial
 
         return count;
     }
-
-    private static double Median(double[] times) => times.Order().ElementAt(times.Length / 2);
 
     private static Uri BatchesAt(string query) => new($"/v1/topics/{Topic}/batches?{query}", UriKind.Relative);
 

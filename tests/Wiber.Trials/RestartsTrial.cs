@@ -49,7 +49,7 @@ internal static class RestartsTrial
         catchUps.Sort();
         Console.WriteLine(
             $"{clusters} clusters, {clusters * Kills * 2} kills; after the last start back to all that is committed in "
-            + $"{catchUps[catchUps.Count / 2].TotalMilliseconds:F0} ms (median), {catchUps[^1].TotalMilliseconds:F0} ms (worst)");
+            + $"{catchUps.Median().TotalMilliseconds:F0} ms (median), {catchUps[^1].TotalMilliseconds:F0} ms (worst)");
         return 0;
     }
 

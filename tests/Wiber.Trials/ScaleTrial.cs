@@ -53,7 +53,7 @@ internal static class ScaleTrial
                 }
             }
 
-            double median = ratios.Order().ElementAt(Rounds / 2);
+            double median = ratios.Median();
             Console.WriteLine($"{name}: the larger one has {median:P0} of the speed");
             if (median < 1 - SlowerMax)
             {

@@ -3,6 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Testing;
 
 namespace Wiber.Trials;
 
@@ -43,7 +44,7 @@ internal static class StartsTrial
         for (int column = 0; column < Columns.Length; column++)
         {
             IEnumerable<string> cells = folders.Select(
-                folder => $"{measured[folder].Select(figures => figures[column]).Order().ElementAt(Rounds / 2):N0}");
+                folder => $"{measured[folder].Select(figures => figures[column]).Median():N0}");
             Console.WriteLine($"| {Columns[column]} | {string.Join(" | ", cells)} |");
         }
 

@@ -31,7 +31,7 @@ internal static class SteadyTrial
                 .Order(),
         ];
         Console.WriteLine(
-            $"{load.AcknowledgedCount / seconds:F0} msg/s, p50 {latencies[latencies.Length / 2]:F1} ms, "
+            $"{load.AcknowledgedCount / seconds:F0} msg/s, p50 {latencies.Median():F1} ms, "
             + $"p99 {latencies[latencies.Length * 99 / 100]:F1} ms, {publishers} publishers");
         long elections = after.Max(status => status.Term) - before.Max(status => status.Term);
         Console.WriteLine($"elections: {elections}");

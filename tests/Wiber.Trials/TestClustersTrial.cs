@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Wiber.Client.Testing;
+using Wiber.Testing;
 
 namespace Wiber.Trials;
 
@@ -20,7 +21,7 @@ internal static class TestClustersTrial
 
         TimeSpan[] later = [.. starts.Skip(1).Order()];
         Console.WriteLine(
-            $"the first after {starts[0].TotalMilliseconds:F0} ms; {times} more: median {later[times / 2].TotalMilliseconds:F0} ms, "
+            $"the first after {starts[0].TotalMilliseconds:F0} ms; {times} more: median {later.Median().TotalMilliseconds:F0} ms, "
             + $"worst {later[^1].TotalMilliseconds:F0} ms");
         return starts.Max() < Bound ? 0 : 1;
     }

@@ -1,5 +1,4 @@
 using Wiber.Benchmarks.Systems;
-using Wiber.Benchmarks.Systems.Nats;
 using Wiber.Benchmarks.Systems.Wiber;
 using Wiber.Benchmarks.Workloads;
 
@@ -12,19 +11,21 @@ namespace Wiber.Benchmarks.Everyday;
 /// <param name="Goal">The lowest acceptable ratio of rates, or the highest of latencies.</param>
 internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Baseline, double Goal)
 {
-    public static readonly string[] Ids = ["send-loop", "handler", "ids", "keys", "ndjson", "tls", "follower", "nats"];
-
-    /// <summary>From this many messages on, the index of ids does not fit into the nodes' caches.</summary>
-    private const long ManyIds = 3_000_000;
+    public static readonly string[] Ids = ["send-loop", "handler", "ids", "keys", "ndjson", "tls", "follower"];
 
     private const int ConnectingMessages = 50;
+
+    /// <summary>Whether the table of the main goals includes the case.</summary>
+    public bool IsMain { get; private init; }
+
+    public string GoalText => $"{(Measured.IsLatency ? "at most" : "at least")} {Goal:0.##}";
 
     public bool IsMetBy(double ratio) => Measured.IsLatency ? ratio <= Goal : ratio >= Goal;
 
     /// <summary>Creates the cases that the options select. Cases share a side that they have in common.</summary>
     public static EverydayCase[] Create(BenchmarkOptions options)
     {
-        int bytes = options.PayloadBytes[0];
+        int bytes = options.CasePayloadBytes;
         TimeSpan duration = options.Duration;
         long fewest = options.Lines.Min();
         var wiber = new WiberSystem(WiberWay.Client);
@@ -33,31 +34,36 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
         var cli = new CliLoad(bytes, duration);
         var delay = new ReaderDelay(bytes, duration);
 
-        Dictionary<long, CaseSide> plain = options.Lines.Distinct().ToDictionary(
-            count => count, count => Send($"{count:N0} lines", count, LineField.None));
-        CaseSide one = Run("A", wiber, time => new ProducersWorkload("A", 1, bytes, time));
-        CaseSide many = Run("B", wiber, time => new ProducersWorkload("B", 64, bytes, time));
-        CaseSide batches = Run("C", wiber, time => new PipelineWorkload(bytes, time));
+        CaseSide plain = Send($"{fewest:N0} lines", fewest, LineField.None);
+        CaseSide ids = SendIds(fewest);
+        CaseSide one = OfWiber("A", async (cluster, token) =>
+        {
+            await MeasureRateAsync(cluster, "warm-up", new ProducersWorkload("A", 1, bytes, duration / CaseSide.WarmUpDivisor), token);
+            return await MeasureRateAsync(cluster, CaseSide.Topic, new ProducersWorkload("A", 1, bytes, duration), token);
+        });
+        CaseSide loop = Script("`Send-WiberMessage` in a loop", module.SendInLoopAsync);
+        CaseSide handler = Script("an empty `Register-WiberHandler`", module.HandleAsync);
+        CaseSide oldHandler = OfWiber("the handler of wiber-baseline", module.HandleWithBaselineAsync) with
+        {
+            System = new WiberBaselineSystem(),
+            Obstacle = ModuleLoad.BaselineObstacle,
+        };
         EverydayCase[] all =
         [
-            new("send-loop", Script("`Send-WiberMessage` in a loop", module.SendInLoopAsync), one, 0.7),
-            new(
-                "handler",
-                Script("an empty `Register-WiberHandler`", module.HandleAsync),
-                Script("`Receive-WiberMessage`", module.ReceiveAsync),
-                0.2),
-            .. plain.Select(each => new EverydayCase(
-                "ids", Send("a random UUID per line", each.Key, LineField.Id), each.Value, each.Key < ManyIds ? 0.7 : 0.6)),
-            new("keys", Send("5,000 keys, 100 partitions", fewest, LineField.Key), plain[fewest], 0.8),
-            new("ndjson", plain[fewest], OfWiber("`wiber bench --batch 1000`", cli.BenchAsync), 0.5),
-            .. new[] { one, many, batches }.Select(side => new EverydayCase(
-                "tls", side with { Name = $"{side.Name}, TLS and tokens", System = secure }, side, 0.85)),
+            new("send-loop", loop, one, 0.7) { IsMain = true },
+            new("tls", Secure(loop), Secure(one), 0.7) { IsMain = true },
+            new("handler", handler, oldHandler, 3) { IsMain = true },
+            new("tls", Secure(handler), oldHandler, 3) { IsMain = true },
+            new("ids", ids, plain, 0.7),
+            .. options.Lines.Except([fewest]).Select(
+                count => new EverydayCase("ids", SendIds(count) with { RunsOnce = true }, ids, 0.7) { IsMain = true }),
+            new("keys", Send("5,000 keys, 100 partitions", fewest, LineField.Key), plain, 0.8),
+            new("ndjson", plain, OfWiber("`wiber bench --batch 1000`", cli.BenchAsync), 0.5),
             new(
                 "follower",
                 OfWiber("acknowledgement to a follower's reader", delay.OfFollowerAsync) with { IsLatency = true },
                 OfWiber("to the leader's reader", delay.OfLeaderAsync) with { IsLatency = true },
                 2),
-            new("nats", one, one with { Name = "A, NATS without sync", System = new NatsSystem(isSynced: false) }, 1),
         ];
         return [.. all.Where(each => options.Cases.Contains(each.Id))];
 
@@ -70,16 +76,13 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
         CaseSide Send(string input, long count, LineField field) =>
             OfWiber($"`wiber send --ndjson`, {input}", (cluster, token) => cli.SendAsync(cluster, count, field, token));
 
-        CaseSide Run(string name, IBenchmarkSystem system, Func<TimeSpan, IWorkload> create) =>
-            new(name, system, async (cluster, token) =>
-            {
-                await MeasureRateAsync(cluster, "warm-up", create(duration / CaseSide.WarmUpDivisor), token);
-                return await MeasureRateAsync(cluster, CaseSide.Topic, create(duration), token);
-            });
+        CaseSide SendIds(long count) => Send($"{count:N0} random UUIDs", count, LineField.Id);
+
+        CaseSide Secure(CaseSide side) => side with { Name = $"{side.Name}, TLS and tokens", System = secure };
     }
 
     private static async Task<double> MeasureRateAsync(
-        IBenchmarkCluster cluster, string name, IWorkload workload, CancellationToken cancellationToken)
+        WiberCluster cluster, string name, ProducersWorkload workload, CancellationToken cancellationToken)
     {
         await using IBenchmarkTopic topic = await cluster.CreateTopicAsync(name, cancellationToken);
 
@@ -109,6 +112,9 @@ internal sealed record CaseSide(
     public const int WarmUpDivisor = 2;
 
     public bool IsLatency { get; init; }
+
+    /// <summary>Whether it takes so long that one measurement counts for all rounds.</summary>
+    public bool RunsOnce { get; init; }
 
     /// <summary>Why it cannot be measured on this machine, or null.</summary>
     public string? Obstacle { get; init; }

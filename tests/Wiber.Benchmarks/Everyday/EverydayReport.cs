@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Wiber.Benchmarks.Reports;
+using Wiber.Testing;
 
 namespace Wiber.Benchmarks.Everyday;
 
@@ -16,23 +17,38 @@ internal static partial class EverydayReport
     {
         string[][] rows =
         [
-            ["case", "baseline", "measured", "baseline's", "ratio", "spread", "peak MB", "goal", "met"],
+            ["case", "baseline", "measured", "baseline's", "ratio", "spread", "peak MB", "PSS MB", "goal", "met"],
             .. cases
-                .Select(each => Row(each, [.. rounds.Where(one => one.ContainsKey(each.Measured) && one.ContainsKey(each.Baseline))]))
+                .Select(each => Row(each, RoundsOf(each, rounds)))
                 .OfType<string[]>(),
         ];
         return TextTable.Align([.. rows.Select(row => hasGoals ? row : row[..^GoalColumns])], textColumns: 2);
+    }
+
+    /// <summary>Creates the row of a case for a <see cref="GoalTable"/>.</summary>
+    public static string[] GoalRow(EverydayCase each, IReadOnlyList<Dictionary<CaseSide, SideResult>> rounds)
+    {
+        double[] ratios = RatiosOf(each, rounds);
+        return
+        [
+            each.Id,
+            $"{each.Measured.Name} / {each.Baseline.Name}",
+            ratios is [] ? TextTable.NotMeasured : $"{TextTable.Number(ratios.Median())} x",
+            $"{each.GoalText} x",
+            ratios is [] ? TextTable.NotMeasured : Verdict(each, ratios),
+        ];
     }
 
     public static string Section(BenchmarkOptions options, string commandLine, bool isNative, IEnumerable<string> table) => $"""
         {Heading}
 
         Each case is compared with a baseline, on new clusters of {(isNative ? "native" : "portable")} nodes. `ratio` is the median over the rounds, `spread` has the
-        lowest and the highest ratio, and `peak MB` is the sum of the three nodes' peak memory. A, B and C are the workloads above.
+        lowest and the highest ratio, and `peak MB` is the sum of the three nodes' peak RSS. `PSS MB` is their proportional set size at the
+        end. A is the workload above. An import of more than {options.Lines.Min():N0} lines runs once, and is compared with each round of its baseline.
 
         {string.Join('\n', table)}
 
-        Rounds: {options.Rounds}. Timed measurements: {options.Duration.TotalSeconds:0.#} s each. Payloads: {options.PayloadBytes[0]:N0} bytes.
+        Rounds: {options.Rounds}. Timed measurements: {options.Duration.TotalSeconds:0.#} s each. Payloads: {options.CasePayloadBytes:N0} bytes.
         Machine: {options.Machine}.
 
         ```sh
@@ -55,6 +71,14 @@ internal static partial class EverydayReport
         : string.IsNullOrEmpty(Environment.GetEnvironmentVariable("WIBER_CONSOLE")) ? "export WIBER_NODE=$PWD/out/native/wiber-node\n"
         : "export WIBER_NODE=$PWD/out/native/wiber-node WIBER_CONSOLE=$PWD/out/native/wiber\n";
 
+    private static Dictionary<CaseSide, SideResult>[] RoundsOf(EverydayCase each, IEnumerable<Dictionary<CaseSide, SideResult>> rounds) =>
+        [.. rounds.Where(round => round.ContainsKey(each.Measured) && round.ContainsKey(each.Baseline))];
+
+    private static double[] RatiosOf(EverydayCase each, IEnumerable<Dictionary<CaseSide, SideResult>> rounds) =>
+        [.. RoundsOf(each, rounds).Select(round => round[each.Measured].Value / round[each.Baseline].Value)];
+
+    private static string Verdict(EverydayCase each, double[] ratios) => each.IsMetBy(ratios.Median()) ? "yes" : "**no**";
+
     private static string[]? Row(EverydayCase each, Dictionary<CaseSide, SideResult>[] rounds)
     {
         if (rounds.Length == 0)
@@ -62,27 +86,22 @@ internal static partial class EverydayReport
             return null;
         }
 
-        double[] ratios = [.. rounds.Select(round => round[each.Measured].Value / round[each.Baseline].Value)];
+        double[] ratios = RatiosOf(each, rounds);
         return
         [
             each.Measured.Name,
             each.Baseline.Name,
             Value(each.Measured),
             Value(each.Baseline),
-            TextTable.Number(Median(ratios)),
+            TextTable.Number(ratios.Median()),
             TextTable.Spread(ratios),
-            TextTable.Number(Median(rounds.Select(round => round[each.Measured].PeakBytes / Megabyte))),
-            $"{(each.Measured.IsLatency ? "at most" : "at least")} {each.Goal:0.##}",
-            each.IsMetBy(Median(ratios)) ? "yes" : "**no**",
+            TextTable.Number(rounds.Select(round => round[each.Measured].PeakBytes / Megabyte).Median()),
+            TextTable.Number(rounds.Select(round => round[each.Measured].ProportionalBytes / Megabyte).Median()),
+            each.GoalText,
+            Verdict(each, ratios),
         ];
 
-        string Value(CaseSide side) => $"{TextTable.Number(Median(rounds.Select(round => round[side].Value)))} {side.Unit}";
-    }
-
-    private static double Median(IEnumerable<double> values)
-    {
-        double[] sorted = [.. values.Order()];
-        return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
+        string Value(CaseSide side) => $"{TextTable.Number(rounds.Select(round => round[side].Value).Median())} {side.Unit}";
     }
 
     [GeneratedRegex($@"^{Heading}\n.*?(?=\n###? |\z)", RegexOptions.Multiline | RegexOptions.Singleline)]

@@ -1,6 +1,7 @@
-using Wiber.Benchmarks.Machine;
+using Wiber.Benchmarks.Load;
 using Wiber.Benchmarks.Reports;
 using Wiber.Benchmarks.Systems;
+using Wiber.Testing;
 
 namespace Wiber.Benchmarks.Everyday;
 
@@ -8,17 +9,18 @@ namespace Wiber.Benchmarks.Everyday;
 internal static class EverydayRun
 {
     /// <summary>Prints the table, and writes it to the results page if the options name one.</summary>
-    /// <returns>The exit code.</returns>
-    public static async Task<int> RunAsync(
+    /// <returns>Whether a measurement failed, and the rows for the table of the main goals.</returns>
+    public static async Task<(bool HasFailed, string[][] MainGoals)> RunAsync(
         BenchmarkOptions options, string commandLine, bool isNative, CancellationToken cancellationToken)
     {
         var cases = new List<EverydayCase>();
         var notes = new List<string>();
-        foreach (EverydayCase each in EverydayCase.Create(options))
+        EverydayCase[] selected = EverydayCase.Create(options);
+        foreach (EverydayCase each in selected)
         {
-            if ((each.Measured.Obstacle ?? each.Baseline.System.FindObstacle()) is { } obstacle)
+            if ((each.Measured.Obstacle ?? each.Baseline.Obstacle ?? each.Baseline.System.FindObstacle()) is { } obstacle)
             {
-                notes.Add($"The case `{each.Id}` is skipped: {obstacle}.");
+                notes.Add($"The case \"{each.Measured.Name}\" is skipped: {obstacle}.");
                 continue;
             }
 
@@ -32,20 +34,16 @@ internal static class EverydayRun
         {
             Console.WriteLine($"round {round} of {options.Rounds}");
             rounds.Add([]);
-            foreach (CaseSide side in round % 2 == 1 ? sides : Enumerable.Reverse(sides))
+            foreach (CaseSide side in (round % 2 == 1 ? sides : Enumerable.Reverse(sides)).Where(side => !side.RunsOnce))
             {
-                try
-                {
-                    SideResult result = rounds[^1][side] = await MeasureAsync(side, cancellationToken);
-                    Console.WriteLine($"  {side.Name}: {TextTable.Number(result.Value)} {side.Unit}");
-                }
-                catch (Exception error) when (!cancellationToken.IsCancellationRequested)
-                {
-                    // Each client has its own exceptions, and the other sides can still be measured.
-                    hasFailed = true;
-                    notes.Add($"Round {round} of {side.Name} failed: {error.Message.ReplaceLineEndings(" ")}");
-                }
+                await RecordAsync(side, [rounds[^1]]);
             }
+        }
+
+        // These run last, so that the writeback of their files disturbs no other measurement.
+        foreach (CaseSide side in sides.Where(side => side.RunsOnce))
+        {
+            await RecordAsync(side, rounds);
         }
 
         string[] Table(bool hasGoals) =>
@@ -58,7 +56,26 @@ internal static class EverydayRun
             File.WriteAllText(file, EverydayReport.ReplaceSection(page, section));
         }
 
-        return hasFailed ? 1 : 0;
+        return (hasFailed, [.. selected.Where(each => each.IsMain).Select(each => EverydayReport.GoalRow(each, rounds))]);
+
+        async Task RecordAsync(CaseSide side, List<Dictionary<CaseSide, SideResult>> targets)
+        {
+            try
+            {
+                SideResult result = await MeasureAsync(side, cancellationToken);
+                targets.ForEach(round => round[side] = result);
+                Console.WriteLine($"  {side.Name}: {TextTable.Number(result.Value)} {side.Unit}");
+            }
+            catch (Exception error) when (!cancellationToken.IsCancellationRequested)
+            {
+                // Each client has its own exceptions, and the other sides can still be measured.
+                hasFailed = true;
+                notes.Add($"Round {rounds.Count} of {side.Name} failed: {error.Message.ReplaceLineEndings(" ")}");
+                Console.WriteLine($"  {notes[^1]}");
+            }
+
+            Console.Write(string.Concat(PublishFailures.Take().Select(failure => $"    {failure}\n")));
+        }
     }
 
     private static async Task<SideResult> MeasureAsync(CaseSide side, CancellationToken cancellationToken)
@@ -69,7 +86,8 @@ internal static class EverydayRun
             await using IBenchmarkCluster cluster = await side.System.StartAsync(folder.FullName, cancellationToken);
             await cluster.ReviveAsync(cancellationToken);
             double value = await side.MeasureAsync(cluster, cancellationToken);
-            return new SideResult(value, ProcessUsage.PeakResidentBytes(cluster.ServerPids));
+            return new SideResult(
+                value, ProcessUsage.PeakResidentBytes(cluster.ServerPids), ProcessUsage.ProportionalBytes(cluster.ServerPids));
         }
         finally
         {
@@ -78,5 +96,5 @@ internal static class EverydayRun
     }
 }
 
-/// <summary>One measurement of a side, in its unit, and the peak resident memory of the three servers.</summary>
-internal sealed record SideResult(double Value, long PeakBytes);
+/// <summary>One measurement of a side, in its unit, and the peak RSS and final PSS of the three servers.</summary>
+internal sealed record SideResult(double Value, long PeakBytes, long ProportionalBytes);

@@ -27,11 +27,6 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
         $sent / $clock.Elapsed.TotalSeconds
         """;
 
-    private const string Receive = """
-        Receive-WiberMessage $topic -MaxMessages ([long] ($stored / 2)) | Out-Null
-        $stored / (Measure-Command { Receive-WiberMessage $topic -MaxMessages $stored | Out-Null }).TotalSeconds
-        """;
-
     private const string Handle = """
         foreach ($run in @{ Group = 'warm-up'; Time = $warmUp }, @{ Group = 'measured'; Time = $seconds }) {
             $first = Register-WiberHandler $topic { } -Group $run.Group
@@ -54,18 +49,22 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
 
     public static string? Obstacle => Pwsh is null ? "pwsh is not on the PATH, and WIBER_PWSH is not set" : null;
 
-    public Task<double> SendInLoopAsync(WiberCluster cluster, CancellationToken cancellationToken) =>
-        RunAsync(cluster, SendInLoop, stored: 0, cancellationToken);
+    public static string? BaselineObstacle => File.Exists(BaselineModule) ? null : "WIBER_BASELINE_MODULE does not name a Wiber.psd1";
 
-    public Task<double> ReceiveAsync(WiberCluster cluster, CancellationToken cancellationToken) =>
-        RunAsync(cluster, Receive, storedCount, cancellationToken);
+    private static string? BaselineModule => Variable("WIBER_BASELINE_MODULE");
+
+    public Task<double> SendInLoopAsync(WiberCluster cluster, CancellationToken cancellationToken) =>
+        RunAsync(cluster, Module, SendInLoop, stored: 0, cancellationToken);
 
     public Task<double> HandleAsync(WiberCluster cluster, CancellationToken cancellationToken) =>
-        RunAsync(cluster, Handle, storedCount, cancellationToken);
+        RunAsync(cluster, Module, Handle, storedCount, cancellationToken);
+
+    public Task<double> HandleWithBaselineAsync(WiberCluster cluster, CancellationToken cancellationToken) =>
+        RunAsync(cluster, Path.GetFullPath(BaselineModule!), Handle, storedCount, cancellationToken);
 
     private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 
-    private async Task<double> RunAsync(WiberCluster cluster, string script, long stored, CancellationToken cancellationToken)
+    private async Task<double> RunAsync(WiberCluster cluster, string module, string script, long stored, CancellationToken cancellationToken)
     {
         await using (IBenchmarkTopic topic = await cluster.CreateTopicAsync(CaseSide.Topic, cancellationToken))
         {
@@ -88,7 +87,7 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
         var environment = new Dictionary<string, string>
         {
             ["WIBER_CONFIG"] = cluster.Config.FilePath,
-            ["WIBER_MODULE"] = Module,
+            ["WIBER_MODULE"] = module,
             ["POWERSHELL_TELEMETRY_OPTOUT"] = "1",
         };
         return double.Parse(

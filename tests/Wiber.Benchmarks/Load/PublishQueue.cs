@@ -74,7 +74,11 @@ internal sealed class PublishQueue(int outstandingMax, long countMax, TimeSpan d
             await Task.Delay(1, cancellationToken);
         }
 
-        FailedCount += CountOutstanding();
+        if (CountOutstanding() is > 0 and var outstanding)
+        {
+            FailedCount += outstanding;
+            PublishFailures.Record($"no response within {timeout.TotalSeconds} s of the end", outstanding);
+        }
     }
 
     private int CountOutstanding()

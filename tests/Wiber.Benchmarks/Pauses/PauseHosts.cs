@@ -7,7 +7,7 @@ using Wiber.Testing.Networks;
 
 namespace Wiber.Benchmarks.Pauses;
 
-/// <summary>Three hosts, each with its own network namespace and ext4 file system.</summary>
+/// <summary>Three hosts, each with its own network namespace and, for disk faults, its own ext4 file system.</summary>
 internal sealed class PauseHosts : IDisposable
 {
     public const int Count = 3;
@@ -20,7 +20,7 @@ internal sealed class PauseHosts : IDisposable
 
     private readonly List<SmallDisk> _disks = [];
 
-    public PauseHosts()
+    public PauseHosts(bool hasOwnDisks = true)
     {
         lock (NetworkLock)
         {
@@ -30,7 +30,8 @@ internal sealed class PauseHosts : IDisposable
         Folder = Directory.CreateTempSubdirectory("wiber-benchmark-pauses-").FullName;
         try
         {
-            foreach (NodeConfig host in Addresses)
+            Directory.CreateDirectory(Path.Combine(Folder, DataFolder));
+            foreach (NodeConfig host in hasOwnDisks ? Addresses : [])
             {
                 _disks.Add(SmallDisk.Mount(FolderOf(host), DiskMegabytes, SmallDisk.Usual));
             }

@@ -1,4 +1,5 @@
 using Wiber.Benchmarks.Systems;
+using Wiber.Benchmarks.Systems.Wiber;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
@@ -14,19 +15,8 @@ internal sealed class WiberPauseCluster : IPauseCluster
 
     public WiberPauseCluster(PauseHosts hosts, string program)
     {
-        string file = Path.Combine(hosts.Folder, ClusterConfig.DefaultFileName);
-        new ClusterConfig("benchmark", file, PauseHosts.DataFolder, new RaftOptions(), hosts.Addresses)
-        {
-            // The other systems also run without TLS and authentication on these private networks.
-            Security = new SecurityOptions { AllowPlaintext = true },
-        }.Save();
-        var config = ClusterConfig.Load(file);
+        (ClusterConfig config, _nodes) = WiberSystem.Place(hosts, program);
         _clients = [new WiberClient(config, new WiberClientOptions { CallTimeout = TimeSpan.FromMinutes(1) })];
-        _nodes =
-        [
-            .. config.Nodes.Zip(hosts.Place(program), (node, site) => new NodeProcess(
-                config, node, new NodeProcessOptions { ExecutablePath = site.Program, StartTimeout = TimeSpan.FromMinutes(1) })),
-        ];
     }
 
     public IReadOnlyList<int> ServerPids =>

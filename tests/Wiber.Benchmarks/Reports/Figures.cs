@@ -1,5 +1,6 @@
 using Wiber.Benchmarks.Workloads;
 using Wiber.Client.Measuring;
+using Wiber.Testing;
 
 namespace Wiber.Benchmarks.Reports;
 
@@ -32,7 +33,7 @@ internal sealed class Figures
 
     public bool HasFixedRate => _rounds[0].HasFixedRate;
 
-    public TimeSpan MedianTime => Times[Times.Count / 2];
+    public TimeSpan MedianTime => Times.Median();
 
     public double MessagesPerSecond => Median(each => each.MessageCount / each.Duration.TotalSeconds);
 
@@ -43,7 +44,7 @@ internal sealed class Figures
 
     public double? ResidentBytes => MedianOrNull(each => each.Usage?.ResidentBytes);
 
-    public double? IdleBytes => MedianOrNull(each => each.IdleBytes);
+    public double? ProportionalBytes => MedianOrNull(each => each.Usage?.ProportionalBytes);
 
     public double? StoredCount => MedianOrNull(each => each.StoredCount);
 
@@ -56,11 +57,7 @@ internal sealed class Figures
     /// <summary>The rounds, each by itself.</summary>
     public IEnumerable<Figures> Rounds => _rounds.Select(round => new Figures([round]));
 
-    private double Median(Func<Measurement, double> figure)
-    {
-        double[] sorted = [.. _rounds.Select(figure).Order()];
-        return sorted[sorted.Length / 2];
-    }
+    private double Median(Func<Measurement, double> figure) => _rounds.Select(figure).Median();
 
     private long? SumOrNull(Func<Measurement, long?> count) =>
         _rounds.All(each => count(each) is not null) ? _rounds.Sum(count) : null;

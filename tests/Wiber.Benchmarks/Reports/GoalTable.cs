@@ -1,16 +1,13 @@
 namespace Wiber.Benchmarks.Reports;
 
-/// <summary>The table of all goals: what was measured, and whether it is enough.</summary>
+/// <summary>A table of goals: what was measured, and whether it is enough.</summary>
 internal static class GoalTable
 {
-    public static IEnumerable<string> Write(ResultSet results) => TextTable.Align(
-    [
-        ["workload", "metric", "measured", "goal", "met"],
-        .. Goal.All.SelectMany(goal => results.Workloads
-            .Where(goal.IsFor)
-            .Select(workload => Row(goal, workload, goal.Measure(results.Of(workload))))),
-    ],
-    textColumns: 2);
+    public static IEnumerable<string> Write(IEnumerable<string[]> rows) =>
+        TextTable.Align([["workload", "metric", "measured", "goal", "met"], .. rows], textColumns: 2);
+
+    public static IEnumerable<string[]> Rows(IEnumerable<Goal> goals, ResultSet results) => goals.SelectMany(
+        goal => results.Workloads.Where(goal.IsFor).Select(workload => Row(goal, workload, goal.Measure(results.Of(workload)))));
 
     private static string[] Row(Goal goal, WorkloadKey workload, double? measured) =>
     [

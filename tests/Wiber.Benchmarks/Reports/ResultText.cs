@@ -35,19 +35,24 @@ internal static class ResultText
         var rows = sizes.SelectMany(workload =>
         {
             IReadOnlyDictionary<string, Figures> systems = results.Of(workload);
-            return systems.Select(each => new Row(each.Key, workload.PayloadBytes, each.Value, systems.GetValueOrDefault(Reference)));
+            return systems.Select(each => new Row(
+                each.Key,
+                workload.PayloadBytes,
+                each.Value,
+                systems.GetValueOrDefault(
+                    each.Key is SystemNames.WiberDistant or SystemNames.NatsDistant ? SystemNames.WiberDistant : Reference)));
         }).ToArray();
         return rows.Any(row => row.Figures.Times.Count > 0)
             ? TextTable.Align(
             [
-                ["system", "bytes", "median ms", "spread", "worst ms", "count", "idle MB", "lost", $"{Reference} is"],
+                ["system", "bytes", "median ms", "spread", "worst ms", "count", "RSS MB", "PSS MB", "lost", $"{Reference} is"],
                 .. rows.Select(TimesRow),
             ])
             : TextTable.Align(
             [
                 [
                     "system", "bytes", "messages", "msg/s", "spread", "MB/s", "p50 ms", "p50 spread", "p99 ms", "p99 spread", "p999 ms",
-                    "cpu s/M", "flushes/msg", "RSS MB", "counting MB/s", "failed", "lost", $"{Reference} is",
+                    "cpu s/M", "flushes/msg", "RSS MB", "PSS MB", "counting MB/s", "failed", "lost", $"{Reference} is",
                 ],
                 .. rows.Select(RateRow),
             ]);
@@ -61,7 +66,8 @@ internal static class ResultText
         TextTable.Spread(row.Figures.Rounds.Select(round => round.MedianTime.TotalMilliseconds)),
         TextTable.Number(row.Figures.Times[^1].TotalMilliseconds),
         TextTable.Count(row.Figures.Times.Count),
-        TextTable.Number(row.Figures.IdleBytes / Megabyte),
+        TextTable.Number(row.Figures.ResidentBytes / Megabyte),
+        TextTable.Number(row.Figures.ProportionalBytes / Megabyte),
         TextTable.Count(row.Figures.LostCount),
         row.Compare(reference => row.Figures.MedianTime / reference.MedianTime),
     ];
@@ -82,6 +88,7 @@ internal static class ResultText
         TextTable.Number(row.Figures.CpuPerMillion),
         TextTable.Number(row.Figures.FlushesPerMessage),
         TextTable.Number(row.Figures.ResidentBytes / Megabyte),
+        TextTable.Number(row.Figures.ProportionalBytes / Megabyte),
         TextTable.Number(row.Figures.CountedBytesPerSecond / Megabyte),
         TextTable.Count(row.Figures.FailedCount),
         TextTable.Count(row.Figures.LostCount),

@@ -4,6 +4,8 @@ namespace Wiber.Benchmarks.Systems;
 internal static class SystemNames
 {
     public const string Wiber = "wiber";
+    public const string WiberTls = "wiber-tls";
+    public const string WiberDistant = "wiber-2ms";
     public const string WiberHttp = "wiber-http";
     public const string WiberKafka = "wiber-kafka";
     public const string WiberArchive = "wiber-archive";
@@ -11,6 +13,7 @@ internal static class SystemNames
     public const string KafkaMock = "kafka-mock";
     public const string Kafka = "kafka";
     public const string Nats = "nats";
+    public const string NatsDistant = "nats-2ms";
     public const string NatsSync = "nats-sync";
     public const string RabbitMq = "rabbitmq";
     public const string Etcd = "etcd";
@@ -23,5 +26,8 @@ internal static class SystemNames
 
     /// <summary>All systems.</summary>
     public static readonly string[] All =
-        [Wiber, WiberHttp, WiberKafka, WiberArchive, WiberBaseline, KafkaMock, Kafka, Nats, NatsSync, RabbitMq, Etcd];
+    [
+        Wiber, WiberTls, WiberHttp, WiberKafka, WiberArchive, WiberBaseline, KafkaMock, Kafka, Nats, NatsSync, RabbitMq, Etcd,
+        WiberDistant, NatsDistant,
+    ];
 }

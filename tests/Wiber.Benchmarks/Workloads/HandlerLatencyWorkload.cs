@@ -31,7 +31,7 @@ internal sealed class HandlerLatencyWorkload(int payloadBytes, double messagesPe
         try
         {
             // The warm-up includes the time that the consumer needs to join.
-            Measurement warmUp = await MeasureAsync(first: 0, duration / 2);
+            Measurement warmUp = await MeasureAsync(first: 0, duration / 4);
             latencies.Clear();
             return await MeasureAsync(warmUp.MessageCount + warmUp.FailedCount!.Value, duration);
         }

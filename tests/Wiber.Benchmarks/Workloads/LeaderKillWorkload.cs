@@ -6,7 +6,7 @@ using Wiber.Client.Measuring;
 namespace Wiber.Benchmarks.Workloads;
 
 /// <summary>E: kills the leader under a steady load, and waits for the first acknowledgement of a publish that began after it.</summary>
-internal sealed class LeaderKillWorkload(int payloadBytes, int kills) : IWorkload
+internal sealed class LeaderKillWorkload(int payloadBytes, int kills, TimeSpan downtimeMax) : IWorkload
 {
     private const double MessagesPerSecond = 2_000;
 
@@ -47,7 +47,7 @@ internal sealed class LeaderKillWorkload(int payloadBytes, int kills) : IWorkloa
         var times = new List<TimeSpan>();
         try
         {
-            for (int kill = 0; kill < kills; kill++)
+            while (times.Count < kills && times.Sum(time => time.Ticks) < downtimeMax.Ticks)
             {
                 await Task.Delay(Quiet, cancellationToken);
                 int leader = await topic.FindLeaderPidAsync(cancellationToken);

@@ -22,9 +22,6 @@ internal sealed record Measurement
     /// <summary>How long it took each time, of what is done a few times: kills and starts.</summary>
     public IReadOnlyList<TimeSpan> Times { get; init; } = [];
 
-    /// <summary>Memory of the servers before any load.</summary>
-    public long? IdleBytes { get; init; }
-
     /// <summary>Messages that there were to read.</summary>
     public long? StoredCount { get; init; }
 

@@ -5,11 +5,8 @@ using Wiber.Benchmarks.Systems;
 namespace Wiber.Benchmarks.Workloads;
 
 /// <summary>D: reads stored messages with one consumer.</summary>
-internal sealed class ReadBackWorkload(int payloadBytes, long messageCount) : IWorkload
+internal sealed class ReadBackWorkload(int payloadBytes, long messageCount, TimeSpan fillMax) : IWorkload
 {
-    /// <summary>For how long messages are stored at most; a slow system has fewer to read.</summary>
-    public static readonly TimeSpan FillMax = TimeSpan.FromSeconds(30);
-
     private const int OutstandingMax = 4096;
 
     public string Letter => "D";
@@ -21,7 +18,7 @@ internal sealed class ReadBackWorkload(int payloadBytes, long messageCount) : IW
     public async Task<Measurement> RunAsync(
         IBenchmarkCluster cluster, IBenchmarkTopic topic, CancellationToken cancellationToken)
     {
-        var queue = new PublishQueue(OutstandingMax, messageCount, FillMax);
+        var queue = new PublishQueue(OutstandingMax, messageCount, fillMax);
         await topic.FillAsync(queue, payloadBytes, cancellationToken);
         var meter = new UsageMeter(cluster.ServerPids);
         long start = Stopwatch.GetTimestamp();

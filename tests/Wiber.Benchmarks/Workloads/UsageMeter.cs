@@ -1,4 +1,5 @@
 using Wiber.Benchmarks.Machine;
+using Wiber.Testing;
 
 namespace Wiber.Benchmarks.Workloads;
 
@@ -11,5 +12,6 @@ internal sealed class UsageMeter(IReadOnlyList<int> pids)
     public ServerUsage Read() => new(
         ProcessUsage.CpuSeconds(pids) - _cpuSeconds,
         DiskFlushes.Count() - _flushCount,
-        ProcessUsage.ResidentBytes(pids));
+        ProcessUsage.ResidentBytes(pids),
+        ProcessUsage.ProportionalBytes(pids));
 }

@@ -38,15 +38,15 @@ internal static class TransactionCostTrial
         bool isMet = Compare("one plain publish", round => round.PublishMs)
             & Compare($"produce {BulkMessages:N0} messages", round => round.ProduceMs)
             & Compare($"fetch {BulkMessages:N0} messages", round => round.FetchMs);
-        double ratio = Median(current.Select(round => round.RawRatio));
+        double ratio = current.Select(round => round.RawRatio).Median();
         Console.WriteLine(
             $"a transaction of one message, in plain publishes: {ratio:F2} with raw requests (goal: at most {TransactionRatioMax}), "
-            + $"{Median(current.Select(round => round.TransactionMs / round.PublishMs)):F2} with librdkafka");
+            + $"{current.Select(round => round.TransactionMs / round.PublishMs).Median():F2} with librdkafka");
         return isMet && ratio <= TransactionRatioMax ? 0 : 1;
 
         bool Compare(string what, Func<Round, double> select)
         {
-            (double beforeMs, double afterMs) = (Median(earlier.Select(select)), Median(current.Select(select)));
+            (double beforeMs, double afterMs) = (earlier.Select(select).Median(), current.Select(select).Median());
             Console.WriteLine($"{what,-30} {beforeMs,10:F3} {afterMs,9:F3} {afterMs / beforeMs,7:F2}");
             return afterMs <= beforeMs * SlowdownMax;
         }
@@ -63,13 +63,13 @@ internal static class TransactionCostTrial
         using IProducer<Null, byte[]> plain = CreateProducer(bootstrap, lingerMs: 0, transactionalId: null);
         using IProducer<Null, byte[]>? transactional = hasTransactions ? CreateProducer(bootstrap, lingerMs: 0, "cost") : null;
         transactional?.InitTransactions(Timeout);
-        double publishMs = Median(Enumerable.Range(0, Singles).Select(_ => Time(() => Publish(plain))));
-        double transactionMs = transactional is null ? 0 : Median(Enumerable.Range(0, Singles).Select(_ => Time(() =>
+        double publishMs = Enumerable.Range(0, Singles).Select(_ => Time(() => Publish(plain))).Median();
+        double transactionMs = transactional is null ? 0 : Enumerable.Range(0, Singles).Select(_ => Time(() =>
         {
             transactional.BeginTransaction();
             Publish(transactional);
             transactional.CommitTransaction(Timeout);
-        })));
+        })).Median();
         double rawRatio = hasTransactions ? MeasureRawRatio(cluster.Address(await cluster.WaitForLeaderAsync())) : 0;
         return new Round(publishMs, transactionMs, rawRatio, MeasureProduce(bootstrap), MeasureFetch(bootstrap));
     }
@@ -81,7 +81,7 @@ internal static class TransactionCostTrial
         double MeasureMs(byte[]? transactionalId)
         {
             using var producer = new RawProducer(leader, "single"u8, transactionalId);
-            return Median(Enumerable.Range(0, Singles).Select(_ => Time(() => producer.Send(Sample.Value))));
+            return Enumerable.Range(0, Singles).Select(_ => Time(() => producer.Send(Sample.Value))).Median();
         }
     }
 
@@ -133,12 +133,6 @@ internal static class TransactionCostTrial
         long start = Stopwatch.GetTimestamp();
         action();
         return Stopwatch.GetElapsedTime(start).TotalMilliseconds;
-    }
-
-    private static double Median(IEnumerable<double> values)
-    {
-        double[] sorted = [.. values.Order()];
-        return sorted[sorted.Length / 2];
     }
 
     private sealed record Round(double PublishMs, double TransactionMs, double RawRatio, double ProduceMs, double FetchMs);

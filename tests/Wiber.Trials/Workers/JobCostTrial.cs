@@ -30,8 +30,8 @@ internal static class JobCostTrial
             current.Add(await MeasureRateAsync(after, jobs));
         }
 
-        double share = Median(current) / Median(earlier);
-        Console.WriteLine($"empty jobs/s, median of {Rounds}: {Median(earlier):N0} before, {Median(current):N0} after, ratio {share:F2}");
+        double share = current.Median() / earlier.Median();
+        Console.WriteLine($"empty jobs/s, median of {Rounds}: {earlier.Median():N0} before, {current.Median():N0} after, ratio {share:F2}");
 
         await using TestCluster cluster = await StartAsync(after);
         await FillAsync(cluster.Client, "few", Batch);
@@ -118,8 +118,8 @@ internal static class JobCostTrial
                 many.Add(await TimeAsync("many", state, ofMany));
             }
 
-            Console.WriteLine($"{name}: {Median(few):F2} ms with {Batch:N0} waiting, {Median(many):F2} ms with {jobs:N0}");
-            isFlat &= Median(many) <= PageRatioMax * Median(few);
+            Console.WriteLine($"{name}: {few.Median():F2} ms with {Batch:N0} waiting, {many.Median():F2} ms with {jobs:N0}");
+            isFlat &= many.Median() <= PageRatioMax * few.Median();
         }
 
         return isFlat;
@@ -136,6 +136,4 @@ internal static class JobCostTrial
         await cluster.WaitForCatchUpAsync();
         return bytes;
     }
-
-    private static double Median(List<double> values) => values.Order().ElementAt(values.Count / 2);
 }

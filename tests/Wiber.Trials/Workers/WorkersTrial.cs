@@ -186,7 +186,7 @@ internal sealed class WorkersTrial(WorkersOptions options, TestCluster cluster, 
         if (delaysMs.Length > 0)
         {
             Console.WriteLine(
-                $"acknowledgements were observed {delaysMs[delaysMs.Length / 2]} ms (median) after the job's last success");
+                $"acknowledgements were observed {delaysMs.Median()} ms (median) after the job's last success");
         }
     }
 }

@@ -51,7 +51,38 @@ public sealed class GoalTests
 
         Assert.Equal(
             ["C, 1024 bytes", "speed of `wiber` / `nats`", "6.00 x", "at least 6 x", "yes"],
-            Assert.Single(Rows(), row => !row[1].Contains(SystemNames.WiberBaseline, StringComparison.Ordinal)));
+            Assert.Single(Rows(), row => row[1].Contains(SystemNames.Nats, StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData(new[] { 95, 10, 75, 200 }, "0.85 x", "**no**")]
+    [InlineData(new[] { 95, 10, 200 }, "0.95 x", "yes")]
+    public void The_median_of_an_even_number_of_rounds_is_the_mean_of_the_middle_two(int[] rounds, string measured, string met)
+    {
+        Array.ForEach(rounds, messages => AddSpeed("A", SystemNames.Wiber, messages));
+        AddSpeed("A", SystemNames.Floor, 100);
+
+        Assert.Equal([measured, "at least 0.9 x", met], Rows(Goal.Main)[0][2..]);
+    }
+
+    [Fact]
+    public void Failover_must_be_no_slower_than_that_of_the_baseline()
+    {
+        var key = new WorkloadKey("E", 256, "");
+        _results.Add(key, SystemNames.Wiber, new Measurement { Times = [TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5)] });
+        _results.Add(key, SystemNames.WiberBaseline, new Measurement { Times = [TimeSpan.FromSeconds(4)] });
+
+        Assert.Equal(["0.75 x", "at most 1 x", "yes"], Assert.Single(Rows(Goal.Main))[2..]);
+    }
+
+    [Fact]
+    public void Memory_is_judged_by_RSS_and_by_PSS()
+    {
+        var key = new WorkloadKey("F", 0, "");
+        _results.Add(key, SystemNames.Wiber, new Measurement { Usage = new(0, 0, ResidentBytes: 120, ProportionalBytes: 45) });
+        _results.Add(key, SystemNames.Nats, new Measurement { Usage = new(0, 0, ResidentBytes: 40, ProportionalBytes: 30) });
+
+        Assert.Equal(["3.00 x **no**", "1.50 x yes", "- -", "- -"], Rows(Goal.Main).Select(row => $"{row[2]} {row[4]}"));
     }
 
     private void AddSpeed(string workload, string system, int messages, int payloadBytes = 256) => _results.Add(
@@ -60,6 +91,9 @@ public sealed class GoalTests
         new Measurement { MessageCount = messages, Duration = TimeSpan.FromSeconds(1) });
 
     /// <summary>The cells of the table without its heading.</summary>
-    private string[][] Rows() =>
-        [.. GoalTable.Write(_results).Skip(2).Select(line => line.Trim('|').Split('|').Select(cell => cell.Trim()).ToArray())];
+    private string[][] Rows(IEnumerable<Goal>? goals = null) =>
+    [
+        .. GoalTable.Write(GoalTable.Rows(goals ?? Goal.Others, _results)).Skip(2)
+            .Select(line => line.Trim('|').Split('|').Select(cell => cell.Trim()).ToArray()),
+    ];
 }

@@ -25,9 +25,9 @@ internal sealed class KafkaTopic(string bootstrap, string name, Func<Cancellatio
             await _single.ProduceAsync(name, new Message<Null, byte[]> { Value = payload.ToArray() }, cancellationToken);
             return true;
         }
-        catch (ProduceException<Null, byte[]>)
+        catch (ProduceException<Null, byte[]> error)
         {
-            // Not acknowledged; whoever measures counts it.
+            PublishFailures.Record(error.Error.Reason);
             return false;
         }
     }
@@ -46,6 +46,7 @@ internal sealed class KafkaTopic(string bootstrap, string name, Func<Cancellatio
                 {
                     if (report.Error.IsError)
                     {
+                        PublishFailures.Record(report.Error.Reason);
                         queue.Fail(sent, 1);
                     }
                     else

@@ -6,7 +6,7 @@ namespace Wiber.Benchmarks.Systems.Nats;
 
 /// <summary>NATS JetStream: three servers, a stream with three replicas in files.</summary>
 /// <param name="isSynced">Sync every write to disk before it is acknowledged; servers before 2.10 cannot.</param>
-internal sealed partial class NatsSystem(bool isSynced) : IPauseSystem
+internal sealed partial class NatsSystem(bool isSynced) : IPauseSystem, IHostedSystem
 {
     /// <summary>Environment variable that names the server's program.</summary>
     public const string PathVariable = "NATS_SERVER";
@@ -39,6 +39,9 @@ internal sealed partial class NatsSystem(bool isSynced) : IPauseSystem
         NatsCluster cluster = await StartAsync(hosts.PlaceInSessions(_program), cancellationToken);
         return new OtherPauseCluster(cluster, server => new NatsTopic(cluster, IPauseCluster.Topic, server));
     }
+
+    public async Task<IBenchmarkCluster> StartOnHostsAsync(PauseHosts hosts, CancellationToken cancellationToken) =>
+        await StartAsync(hosts.PlaceInSessions(_program), cancellationToken);
 
     private async Task<NatsCluster> StartAsync(ServerSite[] sites, CancellationToken cancellationToken)
     {

@@ -136,11 +136,17 @@ internal sealed class NatsTopic : IBenchmarkTopic, IConsumedTopic
         {
             NatsResult<PubAckResponse> answer =
                 await jetStream.TryPublishAsync(_subject, payload, cancellationToken: cancellationToken);
-            return answer.Success && answer.Value.IsSuccess();
+            if (answer.Success && answer.Value.IsSuccess())
+            {
+                return true;
+            }
+
+            PublishFailures.Record(answer.Success ? $"{answer.Value.Error?.Description}" : answer.Error.Message);
+            return false;
         }
-        catch (TimeoutException)
+        catch (TimeoutException error)
         {
-            // It could not even be sent; whoever measures counts it.
+            PublishFailures.Record(error.Message);
             return false;
         }
     }

@@ -1,3 +1,4 @@
+using Wiber.Benchmarks.Load;
 using Wiber.Client;
 using Wiber.Client.Api;
 
@@ -14,9 +15,9 @@ internal sealed class ClientPublisher(WiberClient client, string topic) : IMessa
                 topic, new OutgoingMessage { Payload = payload }, Acks.Quorum, cancellationToken: cancellationToken);
             return true;
         }
-        catch (WiberApiException)
+        catch (WiberApiException error)
         {
-            // Whoever measures counts it.
+            PublishFailures.Record($"{error.Code}: {error.Message}");
             return false;
         }
     }

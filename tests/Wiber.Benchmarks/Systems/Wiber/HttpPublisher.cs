@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
+using Wiber.Benchmarks.Load;
 
 namespace Wiber.Benchmarks.Systems.Wiber;
 
@@ -18,10 +19,16 @@ internal sealed class HttpPublisher(Uri leader, string topic) : IMessagePublishe
                 : await PublishConnection.OpenAsync(leader, topic, cancellationToken);
             bool isAcknowledged = await connection.PublishAsync(payload, cancellationToken);
             _idle.Add(connection);
+            if (!isAcknowledged)
+            {
+                PublishFailures.Record("the response has an error status");
+            }
+
             return isAcknowledged;
         }
         catch (Exception error) when (error is SocketException or IOException)
         {
+            PublishFailures.Record(error.Message);
             connection?.Dispose();
             return false;
         }

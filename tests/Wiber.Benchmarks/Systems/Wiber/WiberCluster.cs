@@ -13,6 +13,8 @@ namespace Wiber.Benchmarks.Systems.Wiber;
 /// <param name="way">How messages come to them.</param>
 internal sealed class WiberCluster(ClusterConfig config, NodeProcessOptions options, WiberWay way) : IBenchmarkCluster
 {
+    public const string LoginFile = "login.token";
+
     private readonly NodeProcess[] _nodes = [.. config.Nodes.Select(node => new NodeProcess(config, node, options))];
     private readonly WiberClient _client = new(config);
 
@@ -36,6 +38,13 @@ internal sealed class WiberCluster(ClusterConfig config, NodeProcessOptions opti
         return new WiberTopic(this, client, publisher, leader, name) { ArchivesAfterFill = way == WiberWay.Archive };
     }
 
+    /// <summary>Creates a client that knows only one node.</summary>
+    public WiberClient CreateClient(Uri node) => new([node], new WiberClientOptions
+    {
+        CertificateAuthority = config.Tls?.Authority,
+        Token = config.Tls is null ? null : File.ReadAllText(Path.Combine(Path.GetDirectoryName(config.FilePath)!, LoginFile)),
+    });
+
     /// <summary>Starts the nodes that do not run.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -49,6 +58,11 @@ internal sealed class WiberCluster(ClusterConfig config, NodeProcessOptions opti
     public async Task ReviveAsync(CancellationToken cancellationToken)
     {
         await StartAsync(cancellationToken);
+        await WaitForReplicasAsync(cancellationToken);
+    }
+
+    public async Task WaitForReplicasAsync(CancellationToken cancellationToken)
+    {
         long committed = (await _client.GetClusterStatusAsync(cancellationToken)).Nodes.Max(node => node.CommitIndex) ?? 0;
         await Deadline.WaitUntilAsync(
             async () =>
@@ -58,7 +72,7 @@ internal sealed class WiberCluster(ClusterConfig config, NodeProcessOptions opti
                     && status.Nodes.Count(node => node.CommitIndex >= committed) == config.Nodes.Count
                     && await AreConnectedAsync(cancellationToken);
             },
-            "the killed node to catch up and to be connected to all others",
+            "every node to catch up and to be connected to all others",
             cancellationToken);
     }
 

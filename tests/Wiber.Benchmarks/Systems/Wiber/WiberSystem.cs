@@ -10,7 +10,7 @@ namespace Wiber.Benchmarks.Systems.Wiber;
 /// <summary>Wiber: three nodes with default settings.</summary>
 /// <param name="way">How messages come to them.</param>
 /// <param name="program">The node executable, or null for that of this build.</param>
-internal sealed class WiberSystem(WiberWay way, string? program = null) : IPauseSystem
+internal sealed class WiberSystem(WiberWay way, string? program = null) : IPauseSystem, IHostedSystem
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
 
@@ -27,7 +27,7 @@ internal sealed class WiberSystem(WiberWay way, string? program = null) : IPause
         WiberWay.Http => SystemNames.WiberHttp,
         WiberWay.Kafka => SystemNames.WiberKafka,
         WiberWay.Archive => SystemNames.WiberArchive,
-        _ => SystemNames.Wiber,
+        _ => IsSecure ? SystemNames.WiberTls : SystemNames.Wiber,
     };
 
     public string Description => way switch
@@ -35,6 +35,7 @@ internal sealed class WiberSystem(WiberWay way, string? program = null) : IPause
         WiberWay.Http => "the same nodes; one JSON POST per message, one connection per producer",
         WiberWay.Kafka => "the same nodes through `Confluent.Kafka` with its defaults; no linger in A and B",
         WiberWay.Archive => "the same nodes and client as wiber, after all messages have moved to the archive",
+        _ when IsSecure => "the same as wiber, with TLS on all connections and a token. The other systems have neither",
         _ => $"{(IsNative ? "native" : "portable")} nodes. Acknowledged when synced to disk on a majority (group commit). "
             + "A and B: `WiberClient.PublishAsync`, one client for all producers. C: batches of up to 1,024 messages, four in flight. "
             + "D: `FetchBatchesAsync`. E: `TopicPublisher`, one request in flight. "
@@ -46,7 +47,7 @@ internal sealed class WiberSystem(WiberWay way, string? program = null) : IPause
         WiberWay.Http => workload is "A" or "B",
         WiberWay.Kafka => workload is "A" or "B" or "C" or "D",
         WiberWay.Archive => workload is "D",
-        _ => true,
+        _ => !IsSecure || workload is "A" or "B" or "C" or "F" or "J",
     };
 
     public string? FindObstacle() => null;
@@ -75,6 +76,38 @@ internal sealed class WiberSystem(WiberWay way, string? program = null) : IPause
     public Task<IPauseCluster> StartAsync(PauseHosts hosts, CancellationToken cancellationToken) =>
         Task.FromResult<IPauseCluster>(new WiberPauseCluster(hosts, _program));
 
+    public async Task<IBenchmarkCluster> StartOnHostsAsync(PauseHosts hosts, CancellationToken cancellationToken)
+    {
+        (ClusterConfig config, NodeProcess[] nodes) = Place(hosts, _program);
+        var cluster = new WiberCluster(config, new NodeProcessOptions(), way);
+        try
+        {
+            await Task.WhenAll(nodes.Select(node => node.StartAsync(cancellationToken)));
+            await cluster.WaitForReplicasAsync(cancellationToken);
+            return cluster;
+        }
+        catch
+        {
+            await cluster.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Writes the configuration of a cluster with one node on each host. No node runs yet.</summary>
+    public static (ClusterConfig Config, NodeProcess[] Nodes) Place(PauseHosts hosts, string program)
+    {
+        string file = Path.Combine(hosts.Folder, ClusterConfig.DefaultFileName);
+        new ClusterConfig("benchmark", file, PauseHosts.DataFolder, new RaftOptions(), hosts.Addresses)
+        {
+            // The other systems also run without TLS and authentication on these private networks.
+            Security = new SecurityOptions { AllowPlaintext = true },
+        }.Save();
+        var config = ClusterConfig.Load(file);
+        IEnumerable<NodeProcess> nodes = config.Nodes.Zip(hosts.Place(program), (node, site) => new NodeProcess(
+            config, node, new NodeProcessOptions { ExecutablePath = site.Program, StartTimeout = StartTimeout }));
+        return (config, [.. nodes]);
+    }
+
     /// <summary>Writes certificates, a token file and the login that clients of the configuration use.</summary>
     private static ClusterConfig Secure(ClusterConfig config, string folder)
     {
@@ -86,7 +119,7 @@ internal sealed class WiberSystem(WiberWay way, string? program = null) : IPause
 
         string tokens = Path.Combine(folder, "tokens");
         byte[] login = Encoding.ASCII.GetBytes(TokenFile.Add(tokens, "benchmark", ApiRole.Admin));
-        DurableFile.Create(Path.Combine(folder, "login.token"), login, isSecret: true);
+        DurableFile.Create(Path.Combine(folder, WiberCluster.LoginFile), login, isSecret: true);
         return new ClusterConfig(config.Name, config.FilePath, config.DataDirectory, config.Raft, config.Nodes)
         {
             Tls = new TlsOptions { Authority = maker.AuthorityPath },

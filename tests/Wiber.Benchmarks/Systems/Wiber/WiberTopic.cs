@@ -38,9 +38,9 @@ internal sealed class WiberTopic(
             await _steadily.PublishAsync(new OutgoingMessage { Payload = payload }, cancellationToken);
             return true;
         }
-        catch (WiberApiException)
+        catch (WiberApiException error)
         {
-            // Not acknowledged in time; whoever measures counts it.
+            PublishFailures.Record($"{error.Code}: {error.Message}");
             return false;
         }
     }
@@ -89,7 +89,7 @@ internal sealed class WiberTopic(
 
     private async Task HandleAsync(GroupConsumerOptions options, Func<ReadOnlyMemory<byte>, Task> handle, CancellationToken stop)
     {
-        using var own = new WiberClient([leader]);
+        using WiberClient own = cluster.CreateClient(leader);
         await using GroupConsumer worker = await GroupConsumer.JoinAsync(own, name, options, stop);
         try
         {
@@ -103,7 +103,7 @@ internal sealed class WiberTopic(
 
     public async Task<long> CountWaitingAsync(CancellationToken cancellationToken)
     {
-        using var ofLeader = new WiberClient([leader]);
+        using WiberClient ofLeader = cluster.CreateClient(leader);
         return (await ofLeader.GetGroupAsync(name, cancellationToken)).Lag;
     }
 
@@ -134,8 +134,9 @@ internal sealed class WiberTopic(
                     name, 0, new ArraySegment<OutgoingMessage>(messages, 0, run.Count), Acks.Quorum, cancellationToken);
                 queue.Acknowledge(run.First, run.Count);
             }
-            catch (WiberApiException)
+            catch (WiberApiException error)
             {
+                PublishFailures.Record($"{error.Code}: {error.Message}", run.Count);
                 queue.Fail(run.First, run.Count);
             }
         }

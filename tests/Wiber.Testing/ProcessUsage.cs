@@ -1,9 +1,9 @@
 using System.Globalization;
 
-namespace Wiber.Benchmarks.Machine;
+namespace Wiber.Testing;
 
 /// <summary>What processes have used of the machine, as <c>/proc</c> tells (proc(5)).</summary>
-internal static class ProcessUsage
+public static class ProcessUsage
 {
     /// <summary>The kernel gives times in these to all programs, whatever its own clock.</summary>
     private const double TicksPerSecond = 100;
@@ -21,14 +21,17 @@ internal static class ProcessUsage
     });
 
     /// <summary>Bytes of memory of processes together (resident set size).</summary>
-    public static long ResidentBytes(IEnumerable<int> pids) => SumBytes(pids, "VmRSS:");
+    public static long ResidentBytes(IEnumerable<int> pids) => SumBytes(pids, "status", "VmRSS:");
 
     /// <summary>The sum of each process's highest resident set size.</summary>
-    public static long PeakResidentBytes(IEnumerable<int> pids) => SumBytes(pids, "VmHWM:");
+    public static long PeakResidentBytes(IEnumerable<int> pids) => SumBytes(pids, "status", "VmHWM:");
 
-    private static long SumBytes(IEnumerable<int> pids, string field) => pids.Sum(pid =>
+    /// <summary>The sum of the proportional set sizes (PSS), in which a shared page is divided among the processes that map it.</summary>
+    public static long ProportionalBytes(IEnumerable<int> pids) => SumBytes(pids, "smaps_rollup", "Pss:");
+
+    private static long SumBytes(IEnumerable<int> pids, string file, string field) => pids.Sum(pid =>
     {
-        string? line = ReadLines($"/proc/{pid}/status").FirstOrDefault(line => line.StartsWith(field, StringComparison.Ordinal));
+        string? line = ReadLines($"/proc/{pid}/{file}").FirstOrDefault(line => line.StartsWith(field, StringComparison.Ordinal));
         return line is null ? 0 : 1024 * long.Parse(line.Split(' ')[^2], CultureInfo.InvariantCulture);
     });
 
@@ -47,7 +50,7 @@ internal static class ProcessUsage
         {
             return File.ReadAllLines(path);
         }
-        catch (IOException)
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
             // No such process, or it ended during the read, which is ESRCH.
             return [];
