@@ -23,6 +23,8 @@ public static class EnduranceChecker
             new("no message early", [.. delivery.FindEarly()]),
             new("no job skipped", [.. delivery.FindSkippedJobs()]),
             new("no aborted read or lost commit", [.. delivery.FindBrokenTransactions()]),
+            new("no occurrence missed or doubled", [.. ScheduleChecker.FindMissedOrDoubled(history)]),
+            new("quotas hold", [.. QuotaChecker.FindViolations(history)]),
             new("no pause over 5 s", [.. new PauseChecker(history).FindLong()]),
             new("doctor misses no fault for 10 s", [.. doctor.FindMissed()]),
             new("doctor raises no false alarm", [.. doctor.FindFalseAlarms()]),

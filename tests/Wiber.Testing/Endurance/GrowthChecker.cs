@@ -6,16 +6,23 @@ public sealed class GrowthChecker(EnduranceHistory history)
     /// <summary>The topic without retention, which may make the disk grow.</summary>
     public const string KeptTopic = "shop.kept";
 
+    /// <summary>The host whose node is not restarted after the first round of events.</summary>
+    public const string LongLivedHost = "host1";
+
     /// <summary>In a shorter run, retention has not reached a steady state within the first third.</summary>
     public static readonly TimeSpan ShortestRun = TimeSpan.FromMinutes(12);
 
     private const long MiB = 1 << 20;
     private const long BytesPerKeptMessage = 400;
     private const double GrowthMax = 1.25;
+    private const double CreepMax = 1.03;
+
+    /// <summary>In a shorter run, a node is still warming up in the second third.</summary>
+    private static readonly TimeSpan ShortestRunForCreep = TimeSpan.FromMinutes(50);
 
     public bool JudgesGrowth => history.EndedMs - history.BeganMs >= ShortestRun.TotalMilliseconds;
 
-    public IEnumerable<string> FindInMemory() => Find(Observed.Memory, ceiling: 1024 * MiB, noise: 32 * MiB);
+    public IEnumerable<string> FindInMemory() => Find(Observed.Memory, ceiling: 1024 * MiB, noise: 32 * MiB).Concat(FindCreep());
 
     public IEnumerable<string> FindInFiles() => Find(Observed.Files, ceiling: 1_000, noise: 20);
 
@@ -23,6 +30,26 @@ public sealed class GrowthChecker(EnduranceHistory history)
     {
         long kept = history.AckedIn(KeptTopic).Count * BytesPerKeptMessage;
         return Find(Observed.Disk, ceiling: (64 * MiB) + kept, noise: (4 * MiB) + kept);
+    }
+
+    /// <summary>Returns the samples of <see cref="LongLivedHost"/> in MiB, for each third of the run that has any.</summary>
+    public double[][] SplitIntoThirds(Observed kind) =>
+    [
+        .. history[kind].Where(sample => sample.Client == LongLivedHost)
+            .GroupBy(sample => 3 * (sample.Ms - history.BeganMs) / (history.EndedMs - history.BeganMs + 1))
+            .OrderBy(third => third.Key)
+            .Select(third => third.Select(sample => (double)sample.Number / MiB).ToArray()),
+    ];
+
+    /// <summary>Peaks vary too much to show a slow leak, but medians do not.</summary>
+    private IEnumerable<string> FindCreep()
+    {
+        if (history.EndedMs - history.BeganMs >= ShortestRunForCreep.TotalMilliseconds
+            && Array.ConvertAll(SplitIntoThirds(Observed.Memory), third => third.Median()) is [var first, var second, var last]
+            && last > CreepMax * Math.Max(first, second))
+        {
+            yield return $"{LongLivedHost} keeps growing: its medians by thirds are {first:0.0}, {second:0.0} and {last:0.0} MiB";
+        }
     }
 
     private IEnumerable<string> Find(Observed kind, long ceiling, long noise)

@@ -50,11 +50,32 @@ public enum Observed
     /// <summary>One run of doctor; see <see cref="Endurance.Diagnosis"/>.</summary>
     Diagnosis,
 
+    /// <summary>The schedule, which runs every second, was active at the Unix time in the number.</summary>
+    Scheduled,
+
+    /// <summary>A reader received the schedule's message for the Unix time in the number.</summary>
+    Occurrence,
+
+    /// <summary>The team in the client field may store the bytes in the number, and keeps trying to store more.</summary>
+    StorageQuota,
+
+    /// <summary>The team in the client field may publish the bytes in the number per second, and keeps trying to publish more.</summary>
+    RateQuota,
+
+    /// <summary>A team with a quota published the bytes in the number.</summary>
+    Admitted,
+
+    /// <summary>A publish failed with <c>quota_exceeded</c>.</summary>
+    Rejected,
+
     /// <summary>An event failed, or a process exited by itself.</summary>
     Problem,
 
     /// <summary>The number is a process's resident memory in bytes.</summary>
     Memory,
+
+    /// <summary>The number is a node's proportional set size in bytes.</summary>
+    ProportionalMemory,
 
     /// <summary>The number is a process's count of open files and sockets.</summary>
     Files,

@@ -50,6 +50,8 @@ internal sealed class ClientFleet(Hosts hosts, EnduranceCluster cluster, Recorde
             cluster.AdminAsync(
                 "topics", "create", TransferWorker.Ledger, "--partitions", $"{TransferWorker.LedgerPartitions}",
                 "--retention-age", "2m"),
+            CreateScheduleAsync(),
+            Task.WhenAll(GreedyTeam.All.Select(team => team.CreateAsync(hosts, cluster))),
             _target.StartAsync());
         recorder.Write(Observed.Compacted, Load.Compacted.Topic, 0);
         Expect(Load.Compacted.Reader, Load.Compacted.Topic, Roles.Reader);
@@ -92,6 +94,7 @@ internal sealed class ClientFleet(Hosts hosts, EnduranceCluster cluster, Recorde
     /// <summary>Stops the producers, and waits until all their messages are acknowledged.</summary>
     public async Task StopProducersAsync()
     {
+        RecordScheduled();
         _signals.Signal(ClientProgram.Stop);
         foreach (string producer in Producers.Append(KafkaClients.Teller))
         {
@@ -122,6 +125,16 @@ internal sealed class ClientFleet(Hosts hosts, EnduranceCluster cluster, Recorde
             Expect(load.Producer, load.Topic, Roles.Producer);
         }
     }
+
+    private async Task CreateScheduleAsync()
+    {
+        await cluster.AdminAsync("topics", "create", DotnetClients.Ticks, "--retention-age", "5m");
+        await cluster.AdminAsync("schedule", "create", "ticks", "* * * * * *", DotnetClients.Ticks, "tick", "--missed", "all");
+        RecordScheduled();
+    }
+
+    /// <summary>Records the second after the next, because cluster time may be slightly ahead of this clock.</summary>
+    private void RecordScheduled() => recorder.Write(Observed.Scheduled, DotnetClients.Ticks, DateTimeOffset.UtcNow.ToUnixTimeSeconds() + 2);
 
     private long ProgressOf(string client) => Recorder.ProgressOf(hosts.Folder, client);
 

@@ -19,7 +19,7 @@ internal sealed class EnduranceCluster(Hosts hosts, Recorder recorder) : IAsyncD
     /// <summary>Small segments, so that the archive and compaction work all the time.</summary>
     public const string LogSettings = "\n[log]\nsegment_bytes = 1048576\n";
 
-    private const int ClusterVersion = 3;
+    private const int ClusterVersion = 5;
 
     private HttpClient? _http;
     private int _lastId;
@@ -63,15 +63,20 @@ internal sealed class EnduranceCluster(Hosts hosts, Recorder recorder) : IAsyncD
         await WaitUntilHealthyAsync();
     }
 
-    /// <summary>Waits for the features of this build, and gives the team a token for its own topics and groups.</summary>
-    public async Task CreateTeamTokenAsync()
-    {
-        await hosts.WaitAsync(async () => (await GetStatusesAsync()).All(status => status?.ClusterVersion >= ClusterVersion)
+    /// <summary>Waits until all nodes offer the features of this build.</summary>
+    public Task WaitForVersionAsync() => hosts.WaitAsync(
+        async () => (await GetStatusesAsync()).All(status => status?.ClusterVersion >= ClusterVersion)
             ? null
             : "the cluster version was not raised");
+
+    /// <summary>Gives the team a token for its own topics and groups, with quotas that it reaches only if their accounting leaks.</summary>
+    public async Task CreateTeamTokenAsync()
+    {
+        await WaitForVersionAsync();
         WriteLogin(await AdminAsync(
             "token", "create", "shop", "--role", "write", "--topic", "shop.*", "--topic", "orders", "--topic", "ledger",
             "--group", "shop-*", "--group", "kafka-*", "--group", "bank", "--transactional-id", "teller-*"));
+        await AdminAsync("quotas", "set", "shop", "--connections", "500", "--stored-bytes", "256M", "--publish-rate", "10M");
     }
 
     /// <summary>Adds a node on the spare host, and removes <paramref name="old"/>, whose host becomes the spare.</summary>

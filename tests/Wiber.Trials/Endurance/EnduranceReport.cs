@@ -1,3 +1,4 @@
+using Wiber.Testing;
 using Wiber.Testing.Endurance;
 
 namespace Wiber.Trials.Endurance;
@@ -21,19 +22,25 @@ internal static class EnduranceReport
                 ? $"{longest.Ms:N0} ms, {longest.Client} until {(longest.EndMs - history.BeganMs) / 1000} s, after "
                     + history[Observed.Event].LastOrDefault(each => each.Ms < longest.EndMs - (longest.Ms / 2)).Text
                 : "none";
+        var growth = new GrowthChecker(history);
+        string Thirds(Observed kind) =>
+            string.Join(", ", growth.SplitIntoThirds(kind).Select(third => $"{third.Median():0.0} ({third.Max():0.0})"));
         int transactions = history[Observed.Transaction].DistinctBy(each => each.Number).Count();
         long doctorDelayMs = new DoctorChecker(history).LongestDelayMs;
         long[] outages =
             [.. history[Observed.Outage].Where(each => each.Client == Observation.Any).Select(each => each.Number - each.Ms)];
         Console.WriteLine($"""
             {Count(Observed.Event)} events; {Count(Observed.Acked):N0} messages acknowledged, {Count(Observed.Read):N0} read
-            {Count(Observed.Done):N0} jobs run; {transactions:N0} transactions
+            {Count(Observed.Done):N0} jobs run; {transactions:N0} transactions; {Count(Observed.Occurrence):N0} occurrences of the schedule
+            teams at their quotas: {Count(Observed.Admitted):N0} messages admitted, {Count(Observed.Rejected):N0} rejected
+            RSS of {GrowthChecker.LongLivedHost} by thirds, median (peak): {Thirds(Observed.Memory)} MiB
+            PSS of {GrowthChecker.LongLivedHost} by thirds, median (peak): {Thirds(Observed.ProportionalMemory)} MiB
             longest pause: {Longest(ofKafka: false)}; of Kafka clients: {Longest(ofKafka: true)}
             excused for all clients: {outages.Sum() / 1000:N0} s in {outages.Length} outages and stalls of the machine
             doctor: {Count(Observed.Diagnosis)} runs, {Count(Observed.Fault)} faults, none unreported for over {doctorDelayMs:N0} ms
             plot: {plot}
             """);
-        if (!new GrowthChecker(history).JudgesGrowth)
+        if (!growth.JudgesGrowth)
         {
             Console.WriteLine($"skipped: the check for growth, which needs {GrowthChecker.ShortestRun.TotalMinutes} minutes");
         }

@@ -138,9 +138,10 @@ internal sealed class EnduranceTrial(EnduranceOptions options, Hosts hosts, Reco
             await hosts.WaitAsync(async () =>
             {
                 await hosts.DelayAsync(TimeSpan.FromSeconds(2));
-                var checker = new DeliveryChecker(new EnduranceHistory(Observation.Load(Recorder.FolderIn(hosts.Folder))));
+                var history = new EnduranceHistory(Observation.Load(Recorder.FolderIn(hosts.Folder)));
+                var checker = new DeliveryChecker(history);
                 return checker.FindLost().Concat(checker.FindSkippedJobs()).Concat(checker.FindBrokenTransactions())
-                    .FirstOrDefault();
+                    .Concat(ScheduleChecker.FindMissedOrDoubled(history)).FirstOrDefault();
             });
         }
         catch (TimeoutException)

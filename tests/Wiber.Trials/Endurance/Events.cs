@@ -24,6 +24,7 @@ internal sealed class Events(Hosts hosts, EnduranceCluster cluster, ClientFleet 
             await clients.WaitUntilResumedAsync();
         }
 
+        await cluster.WaitForVersionAsync();
         recorder.WriteSince(from, Observed.Disturbed, Observation.Any, "Version");
     }
 

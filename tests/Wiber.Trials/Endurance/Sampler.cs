@@ -1,4 +1,5 @@
 using System.Globalization;
+using Wiber.Testing;
 using Wiber.Testing.Endurance;
 
 namespace Wiber.Trials.Endurance;
@@ -52,6 +53,10 @@ internal sealed class Sampler : IDisposable
                 string name = $"host{member.Host[1..]}";
                 Write(Observed.Disk, name, member.UsedBytes);
                 SampleProcess(name, member.Pid);
+                if (name == GrowthChecker.LongLivedHost && member.Pid is { } node)
+                {
+                    Write(Observed.ProportionalMemory, name, ProcessUsage.ProportionalBytes([node]));
+                }
             }
 
             foreach ((string name, int? pid) in clients.Processes)

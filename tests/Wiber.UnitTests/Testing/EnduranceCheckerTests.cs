@@ -28,6 +28,14 @@ public sealed class EnduranceCheckerTests
         "1102 Read auditor ledger 2 0 2 2 0 0 -5",
         "1102 Read auditor ledger 2 0 3 2 0 0 5",
         "1200 Committed teller orders 1 -1 -1 ",
+        "0 Scheduled trial ticks 71 -1 -1 ",
+        "0 Scheduled trial ticks 73 -1 -1 ",
+        "0 Occurrence clock ticks 71 -1 -1 ",
+        "0 Occurrence clock ticks 72 -1 -1 ",
+        "0 Occurrence clock ticks 73 -1 -1 ",
+        "0 StorageQuota hoarder h 100 -1 -1 ",
+        "0 Admitted hoarder h 100 -1 -1 ",
+        "0 Rejected hoarder h 100 -1 -1 ",
         "0 Diagnosis doctor * 10 1 1 ",
         "500 Disturbed n2 * 900 -1 -1 Node Margin",
         "500 Fault n2 * 800 -1 -1 Down",
@@ -50,6 +58,12 @@ public sealed class EnduranceCheckerTests
     [InlineData("Read auditor", "no aborted read or lost commit")]
     [InlineData("0 0 -5", "no aborted read or lost commit")]
     [InlineData("Committed teller", "no aborted read or lost commit")]
+    [InlineData("clock ticks 71", "no occurrence missed or doubled")]
+    [InlineData("clock ticks 72", "no occurrence missed or doubled")]
+    [InlineData("clock ticks 73", "no occurrence missed or doubled")]
+    [InlineData("Scheduled", "no occurrence missed or doubled")]
+    [InlineData("Rejected", "quotas hold")]
+    [InlineData("Admitted", "quotas hold")]
     [InlineData("Memory", "memory bounded")]
     [InlineData("600 Diagnosis", "doctor misses no fault for 10 s")]
     [InlineData("Fault", "doctor misses no fault for 10 s")]
@@ -74,6 +88,11 @@ public sealed class EnduranceCheckerTests
     [InlineData("1050 Scanned backup t 0 -1 -1 ", "no message lost")]
     [InlineData("0 Expected idle u 0 -1 -1 producer", "every event and process ran")]
     [InlineData("1300 Problem trial * 0 -1 -1 n2 stopped by itself", "every event and process ran")]
+    [InlineData("1300 Occurrence clock ticks 72 -1 -1 ", "no occurrence missed or doubled")]
+    [InlineData("1300 Occurrence clock ticks 74 -1 -1 ", null)]
+    [InlineData("1300 Admitted hoarder h 201 -1 -1 ", "quotas hold")]
+    [InlineData("0 RateQuota hoarder h 20 -1 -1 ", "quotas hold")]
+    [InlineData("0 RateQuota hoarder h 30 -1 -1 ", null)]
     [InlineData("1300 Files host1 * 1001 -1 -1 ", "open files bounded")]
     [InlineData("1300 Done group t 0 0 0 a=00", null)]
     [InlineData("900 Scanned backup t 0 -1 -1 ", null)]
@@ -183,6 +202,16 @@ public sealed class EnduranceCheckerTests
     public void A_new_disk_may_grow_to_the_size_of_the_others(long last, string? check)
     {
         _lines.AddRange([$"0 Disk host4 * {MiB} -1 -1 ", $"7200000 Disk host4 * {last} -1 -1 "]);
+
+        AssertFailed(check);
+    }
+
+    [Theory]
+    [InlineData(117, null)]
+    [InlineData(121, "memory flat")]
+    public void The_memory_of_the_long_lived_node_must_level_off(long last, string? check)
+    {
+        _lines.AddRange([$"3600000 Memory host1 * {116 * MiB} -1 -1 ", $"7200000 Memory host1 * {last * MiB} -1 -1 "]);
 
         AssertFailed(check);
     }

@@ -38,10 +38,11 @@ internal static class DoctorClient
         int margin = findings.Where(finding => finding is { Check: "Margin", Severity: FindingSeverity.Ok })
             .Sum(finding => int.Parse(string.Concat(finding.Message.Where(char.IsAsciiDigit)), CultureInfo.InvariantCulture));
 
-        // The trial's certificates always expire within minutes.
+        // The trial's certificates always expire within minutes, and the greedy teams are always at their quotas.
         IEnumerable<Alarm> alarms = findings
             .Where(finding =>
                 finding is not ({ Severity: FindingSeverity.Ok } or { Check: "Certificate", Severity: FindingSeverity.Warning }))
+            .Where(finding => finding.Check != "Quota" || GreedyTeam.All.All(team => team.Name != finding.Target))
             .Select(finding =>
                 new Alarm(finding.Check, finding.Target == status.Cluster ? Observation.Any : finding.Target, finding.Message));
         return new Diagnosis(start, Recorder.Now, margin, responses.Select(node => node.Term).DefaultIfEmpty().Max(), [.. alarms]);

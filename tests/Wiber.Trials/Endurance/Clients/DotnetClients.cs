@@ -1,3 +1,4 @@
+using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
@@ -13,6 +14,10 @@ internal sealed class DotnetClients(ClientProgram program)
 {
     public const string LedgerReader = "ledger-reader";
 
+    /// <summary>The topic of the schedule.</summary>
+    public const string Ticks = "shop.ticks";
+
+    private const string TicksReader = "ticks-reader";
     private const int FailingJobs = 97;
 
     public static readonly Load[] Read = [Load.Kept, Load.Expiring, Load.Delayed, Load.Scripts, Load.Clicks];
@@ -25,6 +30,8 @@ internal sealed class DotnetClients(ClientProgram program)
         .. Load.Mirrored.Select(load => program.AfterAsync(ClientProgram.Upgraded, () => ReadMirrorAsync(load))),
         program.AfterAsync(ClientProgram.Upgraded, () => ReadAsync(Load.Compacted.Reader, Load.Compacted)),
         program.AfterAsync(ClientProgram.Upgraded, ReadLedgerAsync),
+        program.AfterAsync(ClientProgram.Upgraded, ReadTicksAsync),
+        .. GreedyTeam.All.Select(team => program.AfterAsync(ClientProgram.Upgraded, () => team.ProduceAsync(program))),
     ];
 
     public IEnumerable<Task> StartWorkers(long lostJob) =>
@@ -93,6 +100,10 @@ internal sealed class DotnetClients(ClientProgram program)
     private Task ReadLedgerAsync() => ReadAsync(LedgerReader, TransferWorker.Ledger, null, message => new Observation(
         Recorder.Now, Observed.Read, LedgerReader, message.Topic, LedgerEntry.Parse(message.GetText()).Attempt, message.Partition,
         message.Offset, message.GetText()));
+
+    private Task ReadTicksAsync() => ReadAsync(TicksReader, Ticks, null, message => new Observation(
+        Recorder.Now, Observed.Occurrence, TicksReader, Ticks,
+        DateTimeOffset.Parse(message.Id!.Split('@')[1], CultureInfo.InvariantCulture).ToUnixTimeSeconds()));
 
     private async Task ReadAsync(string name, string topic, ClusterConfig? config, Func<Message, Observation> observe)
     {
