@@ -22,7 +22,7 @@ internal sealed record BenchmarkOptions
                                      wiber-baseline, which is another build; kafka-mock, which is a Kafka client and next to no server;
                                      wiber-tls, which has TLS and tokens; wiber-2ms and nats-2ms, whose hosts are 2 ms apart (needs root);
                                      kafka; nats; nats-sync, which syncs every write; rabbitmq; etcd (all); one that is not installed is skipped
-          --floor                    in A and B also measure the least that three synced copies cost
+          --floor                    in A, B and J also measure the least that three synced copies cost
           --workloads A,B,...        A one in flight, B 64 producers, C 4,096 outstanding, D read back, E leader kill,
                                      F cold start, H empty jobs through a queue, I eight workers against one,
                                      J from publish to handler at a fixed rate (all)
@@ -90,6 +90,9 @@ internal sealed record BenchmarkOptions
 
     public TimeSpan WarmUp { get; init; } = TimeSpan.FromSeconds(20);
 
+    /// <summary>How long a warm-up is repeated at most while the load generator compiles code.</summary>
+    public TimeSpan JitTimeout { get; init; } = TimeSpan.FromSeconds(20);
+
     public long ReadBackMessages { get; init; } = 5_000_000;
 
     public long Jobs { get; init; } = 200_000;
@@ -138,6 +141,7 @@ internal sealed record BenchmarkOptions
                     Rounds = 1,
                     Duration = TimeSpan.FromSeconds(0.3),
                     WarmUp = TimeSpan.FromSeconds(0.1),
+                    JitTimeout = TimeSpan.Zero,
                     ReadBackMessages = 5_000,
                     Jobs = 1_000,
                     Kills = 1,

@@ -14,6 +14,7 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
     private const string ColdStartTitle = "cold start";
 
     private const int WarmUpProducers = 16;
+    private const int PacedProducers = 16;
 
     /// <summary>Servers that have just started still give memory back.</summary>
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(1);
@@ -96,13 +97,13 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
         try
         {
             using FloorCluster floor = await FloorCluster.StartAsync(folder, cancellationToken);
-            await floor.MeasureAsync(WarmUpProducers, options.PayloadBytes[0], options.WarmUp, cancellationToken);
-            foreach (ProducersWorkload workload in FloorWorkloads())
+            await floor.MeasureAsync(WarmUpProducers, options.PayloadBytes[0], options.WarmUp, rate: null, cancellationToken);
+            foreach (IWorkload workload in FloorWorkloads())
             {
-                Add(
-                    SystemNames.Floor,
-                    workload,
-                    await floor.MeasureAsync(workload.Producers, workload.PayloadBytes, options.Duration, cancellationToken));
+                Measurement measured = await (workload is ProducersWorkload { Producers: var producers }
+                    ? floor.MeasureAsync(producers, workload.PayloadBytes, options.Duration, rate: null, cancellationToken)
+                    : floor.MeasureAsync(PacedProducers, workload.PayloadBytes, options.LongDuration, options.Rate, cancellationToken));
+                Add(SystemNames.Floor, workload, measured);
             }
         }
         finally
@@ -132,11 +133,12 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
     /// <summary>Servers that compile while they run, and those that grow into their memory, are measured when they are at it.</summary>
     private async Task WarmUpAsync(IBenchmarkCluster cluster, CancellationToken cancellationToken)
     {
-        foreach (IWorkload workload in (IWorkload[])
-        [
-            new ProducersWorkload("warm up", WarmUpProducers, options.PayloadBytes[0], options.WarmUp),
-            new PipelineWorkload(options.PayloadBytes[0], options.WarmUp),
-        ])
+        // Repeating the pipeline would store gigabytes, and leave the first round with more background work than the others.
+        await JitWarmUp.RepeatAsync(
+            () => LoadAsync(new ProducersWorkload("warm up", WarmUpProducers, options.PayloadBytes[0], options.WarmUp)), options.JitTimeout);
+        await LoadAsync(new PipelineWorkload(options.PayloadBytes[0], options.WarmUp));
+
+        async Task LoadAsync(IWorkload workload)
         {
             await using IBenchmarkTopic topic = await cluster.CreateTopicAsync(NextTopic(), cancellationToken);
             await workload.RunAsync(cluster, topic, cancellationToken);
@@ -163,13 +165,13 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
                 new ReadBackWorkload(bytes, options.ReadBackMessages, options.FillMax),
             ]),
             .. QueueWorkload.Create(options.Jobs, options.Duration),
-            new HandlerLatencyWorkload(options.PayloadBytes[0], options.Rate, options.LongDuration),
+            new HandlerLatencyWorkload(options.PayloadBytes[0], options.Rate, options.LongDuration, options.JitTimeout),
             new LeaderKillWorkload(options.PayloadBytes[0], options.Kills, options.LongDuration),
         ];
         return all.Where(workload => options.Workloads.Contains(workload.Letter));
     }
 
-    private IEnumerable<ProducersWorkload> FloorWorkloads() => Workloads().OfType<ProducersWorkload>();
+    private IEnumerable<IWorkload> FloorWorkloads() => Workloads().Where(each => each is ProducersWorkload or HandlerLatencyWorkload);
 
     private void Add(string system, IWorkload workload, Measurement measured) =>
         Add(system, workload.Letter, workload.Title, workload.PayloadBytes, measured);

@@ -13,8 +13,6 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
 {
     public static readonly string[] Ids = ["send-loop", "handler", "ids", "keys", "ndjson", "tls", "follower"];
 
-    private const int ConnectingMessages = 50;
-
     /// <summary>Whether the table of the main goals includes the case.</summary>
     public bool IsMain { get; private init; }
 
@@ -85,13 +83,6 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
         WiberCluster cluster, string name, ProducersWorkload workload, CancellationToken cancellationToken)
     {
         await using IBenchmarkTopic topic = await cluster.CreateTopicAsync(name, cancellationToken);
-
-        // The topic has a new client, whose handshakes are not part of the rate. These payloads have no number, so they are not counted.
-        for (int i = 0; i < ConnectingMessages; i++)
-        {
-            await topic.PublishAsync("connecting"u8.ToArray(), cancellationToken);
-        }
-
         Measurement measured = await workload.RunAsync(cluster, topic, cancellationToken);
         return measured.LostCount > 0
             ? throw new InvalidOperationException($"{measured.LostCount} acknowledged messages were LOST")

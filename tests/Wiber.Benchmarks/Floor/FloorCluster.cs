@@ -15,7 +15,7 @@ internal sealed class FloorCluster : IDisposable
 {
     public const string Description =
         "a baseline for three synced copies: a leader and two followers that only write and sync. Acknowledged when on two disks. "
-        + "Nothing is read back";
+        + "Nothing is read back, so J ends at the acknowledgement";
 
     private const int FollowerCount = 2;
 
@@ -49,15 +49,15 @@ internal sealed class FloorCluster : IDisposable
 
     /// <summary>Publishes with producers that each wait for the answer to a message before they send the next.</summary>
     public async Task<Measurement> MeasureAsync(
-        int producers, int payloadBytes, TimeSpan duration, CancellationToken cancellationToken)
+        int producers, int payloadBytes, TimeSpan duration, double? rate, CancellationToken cancellationToken)
     {
         var latencies = new LatencyHistogram();
         var meter = new UsageMeter([.. _servers.Select(server => server.Pid)]);
         long start = Stopwatch.GetTimestamp();
 
         // They block, so each has a thread of its own.
-        await Task.WhenAll(Enumerable.Range(0, producers).Select(_ => Task.Factory.StartNew(
-            () => Produce(payloadBytes, () => Stopwatch.GetElapsedTime(start) < duration, latencies, cancellationToken),
+        await Task.WhenAll(Enumerable.Range(0, producers).Select(producer => Task.Factory.StartNew(
+            () => Produce(payloadBytes, number => WaitForTurn((number * producers) + producer), latencies, cancellationToken),
             cancellationToken,
             TaskCreationOptions.LongRunning,
             TaskScheduler.Default)));
@@ -65,9 +65,22 @@ internal sealed class FloorCluster : IDisposable
         {
             MessageCount = latencies.Count,
             Duration = Stopwatch.GetElapsedTime(start),
+            HasFixedRate = rate is not null,
             Latencies = latencies,
             Usage = meter.Read(),
         };
+
+        // Returns false when the time is up.
+        bool WaitForTurn(long message)
+        {
+            if (rate is { } perSecond)
+            {
+                double due = Math.Min(message / perSecond, duration.TotalSeconds);
+                Thread.Sleep((int)Math.Ceiling(1000 * Math.Max(0, due - Stopwatch.GetElapsedTime(start).TotalSeconds)));
+            }
+
+            return Stopwatch.GetElapsedTime(start) < duration;
+        }
     }
 
     public void Dispose() => _servers.ForEach(server => server.Dispose());
@@ -81,11 +94,11 @@ internal sealed class FloorCluster : IDisposable
     }
 
     private void Produce(
-        int payloadBytes, Func<bool> hasTime, LatencyHistogram latencies, CancellationToken cancellationToken)
+        int payloadBytes, Func<long, bool> waitForTurn, LatencyHistogram latencies, CancellationToken cancellationToken)
     {
         using FloorConnection connection = FloorConnection.Open(_port);
         byte[] message = [.. new byte[FloorConnection.HeaderBytes], .. Payload.Create(payloadBytes)];
-        for (long number = 0; hasTime(); number++)
+        for (long number = 0; waitForTurn(number); number++)
         {
             cancellationToken.ThrowIfCancellationRequested();
             long began = Stopwatch.GetTimestamp();

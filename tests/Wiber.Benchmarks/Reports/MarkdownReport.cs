@@ -51,7 +51,7 @@ internal static class MarkdownReport
             "|---|---|",
             $"| machine | {options.Machine} |",
             $"| rounds | {options.Rounds}; tables show medians, and latency percentiles over all rounds |",
-            $"| A, B, C | {options.Duration.TotalSeconds:0.#} s each, after {2 * options.WarmUp.TotalSeconds:0.#} s of warm-up |",
+            $"| A, B, C | {options.Duration.TotalSeconds:0.#} s each, after at least {2 * options.WarmUp.TotalSeconds:0.#} s of warm-up |",
             $"| D | {options.ReadBackMessages:N0} messages, or as many as a system stores in {options.FillMax.TotalSeconds:0.#} s |",
             "| E | time from a SIGKILL of the leader, at 2,000 messages/s, to the first acknowledgement of a later publish; "
                 + $"kills per round: {options.Kills}, or fewer once they have taken {options.LongDuration.TotalSeconds:0.#} s |",

@@ -7,7 +7,7 @@ using Wiber.Client.Measuring;
 namespace Wiber.Benchmarks.Workloads;
 
 /// <summary>J: the time from the start of a publish until a consumer's handler has the message, at a fixed rate.</summary>
-internal sealed class HandlerLatencyWorkload(int payloadBytes, double messagesPerSecond, TimeSpan duration) : IWorkload
+internal sealed class HandlerLatencyWorkload(int payloadBytes, double messagesPerSecond, TimeSpan duration, TimeSpan jitTimeout) : IWorkload
 {
     /// <summary>Enough that a slow acknowledgement does not delay the next publish.</summary>
     private const int Producers = 256;
@@ -26,14 +26,15 @@ internal sealed class HandlerLatencyWorkload(int payloadBytes, double messagesPe
         var started = new ConcurrentDictionary<long, long>();
         var latencies = new LatencyHistogram();
         var handled = new NumberSet();
+        long first = 0;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task consuming = ((IConsumedTopic)topic).ConsumeAsync(Handle, stop.Token);
         try
         {
             // The warm-up includes the time that the consumer needs to join.
-            Measurement warmUp = await MeasureAsync(first: 0, duration / 4);
+            await JitWarmUp.RepeatAsync(() => MeasureAsync(duration / 4), jitTimeout);
             latencies.Clear();
-            return await MeasureAsync(warmUp.MessageCount + warmUp.FailedCount!.Value, duration);
+            return await MeasureAsync(duration);
         }
         finally
         {
@@ -51,7 +52,7 @@ internal sealed class HandlerLatencyWorkload(int payloadBytes, double messagesPe
             }
         }
 
-        async Task<Measurement> MeasureAsync(long first, TimeSpan time)
+        async Task<Measurement> MeasureAsync(TimeSpan time)
         {
             var acknowledged = new NumberSet();
             var load = new LoadGenerator(
@@ -65,6 +66,7 @@ internal sealed class HandlerLatencyWorkload(int payloadBytes, double messagesPe
                 });
             var meter = new UsageMeter(cluster.ServerPids);
             await load.RunAsync(cancellationToken);
+            first += load.AcknowledgedCount + load.FailedCount;
             long end = Stopwatch.GetTimestamp();
             await Deadline.WaitUntilAsync(
                 () => Task.FromResult(

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Wiber.Benchmarks.Load;
 using Wiber.Benchmarks.Systems;
 using Wiber.Client.Measuring;
@@ -7,6 +8,8 @@ namespace Wiber.Benchmarks.Workloads;
 /// <summary>A and B: producers that each wait for the acknowledgement of a message before they publish the next.</summary>
 internal sealed class ProducersWorkload(string letter, int producers, int payloadBytes, TimeSpan duration) : IWorkload
 {
+    private const int ConnectingMessages = 50;
+
     public string Letter => letter;
 
     public string Title => producers == 1 ? "one producer, one message in flight" : $"{producers} producers, one in flight each";
@@ -18,6 +21,14 @@ internal sealed class ProducersWorkload(string letter, int producers, int payloa
     public async Task<Measurement> RunAsync(
         IBenchmarkCluster cluster, IBenchmarkTopic topic, CancellationToken cancellationToken)
     {
+        // The topic has a new client, whose handshakes are not part of the rate. This payload has no number, so it is not counted.
+        byte[] unnumbered = [.. Enumerable.Repeat((byte)'x', payloadBytes)];
+        long start = Stopwatch.GetTimestamp();
+        for (int i = 0; i < ConnectingMessages && Stopwatch.GetElapsedTime(start) < duration / 2; i++)
+        {
+            await topic.PublishAsync(unnumbered, cancellationToken);
+        }
+
         byte[] template = Payload.Create(payloadBytes);
         var acknowledged = new NumberSet();
         var load = new LoadGenerator(

@@ -83,9 +83,11 @@ internal sealed class NatsTopic : IBenchmarkTopic, IConsumedTopic
 
     public async Task ReadAllAsync(Action<ReadOnlySpan<byte>> read, CancellationToken cancellationToken)
     {
+        // The consumer can be placed on any replica, and one that has just restarted lacks messages.
         StreamInfo? info = null;
         await Deadline.WaitUntilAsync(
-            async () => (info = await TryGetInfoAsync(cancellationToken)) is not null,
+            async () => (info = await TryGetInfoAsync(cancellationToken)) is not null
+                && (info.Config.NumReplicas == 1 || info.Cluster?.Replicas?.All(replica => replica.Current) == true),
             "the state of the stream",
             cancellationToken);
         long left = info!.State.Messages;
