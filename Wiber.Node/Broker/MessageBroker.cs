@@ -147,6 +147,9 @@ internal sealed partial class MessageBroker
         return outcome;
     }
 
+    /// <summary>A reader that woke after the first of several entries would need a second fetch for the others.</summary>
+    public void WakeReadersAfter(Action applyEntries) => _waiters.DeferDuring(applyEntries);
+
     /// <summary>Whether applying may have to wait until what was applied is stored.</summary>
     public bool MayWait => _state.Changes.Count >= BrokerLimits.ChangesMax - BrokerLimits.ChangesPerCheckpoint;
 

@@ -214,6 +214,10 @@ internal sealed class Applier : IAsyncDisposable
             {
                 Install(install);
             }
+            else if (!_awaitsSnapshot && job is ApplyJob { Entries.Count: > 1 } several && IsLight(job))
+            {
+                _broker.WakeReadersAfter(() => Apply(several));
+            }
             else if (!_awaitsSnapshot)
             {
                 Apply((ApplyJob)job);

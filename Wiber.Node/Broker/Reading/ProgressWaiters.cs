@@ -10,6 +10,8 @@ internal sealed class ProgressWaiters<TKey>
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<TKey, SortedSet<Waiter>> _byKey = [];
+    private readonly List<Waiter> _deferred = [];
+    private bool _isDeferring;
     private long _nextSerial;
     private int _count;
 
@@ -61,7 +63,37 @@ internal sealed class ProgressWaiters<TKey>
             while (waiters.Min is { } first && first.Known < current)
             {
                 Remove(key, waiters, first);
-                first.Completion.TrySetResult();
+                if (_isDeferring)
+                {
+                    _deferred.Add(first);
+                }
+                else
+                {
+                    first.Completion.TrySetResult();
+                }
+            }
+        }
+    }
+
+    /// <summary>Runs an action, and completes the waiters that it has satisfied only when it ends. Calls must not overlap.</summary>
+    public void DeferDuring(Action action)
+    {
+        lock (_gate)
+        {
+            _isDeferring = true;
+        }
+
+        try
+        {
+            action();
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                _isDeferring = false;
+                _deferred.ForEach(static waiter => waiter.Completion.TrySetResult());
+                _deferred.Clear();
             }
         }
     }
