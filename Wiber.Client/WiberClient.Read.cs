@@ -31,8 +31,8 @@ public sealed partial class WiberClient
 
     /// <summary>
     /// Fetches one page of messages from a topic. Any node can respond, preferably the leader; a follower might lag slightly
-    /// unless <paramref name="consistency"/> rules that out. A dead letter that was sent back is skipped, unless the call reads
-    /// its partition at or after the committed offset of the consumer group that must retry it.
+    /// unless <paramref name="consistency"/> rules that out. A dead letter that was sent back is skipped, unless the caller could be
+    /// a member of the consumer group that has yet to retry it.
     /// </summary>
     /// <param name="topic">The topic.</param>
     /// <param name="start">The start position.</param>

@@ -30,7 +30,7 @@ internal sealed class OrderedFetch(NodeContext node, OrderedReads reads)
             Topic = query.Topic,
             Partition = query.Partition,
             Filter = query.Filter,
-            SkipsCopy = SentBackRule.Choose(context.Request, node.Broker, query.Start),
+            SkipsCopy = SentBackRule.Choose(context.Request, node.Broker),
             MessagesMax = ApiLimits.StreamMessagesMax,
             BytesMax = ApiLimits.StreamBytesMax,
         };

@@ -89,7 +89,7 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
             Topic = query.Topic,
             Partition = query.Partition,
             Filter = query.Filter,
-            SkipsCopy = SentBackRule.Choose(context.Request, node.Broker, query.Start),
+            SkipsCopy = SentBackRule.Choose(context.Request, node.Broker),
             MessagesMax = query.Last ?? query.Limit,
             BytesMax = query.BytesMax,
         };

@@ -14,10 +14,7 @@ internal static class SentBackRule
     /// <summary>For a reader that is not a member of a group.</summary>
     public static Func<SentBackCopy, bool> SkipAll { get; } = static _ => true;
 
-    /// <param name="request">The request.</param>
-    /// <param name="broker">Provides the committed offsets.</param>
-    /// <param name="start">The start of a fetch; null for a stream, whose reader commits while the request lasts.</param>
-    public static Func<SentBackCopy, bool>? Choose(HttpRequest request, MessageBroker broker, StartOffset? start)
+    public static Func<SentBackCopy, bool>? Choose(HttpRequest request, MessageBroker broker)
     {
         // It is a parameter of the media type, because older nodes reject an unknown query parameter.
         string accept = request.Headers.Accept.ToString();
@@ -34,25 +31,17 @@ internal static class SentBackRule
             return SkipAll;
         }
 
-        // The consumers and mirrors of every release name a partition, request the stored format, and evaluate the mark themselves.
+        // Since release 0.2.0, consumers and mirrors name a partition, request the stored format, and evaluate the mark themselves.
         if (query.ContainsKey("partition") && Accepts(StoredMessageFrame.MediaType) && !Accepts("sent-back=auto"))
         {
             return null;
         }
 
-        bool mayBeMember = (query.ContainsKey("partition") || query.ContainsKey("offset")) && !query.ContainsKey("last");
-        return mayBeMember ? SkipUnlessMember(broker.Groups, start) : SkipAll;
+        bool hasPosition = query.ContainsKey("partition") || query.ContainsKey("offset") || query.ContainsKey("cursor");
+        return query.ContainsKey("last") ? SkipAll : SkipUnlessPending(broker.Groups, requiresMembers: !hasPosition);
     }
 
-    private static Func<SentBackCopy, bool> SkipUnlessMember(ConsumerGroups groups, StartOffset? start) => copy =>
-    {
-        long position = start switch
-        {
-            { Kind: StartKind.Offset, Value: var offset } => offset,
-            { Cursor: { } cursor } => cursor[copy.Partition],
-            { Kind: StartKind.Earliest } => 0,
-            _ => copy.Offset,
-        };
-        return !groups.MayFetchFrom(copy.Group, new TopicPartition(copy.Topic, copy.Partition), position);
-    };
+    /// <summary>Ignores the start offset, because a follower may not have applied the reset that a member starts from.</summary>
+    private static Func<SentBackCopy, bool> SkipUnlessPending(ConsumerGroups groups, bool requiresMembers) =>
+        copy => !groups.IsPending(copy.Group, new TopicPartition(copy.Topic, copy.Partition), copy.Offset, requiresMembers);
 }

@@ -41,7 +41,7 @@ internal sealed class StreamEndpoint(NodeContext node, ReadGate gate, OrderedRea
             Topic = topic,
             Partition = partition,
             Filter = FilterQuery.Read(context.Request),
-            SkipsCopy = SentBackRule.Choose(context.Request, node.Broker, start: null),
+            SkipsCopy = SentBackRule.Choose(context.Request, node.Broker),
             MessagesMax = ApiLimits.StreamMessagesMax,
             BytesMax = ApiLimits.StreamBytesMax,
         };

@@ -230,9 +230,11 @@ internal sealed partial class ConsumerGroups
     /// <summary>Whether Kafka clients are, or last were, the members of a group.</summary>
     public bool IsOfKafka(string group) => Read(_ => _table.Find(group) is { Classic: not null } or { HasKafkaMembers: true });
 
-    /// <summary>Whether a member could fetch from an offset: the group is not a queue, and has not committed past it.</summary>
-    public bool MayFetchFrom(string group, TopicPartition partition, long offset) =>
-        Read(_ => _table.Find(group) is { Queue: null } found && found.FindOffset(partition)?.Offset <= offset);
+    /// <summary>Whether a group that is not a queue has yet to commit past an offset.</summary>
+    public bool IsPending(string group, TopicPartition partition, long offset, bool requiresMembers) => Read(_ =>
+        _table.Find(group) is { Queue: null } found
+        && (found.Members.Count > 0 || !requiresMembers)
+        && (found.FindOffset(partition)?.Offset ?? 0) <= offset);
 
     /// <summary>Whether a group has this member.</summary>
     public bool HasMember(string group, string member)

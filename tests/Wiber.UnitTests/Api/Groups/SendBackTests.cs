@@ -79,7 +79,8 @@ public sealed class SendBackTests(SingleNode node) : IClassFixture<SingleNode>
         }
 
         Assert.False(await HasCopyAsync("from=earliest"));
-        Assert.False(await HasCopyAsync("partition=0&offset=0"));
+        Assert.True(await HasCopyAsync("partition=0&offset=0"));
+        Assert.True(await HasCopyAsync("cursor=0-1"));
         Assert.True(await HasCopyAsync("partition=0&offset=1"));
         Assert.False(await HasCopyAsync("partition=0&offset=1", "application/json;sent-back=false"));
         Assert.True(await HasCopyAsync("last=1", "application/json;sent-back=true"));
@@ -92,6 +93,13 @@ public sealed class SendBackTests(SingleNode node) : IClassFixture<SingleNode>
         await client.ResetGroupAsync(topic, new() { Topic = topic, To = "latest" });
         FetchAnswer page = await client.FetchAsync(topic, FetchStart.At(1), partition: 0);
         Assert.Equal((0, 2L), (page.Messages.Count, page.NextOffset));
+
+        // A member of a group without a commit chooses its own start.
+        await client.DeleteGroupAsync(topic);
+        await client.JoinGroupAsync(topic, "member", new() { Topics = [topic], SessionTimeoutMs = 300_000 });
+        Assert.True(await HasCopyAsync("partition=0&offset=0"));
+        Assert.True(await HasCopyAsync("from=earliest"));
+        Assert.False(await HasCopyAsync("last=5"));
     }
 
     [Fact]

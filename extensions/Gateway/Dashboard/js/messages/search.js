@@ -30,7 +30,7 @@ export async function* readOn(view, signal, charsMax) {
     const limit = Math.min(left, readMax);
     const answer = await get(
       path`/v1/topics/${view.topic}/messages` + query({ ...startParameters({ ...view, page, limit }), ...filterParameters(view) }),
-      signal, charsMax ? undefined : parseMessages, charsMax ? headsOf(charsMax) : {});
+      signal, charsMax ? undefined : parseMessages, { Accept: 'application/json;sent-back=false', ...(charsMax ? headsOf(charsMax) : {}) });
     signal.throwIfAborted();
     const { before, cursor, complete } = answer;
     const messages = isBackwards ? answer.messages.toReversed() : answer.messages;
