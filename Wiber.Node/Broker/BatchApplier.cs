@@ -204,10 +204,11 @@ internal sealed partial class BatchApplier(AppliedState state)
     {
         MessageOutcome[]? messages = null;
         storedCount = 0;
+        ReadOnlySpan<bool> skipsStore = state.Ids.ProbeStore(partition.Topic, batch);
         while (batch.MoveNext())
         {
             ReadOnlySpan<byte> id = batch.Current.Id;
-            if (!id.IsEmpty && TryFindId(partition.Topic, id, out MessagePlace original))
+            if (!id.IsEmpty && TryFindId(partition.Topic, id, out MessagePlace original, skipsStore[batch.Position]))
             {
                 messages ??= NoDuplicatesBefore(batch.Position, batch.Count, partition.Partition, baseOffset);
                 messages[batch.Position] = new MessageOutcome(original.Partition, original.Offset, true);
@@ -234,9 +235,9 @@ internal sealed partial class BatchApplier(AppliedState state)
     /// Where the message with an id is. Of one that was removed the id may still be known on this node and forgotten on another,
     /// so it counts as unknown.
     /// </summary>
-    private bool TryFindId(int topic, ReadOnlySpan<byte> id, out MessagePlace place)
+    private bool TryFindId(int topic, ReadOnlySpan<byte> id, out MessagePlace place, bool skipsStore = false)
     {
-        if (!state.Ids.TryFind(topic, id, out place))
+        if (!state.Ids.TryFind(topic, id, out place, skipsStore))
         {
             return false;
         }

@@ -1,3 +1,4 @@
+using Wiber.Client.Messages;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
@@ -28,6 +29,14 @@ internal interface IBrokerStore : IDisposable
     /// </summary>
     /// <exception cref="BrokerStoreException">It cannot be read.</exception>
     public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place);
+
+    /// <summary>
+    /// Marks the positions of a batch whose ids <see cref="TryFindMessageId"/> would not find. It may leave any of them unmarked.
+    /// </summary>
+    /// <exception cref="BrokerStoreException">The store cannot be read.</exception>
+    public void ExcludeMessageIds(int topic, MessageBatchReader batch, Span<bool> excluded)
+    {
+    }
 
     /// <summary>Looks up a row of the <see cref="KeyIndex"/> among the changes written. For the applying thread.</summary>
     /// <exception cref="BrokerStoreException">It cannot be read.</exception>

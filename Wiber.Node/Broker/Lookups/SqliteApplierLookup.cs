@@ -1,4 +1,5 @@
 using Microsoft.Data.Sqlite;
+using Wiber.Client.Messages;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Lookups.Tries;
@@ -29,6 +30,15 @@ internal sealed class SqliteApplierLookup(SqliteConnection connection) : IDispos
         {
             _snapshot ??= connection.BeginTransaction(deferred: true);
             return _ids.Find(topic, id);
+        }
+    }
+
+    public void ExcludeIds(int topic, MessageBatchReader batch, Span<bool> excluded)
+    {
+        lock (_gate)
+        {
+            _snapshot ??= connection.BeginTransaction(deferred: true);
+            _ids.Exclude(topic, batch, excluded);
         }
     }
 

@@ -1,6 +1,7 @@
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
 using Wiber.Client.Files;
+using Wiber.Client.Messages;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
@@ -69,6 +70,18 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
             MessagePlace? found = Session.FindMessageId(topic, id);
             place = found.GetValueOrDefault();
             return found is not null;
+        }
+        catch (SqliteException exception)
+        {
+            throw Failure(exception);
+        }
+    }
+
+    public void ExcludeMessageIds(int topic, MessageBatchReader batch, Span<bool> excluded)
+    {
+        try
+        {
+            Session.ExcludeMessageIds(topic, batch, excluded);
         }
         catch (SqliteException exception)
         {

@@ -1,4 +1,5 @@
 using Microsoft.Data.Sqlite;
+using Wiber.Client.Messages;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Lookups.Legacy;
@@ -31,13 +32,37 @@ internal static class SqliteIds
 /// <summary>Looks up message ids, within the read transaction of <see cref="SqliteApplierLookup"/>.</summary>
 internal sealed class SqliteIdReader(SqliteConnection connection) : IDisposable
 {
+    /// <summary>Enough for three full levels, which hold about 35 million ids.</summary>
+    private const int FilterBytesMax = 44 * 1024 * 1024;
+
     private readonly SipHash _hash = SqliteIds.LoadHash(connection);
     private readonly SqliteIdRowReader _rows = new(connection);
-    private readonly TrieReader _trie = new(connection, TrieTables.Ids);
+    private readonly TrieReader _trie = new(connection, TrieTables.Ids, FilterBytesMax);
 
     public MessagePlace? Find(int topic, ReadOnlySpan<byte> id) => _trie.Find(_hash.HashOf(topic, id)) is { } found
         ? new MessagePlace(found.Partition, found.Offset)
         : _rows.Find(topic, id);
+
+    /// <inheritdoc cref="IBrokerStore.ExcludeMessageIds"/>
+    public void Exclude(int topic, MessageBatchReader batch, Span<bool> excluded)
+    {
+        if (_rows.HasRows(topic))
+        {
+            return;
+        }
+
+        Span<KeyHash> keys = stackalloc KeyHash[Math.Min(batch.Count, TrieReader.ProbesMax)];
+        for (int start = 0; start < batch.Count; start += keys.Length)
+        {
+            int count = 0;
+            while (count < keys.Length && batch.MoveNext())
+            {
+                keys[count++] = _hash.HashOf(topic, batch.Current.Id);
+            }
+
+            _trie.Exclude(keys[..count], excluded[start..]);
+        }
+    }
 
     /// <summary>Call it when the read transaction ends.</summary>
     public void Update(IReadOnlyList<BucketSummary> written)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
+using Wiber.Client.Messages;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
@@ -146,6 +147,9 @@ internal sealed class SqliteSession : IDisposable
     public BrokerState Load() => SqliteStateLoader.Load(_connection);
 
     public MessagePlace? FindMessageId(int topic, ReadOnlySpan<byte> id) => _lookup.FindId(topic, id);
+
+    public void ExcludeMessageIds(int topic, MessageBatchReader batch, Span<bool> excluded) =>
+        _lookup.ExcludeIds(topic, batch, excluded);
 
     public KeyPlace? FindKey(KeyHash key) => _lookup.FindKey(key);
 

@@ -1,3 +1,4 @@
+using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
@@ -30,6 +31,9 @@ internal static class TestBroker
 
         public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place) =>
             store.TryFindMessageId(topic, id, out place);
+
+        public void ExcludeMessageIds(int topic, MessageBatchReader batch, Span<bool> excluded) =>
+            store.ExcludeMessageIds(topic, batch, excluded);
 
         public KeyPlace? FindKey(KeyHash key) => store.FindKey(key);
 

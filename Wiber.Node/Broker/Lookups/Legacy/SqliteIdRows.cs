@@ -30,7 +30,7 @@ internal sealed class SqliteIdRowReader(SqliteConnection connection) : IDisposab
 
     public void Dispose() => Array.ForEach<IDisposable>([_select, _selectAny], each => each.Dispose());
 
-    private bool HasRows(int topic)
+    public bool HasRows(int topic)
     {
         if (!_hasRows.TryGetValue(topic, out bool hasRows))
         {

@@ -68,4 +68,5 @@ internal readonly record struct TrieEntry(ulong High, ulong Low, long Offset, in
 /// <param name="Id">The bucket's row id.</param>
 /// <param name="HasChildren">Whether the bucket has ever moved entries down.</param>
 /// <param name="Fingerprints">16 bits of the hash of each entry, in the order of the entries. Never changed.</param>
-internal readonly record struct BucketSummary(long Id, bool HasChildren, ushort[] Fingerprints);
+/// <param name="UnchangedCount">After an append, the number of entries that the bucket had before it; otherwise 0.</param>
+internal readonly record struct BucketSummary(long Id, bool HasChildren, ushort[] Fingerprints, int UnchangedCount = 0);

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Microsoft.Data.Sqlite;
 
@@ -77,6 +78,23 @@ internal sealed class TrieWriter(SqliteConnection connection, string name, Func<
 
     public void Dispose() => _tables.Dispose();
 
+    private static int CountRepeats(ReadOnlySpan<ushort> stored, ReadOnlySpan<ushort> added)
+    {
+        FingerprintSet known = default;
+        foreach (ushort fingerprint in stored)
+        {
+            known.Add(fingerprint);
+        }
+
+        int repeats = 0;
+        foreach (ushort fingerprint in added)
+        {
+            repeats += known.Contains(fingerprint) ? 1 : 0;
+        }
+
+        return repeats;
+    }
+
     /// <summary>Appends entries to the buckets of one level. Below the top, they all have the same parent.</summary>
     private void Distribute(int topic, int bits, ReadOnlySpan<TrieEntry> entries)
     {
@@ -122,12 +140,12 @@ internal sealed class TrieWriter(SqliteConnection connection, string name, Func<
         for (int i = 0; i < added.Length; i++)
         {
             summary.Fingerprints[before + i] = added[i].Fingerprint;
-            repeats += summary.Fingerprints.AsSpan(0, before).Contains(added[i].Fingerprint) ? 1 : 0;
         }
 
+        repeats += CountRepeats(summary.Fingerprints.AsSpan(0, before), summary.Fingerprints.AsSpan(before));
         if (count <= bucket.Capacity && repeats < (double)count / RepeatsDivisor)
         {
-            Save(bucket, summary, repeats);
+            Save(bucket, summary with { UnchangedCount = before }, repeats);
             return;
         }
 
@@ -167,11 +185,24 @@ internal sealed class TrieWriter(SqliteConnection connection, string name, Func<
     private void RemoveSuperseded()
     {
         Span<TrieEntry> entries = CollectionsMarshal.AsSpan(_entries);
+
+        // Only entries that share a fingerprint can share a hash, so most entries skip the hash set.
+        FingerprintSet known = default, shared = default;
+        foreach (ref readonly TrieEntry entry in entries)
+        {
+            if (known.Contains(entry.Fingerprint))
+            {
+                shared.Add(entry.Fingerprint);
+            }
+
+            known.Add(entry.Fingerprint);
+        }
+
         int first = entries.Length;
         _seen.Clear();
         for (int i = entries.Length - 1; i >= 0; i--)
         {
-            if (_seen.Add(new UInt128(entries[i].High, entries[i].Low)))
+            if (!shared.Contains(entries[i].Fingerprint) || _seen.Add(new UInt128(entries[i].High, entries[i].Low)))
             {
                 entries[--first] = entries[i];
             }
@@ -196,5 +227,16 @@ internal sealed class TrieWriter(SqliteConnection connection, string name, Func<
     {
         _tables.Save(bucket, summary, repeats, CollectionsMarshal.AsSpan(_entries));
         _written.Add(summary);
+    }
+
+    /// <summary>A bitmap with one bit for each possible fingerprint.</summary>
+    [InlineArray((ushort.MaxValue + 1) / 64)]
+    private struct FingerprintSet
+    {
+        private ulong _word;
+
+        public void Add(ushort fingerprint) => this[fingerprint / 64] |= 1UL << fingerprint;
+
+        public readonly bool Contains(ushort fingerprint) => (this[fingerprint / 64] & (1UL << fingerprint)) != 0;
     }
 }

@@ -92,6 +92,27 @@ public sealed class DuplicateIdTests
         Assert.Equal([0], outcome.Offsets());
     }
 
+    [Theory]
+    [InlineData(ClusterVersion.First + 1)]
+    [InlineData(ClusterVersion.Newest)]
+    public void Stored_ids_are_found_at_any_position_of_a_large_batch(int clusterVersion)
+    {
+        using var bench = new SqliteBench(clusterVersion);
+        var random = new Random(1);
+        HashSet<string> seen = [];
+        for (int round = 0; round < 6; round++)
+        {
+            string?[] ids = [.. Enumerable.Range(0, 500).Select(_ => random.Next(10) == 0 ? null : $"id-{random.Next(3_000)}")];
+            bool[] expected = [.. ids.Select(id => id is not null && !seen.Add(id))];
+
+            Assert.Equal(expected, bench.Publish([.. ids.Select(id => new TestMessage("m", id))]).Duplicates());
+            if (round % 2 == 0)
+            {
+                bench.Restart();
+            }
+        }
+    }
+
     [Fact]
     public void Messages_without_an_id_get_one_from_their_place_in_the_log()
     {

@@ -15,17 +15,21 @@ public sealed class TrieTests : IDisposable
     private readonly HashSet<long> _stale = [];
     private readonly Random _random = new(1);
     private readonly TrieWriter _writer;
-    private readonly TrieReader _reader;
+    private readonly TrieReader _filtered;
+    private readonly TrieReader[] _readers;
     private long _offset;
 
     public TrieTests()
     {
         _connection.Execute(TrieTables.Schema("t"));
         _writer = new TrieWriter(_connection, "t", (_, entry) => _stale.Contains(entry.Offset), mayHaveStale: false);
-        _reader = new TrieReader(_connection, "t");
+        _filtered = new TrieReader(_connection, "t", filterBytesMax: 1 << 20);
+
+        // The last reader's caches are so small that they keep evicting.
+        _readers = [_filtered, new(_connection, "t"), new(_connection, "t", filterBytesMax: 6_000, summaryBytesMax: 8_000)];
     }
 
-    public void Dispose() => Array.ForEach<IDisposable>([_reader, _writer, _connection], each => each.Dispose());
+    public void Dispose() => Array.ForEach<IDisposable>([.. _readers, _writer, _connection], each => each.Dispose());
 
     [Theory]
     [InlineData(7)]
@@ -39,10 +43,10 @@ public sealed class TrieTests : IDisposable
             _stale.UnionWith(_newest.Values.Where(_ => round % 4 == 0 && _random.Next(10) == 0));
             Write(_random.GetItems(keys, _random.Next(2_500)), hasRemovals: round % 4 == 0);
 
-            Assert.DoesNotContain(_random.GetItems(keys, 500), key => !IsFoundCorrectly(_reader, key));
+            Assert.DoesNotContain(_random.GetItems(keys, 500), key => !_readers.All(reader => IsFoundCorrectly(reader, key)));
         }
 
-        using var uncached = new TrieReader(_connection, "t");
+        using var uncached = new TrieReader(_connection, "t", filterBytesMax: 1 << 20);
         Assert.DoesNotContain(keys, key => !IsFoundCorrectly(uncached, key));
         _stale.UnionWith(_newest.Values);
         for (int step = 0; step < 20; step++)
@@ -66,17 +70,32 @@ public sealed class TrieTests : IDisposable
     }
 
     [Fact]
-    public void A_full_cache_evicts_summaries_but_never_keeps_an_outdated_one()
+    public void Filters_exclude_most_absent_keys_and_no_stored_key()
     {
-        var cache = new SummaryCache();
-        ushort[] first = new ushort[1_000], second = new ushort[1_100];
-        long[] ids = [.. Enumerable.Range(1, 20_000).Select(id => (long)id)];
-        Array.ForEach(ids, id => cache.Add(new BucketSummary(id, false, first)));
-        Array.ForEach(ids, id => cache.Update(new BucketSummary(id, false, second)));
+        KeyHash[] stored = CreateKeys(12_000, 11);
+        foreach (KeyHash[] keys in stored.Chunk(300))
+        {
+            Write(keys, hasRemovals: false);
+        }
 
-        ushort[][] cached = [.. ids.Select(id => cache.TryGet(id, out BucketSummary summary) ? summary.Fingerprints : null).OfType<ushort[]>()];
-        Assert.InRange(cached.Length, 12_000, 15_000);
-        Assert.All(cached, fingerprints => Assert.Same(second, fingerprints));
+        KeyHash[] mixed = [.. stored, .. CreateKeys(2_000, 11)];
+        _random.Shuffle(mixed);
+
+        Assert.All(_readers, reader => Assert.DoesNotContain(FindExcluded(reader, mixed), _newest.ContainsKey));
+        Assert.InRange(FindExcluded(_filtered, mixed).Count(), 1_500, 2_000);
+    }
+
+    [Fact]
+    public void A_full_cache_evicts_its_oldest_values()
+    {
+        var cache = new BucketCache<int>(10_000, bytes => bytes);
+        for (int id = 0; id < 20; id++)
+        {
+            cache.Set(id, 1_000);
+            cache.Set(id, 3_000);
+        }
+
+        Assert.Equal([17, 18, 19], Enumerable.Range(0, 20).Where(id => cache.TryGet(id, out _)));
     }
 
     /// <summary>The expected values are those of <c>openssl mac SIPHASH</c>.</summary>
@@ -92,6 +111,14 @@ public sealed class TrieTests : IDisposable
 
         Assert.Equal(expected, $"{BinaryPrimitives.ReverseEndianness(first):X16}{BinaryPrimitives.ReverseEndianness(second):X16}");
     }
+
+    private static IEnumerable<KeyHash> FindExcluded(TrieReader reader, KeyHash[] keys) =>
+        keys.Chunk(TrieReader.ProbesMax).SelectMany(chunk =>
+        {
+            bool[] excluded = new bool[chunk.Length];
+            reader.Exclude(chunk, excluded);
+            return chunk.Where((_, position) => excluded[position]);
+        });
 
     private KeyHash[] CreateKeys(int count, int sharedBits) =>
     [
@@ -116,6 +143,6 @@ public sealed class TrieTests : IDisposable
 
         _writer.Write([], batch, hasRemovals);
         _writer.Committed();
-        _reader.Update(_writer.Written);
+        Array.ForEach(_readers, reader => reader.Update(_writer.Written));
     }
 }
