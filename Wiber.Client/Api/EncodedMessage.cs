@@ -54,6 +54,8 @@ internal sealed class EncodedMessage(byte[] frame)
 
     public string? ContentType => FindText(Open(), MessageFields.ContentType, Open().ContentType);
 
+    public string? Encoding => PayloadJson.FindShape(Open()) == PayloadShape.Bytes ? "base64" : null;
+
     public int Size => frame.Length - StoredMessageFrame.HeaderBytes;
 
     public bool IsPayloadNull => Open().IsPayloadNull;

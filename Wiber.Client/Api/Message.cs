@@ -149,7 +149,7 @@ public sealed record Message
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Encoding
     {
-        get => _encoded is null ? _given?.Encoding : _encoded.Facts.Encoding;
+        get => _encoded is null ? _given?.Encoding : _encoded.Encoding;
         init => Given.Encoding = value;
     }
 
