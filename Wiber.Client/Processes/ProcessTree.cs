@@ -18,6 +18,8 @@ internal sealed class ProcessTree : IDisposable
     private const int LimitFlagsOffset = 16;
     private const int BreakawayOk = 0x800;
 
+    private const int QueryInformation = 0x400;
+
     private readonly Dictionary<int, string> _startTokens = [];
     private readonly List<SafeFileHandle> _jobs = [];
 
@@ -51,6 +53,30 @@ internal sealed class ProcessTree : IDisposable
         suspended.ForEach(pid => _ = UnixProcessControl.kill(pid, UnixProcessControl.SignalTerminate));
         suspended.Reverse();
         suspended.ForEach(pid => _ = UnixProcessControl.kill(pid, UnixProcessControl.SignalContinue));
+    }
+
+    /// <summary>Sends Ctrl+Break to every process, and returns whether any received it. Windows only.</summary>
+    public bool TryBreak()
+    {
+        // Once a notified program has exited, the children that it started before it entered its job could no longer be found.
+        Process[] all = _startTokens.Count > 0 ? Process.GetProcesses() : [];
+        for (int known = 0; known < _startTokens.Count;)
+        {
+            known = _startTokens.Count;
+            foreach (Process process in all.Where(IsDescendant))
+            {
+                WithProcess(process.Id, AddUnlessConsole);
+            }
+        }
+
+        Array.ForEach(all, process => process.Dispose());
+        bool isSent = false;
+        foreach (int pid in _startTokens.Keys.Where(IsAlive))
+        {
+            WithProcess(pid, process => isSent |= WindowsBreak.TrySend(process));
+        }
+
+        return isSent;
     }
 
     /// <summary>Blocks until the processes have exited or the timeout has passed. The timeout may shrink meanwhile.</summary>
@@ -90,6 +116,37 @@ internal sealed class ProcessTree : IDisposable
 
     private bool IsAlive(int pid) => _startTokens.TryGetValue(pid, out string? token) && ProcessIdentity.IsAlive(pid, token);
 
+    /// <summary>A program needs its console host while it shuts down.</summary>
+    private void AddUnlessConsole(Process process)
+    {
+        if (!process.ProcessName.Equals("conhost", StringComparison.OrdinalIgnoreCase))
+        {
+            Add(process.Id);
+        }
+    }
+
+    private bool IsDescendant(Process process)
+    {
+        using SafeProcessHandle handle = OpenProcess(QueryInformation, inherit: false, process.Id);
+
+        // PROCESS_BASIC_INFORMATION, which ends with the parent's ID.
+        nint[] basics = new nint[6];
+        if (handle.IsInvalid || NtQueryInformationProcess(handle, 0, basics, basics.Length * nint.Size, 0) != 0)
+        {
+            return false;
+        }
+
+        bool isChild = false;
+        if (IsAlive((int)basics[^1]))
+        {
+            // An older process is the child of an earlier owner of that ID.
+            WithProcess((int)basics[^1], parent => isChild = parent.StartTime.ToUniversalTime() <= process.StartTime.ToUniversalTime());
+        }
+
+        // An invalid handle would match any job.
+        return isChild || _jobs.Exists(job => !job.IsInvalid && IsProcessInJob(handle, job, out bool isInJob) && isInJob);
+    }
+
     /// <summary>Each program gets its own job, because only an empty job can be nested in the one of Start-Process -Wait.</summary>
     private void AssignToJob(Process process)
     {
@@ -114,4 +171,13 @@ internal sealed class ProcessTree : IDisposable
 
     [DllImport("kernel32")]
     private static extern bool TerminateJobObject(SafeFileHandle job, int exitCode);
+
+    [DllImport("kernel32")]
+    private static extern bool IsProcessInJob(SafeProcessHandle process, SafeFileHandle job, out bool isInJob);
+
+    [DllImport("kernel32")]
+    private static extern SafeProcessHandle OpenProcess(int access, bool inherit, int pid);
+
+    [DllImport("ntdll")]
+    private static extern int NtQueryInformationProcess(SafeProcessHandle process, int kind, [Out] nint[] result, int length, nint written);
 }

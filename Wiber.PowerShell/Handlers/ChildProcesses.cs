@@ -58,9 +58,11 @@ internal sealed class ChildProcesses : IDisposable
     }
 
     /// <summary>Stops the process trees that the thread has started since <see cref="KeepExisting"/>. Call it on another thread.</summary>
-    /// <param name="notice">The time between SIGTERM and SIGKILL. Windows has no signal that would spare PowerShell itself.</param>
+    /// <param name="notice">The time between SIGTERM or Ctrl+Break and the kill.</param>
     public void StopNew(Func<TimeSpan> notice) => NativeCommands.HoldAndStop(_runspace, isHeld =>
     {
+        // Each tick would block a pool thread while the script is held.
+        _watch?.Dispose();
         AddNativeCommands();
         using ProcessTree tree = TakeTree() ?? new ProcessTree();
         foreach (string pid in Read().Except(_earlier))
@@ -72,6 +74,10 @@ internal sealed class ChildProcesses : IDisposable
         if (isHeld && !OperatingSystem.IsWindows())
         {
             tree.Terminate();
+            tree.WaitForExit(notice);
+        }
+        else if (isHeld && tree.TryBreak())
+        {
             tree.WaitForExit(notice);
         }
 

@@ -130,7 +130,7 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
             $received = Receive-WiberMessage numbers
             "$($received.Count) $($received[0].Payload) $($received[-1].Payload)"
 
-            # Stopping a handler kills the child of a program, and the orphan of a process from Start-Process.
+            # Stopping a handler notifies the child of a program, and the orphan of a process from Start-Process.
             Set-Content orphan.cmd ':wait', '@if not exist started goto wait', '@start /b ping.exe -n 600 127.0.0.1'
             $null = Register-WiberHandler numbers -Group tree -ShutdownGrace 0 {
                 $parent = Start-Process $env:ComSpec '/c orphan.cmd' -NoNewWindow -RedirectStandardOutput orphan.txt -PassThru
@@ -139,8 +139,10 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
                 & $env:ComSpec /c ping.exe -n 600 127.0.0.1
             }
             while (($children = [Diagnostics.Process]::GetProcessesByName('ping')).Count -lt 2) { Start-Sleep -Milliseconds 200 }
+            $null = $children.SafeHandle
             Get-WiberHandler | Unregister-WiberHandler
             foreach ($child in $children) { $child.WaitForExit() }
+            if (-not ($children | Where-Object ExitCode -NotIn -1, 1)) { 'killed without Ctrl+Break' }
             Stop-WiberCluster -Force
             """);
 
