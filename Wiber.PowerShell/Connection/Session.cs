@@ -30,7 +30,9 @@ internal static class Session
     public static ClusterTarget? Current
     {
         get => State.Target;
-        set => State = new Connection(value);
+
+        // A handler sets it for each message, and a new value of an AsyncLocal copies the execution context.
+        set => State = State is { Problem: null, WasDeleted: false } state && ReferenceEquals(state.Target, value) ? state : new(value);
     }
 
     /// <summary>Tells the session of this thread from others.</summary>

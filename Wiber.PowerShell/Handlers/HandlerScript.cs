@@ -62,7 +62,7 @@ internal sealed class HandlerScript : IDisposable
     public async Task RunAsync(WiberMessage message, ClusterTarget cluster, CancellationToken cancellationToken)
     {
         ScriptRunner runner = TakeRunner();
-        var attempt = new ScriptAttempt(_source.Block, message, cluster, Output, cancellationToken);
+        var attempt = new ScriptAttempt(runner.Block, message, cluster, Output, cancellationToken);
         runner.Start(attempt);
         Task<string?> running = attempt.Outcome;
         await ((Task)running).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -109,7 +109,7 @@ internal sealed class HandlerScript : IDisposable
         return OpenRunner();
     }
 
-    private ScriptRunner OpenRunner() => new(_open(), _source.Using, Output, Warnings);
+    private ScriptRunner OpenRunner() => new(_open(), _source, Output, Warnings);
 
     /// <summary>Leaves a stuck runspace behind. Its stop is pending, so the block ends as soon as the call returns.</summary>
     private Task AbandonAsync(ScriptRunner runner, Task running)

@@ -1,6 +1,6 @@
-using System.Collections.ObjectModel;
 using System.Management.Automation;
 using System.Management.Automation.Language;
+using System.Management.Automation.Runspaces;
 using Wiber.Client.Processes;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Connection;
@@ -13,7 +13,7 @@ namespace Wiber.PowerShell.Handlers;
 /// block is invoked from within the pipeline, where each way to end is visible. The attempt has failed unless success was observed.
 /// </summary>
 internal sealed class ScriptAttempt(
-    ScriptBlock block,
+    BlockInvoker block,
     WiberMessage message,
     ClusterTarget cluster,
     HandlerLog output,
@@ -21,19 +21,11 @@ internal sealed class ScriptAttempt(
 {
     private const string Stopped = "the script block was stopped before it finished";
     private const string LastExitCode = "LASTEXITCODE";
-
-    // Streams the block's output, which is therefore kept if the block fails or hangs. Returns $? of the block's last statement.
-    private static readonly ScriptBlock Caller = Parser.ParseInput(
-        """
-        param($wiberBlock, $wiberMessage, $wiberArguments, $wiberWrite)
-        & $wiberBlock @wiberArguments | & { process { $wiberWrite.Invoke($_) } end { $? } }
-        """,
-        out _,
-        out _).GetScriptBlock();
+    private const string ExitLocation = "Wiber.Location";
 
     // PowerShell catches the exit of a called script itself, and leaves no trace that tells it from a native error that the block caught.
     [ThreadStatic]
-    private static int _lastExit;
+    private static ExitException? _lastExit;
 
     private readonly TaskCompletionSource<string?> _outcome = new();
     private string? _failure = Stopped;
@@ -44,9 +36,11 @@ internal sealed class ScriptAttempt(
 
     static ScriptAttempt() => AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
     {
-        if (thrown.Exception is ExitException { Argument: int code })
+        if (thrown.Exception is ExitException exit && LastReceived.IsInHandler)
         {
-            _lastExit = code;
+            // The exception has no script position, and the call stack is shorter each time it is rethrown.
+            exit.Data[ExitLocation] ??= Runspace.DefaultRunspace.Debugger?.GetCallStack().FirstOrDefault()?.ToString();
+            _lastExit = exit;
         }
     };
 
@@ -136,7 +130,11 @@ internal sealed class ScriptAttempt(
         return error.ErrorRecord is { } record ? $"{record}" : error.Message;
     }
 
-    private static string? DescribeExit(object code) => code is 0 ? null : $"exit code {code}";
+    private string? DescribeExit(ExitException exit)
+    {
+        _location = exit.Data[ExitLocation] as string;
+        return exit.Argument is 0 ? null : $"exit code {exit.Argument}";
+    }
 
     private static bool IsExitStatus(Ast ast) => ast is VariableExpressionAst { VariablePath.UserPath: var name }
         && (name == "?" || name.EndsWith(LastExitCode, StringComparison.OrdinalIgnoreCase));
@@ -162,18 +160,15 @@ internal sealed class ScriptAttempt(
 
     private string? InvokeBlock(PSVariableIntrinsics variables)
     {
-        // [CmdletBinding()] param() rejects arguments.
-        object[] arguments = block.Ast is ScriptBlockAst { ParamBlock: { Attributes.Count: > 0, Parameters.Count: 0 } } ? [] : [message];
-        Action<object?> write = value => output.Add(message, value);
-        Collection<PSObject> status;
-        _lastExit = 0;
+        bool lastSucceeded;
+        _lastExit = null;
         try
         {
-            status = Caller.InvokeWithContext(null, [new PSVariable("_", message)], block, message, arguments, write);
+            lastSucceeded = block.Invoke(message, variables, value => output.Add(message, value));
         }
         catch (ExitException exit)
         {
-            return DescribeExit(exit.Argument);
+            return DescribeExit(exit);
         }
         catch (LoopFlowException)
         {
@@ -190,10 +185,10 @@ internal sealed class ScriptAttempt(
         }
 
         // As with pwsh -Command, a script that is called last decides the outcome, unless the block checks its status afterwards.
-        bool endsWithFailedScript = _lastExit != 0
-            && status is [{ BaseObject: false }]
-            && Equals(variables.GetValue($"global:{LastExitCode}"), _lastExit)
+        bool endsWithFailedScript = _lastExit is not null
+            && !lastSucceeded
+            && Equals(variables.GetValue($"global:{LastExitCode}"), _lastExit.Argument)
             && !ChecksLastStatus();
-        return endsWithFailedScript ? DescribeExit(_lastExit) : null;
+        return endsWithFailedScript ? DescribeExit(_lastExit!) : null;
     }
 }

@@ -10,10 +10,10 @@ namespace Wiber.PowerShell.Handlers;
 /// attempts in quick succession share one. Any other outcome ends the pipeline, because PowerShell may be stopping it.
 /// </summary>
 /// <param name="runspace">The runspace, which the runner owns.</param>
-/// <param name="usingValues">The values of the script block's <c>$using:</c> expressions.</param>
+/// <param name="source">The script block and the values of its <c>$using:</c> expressions.</param>
 /// <param name="output">Receives the information and error streams.</param>
 /// <param name="warnings">Receives the warning stream.</param>
-internal sealed class ScriptRunner(Runspace runspace, UsingValues usingValues, HandlerLog output, HandlerLog warnings) : IDisposable
+internal sealed class ScriptRunner(Runspace runspace, HandlerSource source, HandlerLog output, HandlerLog warnings) : IDisposable
 {
     /// <summary>How long a pipeline waits for another attempt. PowerShell cannot stop it during the wait.</summary>
     private const int LingerMs = 20;
@@ -26,6 +26,8 @@ internal sealed class ScriptRunner(Runspace runspace, UsingValues usingValues, H
 
     /// <summary>The attempt that was taken last. Its outcome may already be reported.</summary>
     private volatile ScriptAttempt? _current;
+
+    public BlockInvoker Block { get; } = new(source.Block);
 
     public bool IsOpen => runspace.RunspaceStateInfo.State == RunspaceState.Opened;
 
@@ -118,7 +120,7 @@ internal sealed class ScriptRunner(Runspace runspace, UsingValues usingValues, H
         using var shell = Shell.Create();
         shell.Runspace = runspace;
         shell.AddScript("$args[0].Invoke($ExecutionContext)").AddArgument((Action<EngineIntrinsics>)(engine => RunAttempts(shell, engine)));
-        shell.AddParameter(UsingValues.Parameter, usingValues);
+        shell.AddParameter(UsingValues.Parameter, source.Using);
         Forward(shell.Streams.Warning, warnings);
         Forward(shell.Streams.Information, output);
         Forward(shell.Streams.Error, output);

@@ -78,7 +78,7 @@ Describe 'A handler' {
     It 'commits a message only if the script block succeeds, however it ends' {
         $failing = Join-Path $TestDrive 'failing.ps1'
         Set-Content $failing 'try { throw 1 } catch { exit 4 }'
-        $succeeding = 'end', 'return', 'exit', 'break', 'continue', 'caught', 'ignored'
+        $succeeding = 'end', 'return', 'exit', 'break', 'continue', 'caught', 'ignored', 'skipped'
         $reasons = [ordered]@{
             exit3 = 'exit code 3'; nested = 'exit code 5'; script = 'exit code 4'; throw = 'no'; error = 'bad'; stop = '*stopped*'
         }
@@ -91,6 +91,7 @@ Describe 'A handler' {
             elseif ($ending -eq 'continue') { continue }
             elseif ($ending -eq 'caught') { try { throw 'no' } catch { } }
             elseif ($ending -eq 'ignored') { Write-Error bad -ErrorAction Continue }
+            elseif ($ending -eq 'skipped') { & $using:failing; return 'skipped' }
             elseif ($ending -eq 'exit3') { exit 3 }
             elseif ($ending -eq 'nested') { 1 | ForEach-Object { exit 5 } }
             elseif ($ending -eq 'script') { & $using:failing }
@@ -139,6 +140,7 @@ Describe 'A handler' {
             @{ Place = 'after a switch'; Block = { switch (1) { 1 { } }; $PSItem.Payload } }
             @{ Place = 'after parameters'; Block = { param($first) switch ($first) { default { } }; $_.Payload } }
             @{ Place = 'in a process block'; Block = { begin { $null = 1 } process { $_.Payload } } }
+            @{ Place = 'in $MyInvocation'; Block = { $MyInvocation.UnboundArguments[0].Payload } }
             @{ Place = 'in $input'; Block = { $input | ForEach-Object Payload } }
             @{ Place = 'in $input of a process block'; Block = { process { $input.Payload } } }
         ) {
@@ -160,6 +162,10 @@ Describe 'A handler' {
             $own, $shared, $global:wide = 'hidden', 'session', 'session'
             $outer = { "$using:own $using:shared $using:PID" }
             Get-HandlerOutput $Name $Block | Should -Be "a $shared $PID", "b $shared $PID"
+        }
+
+        It 'calls a plain block without a command around it' {
+            Get-HandlerOutput plain { "$($args[0]) $(Test-Path variable:wiberBlock)" } | Should -Be 'a False', 'b False'
         }
 
         It 'leaves $using: to a remote Invoke-Command' {

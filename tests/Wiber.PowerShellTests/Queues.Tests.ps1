@@ -287,6 +287,22 @@ Describe 'A job' {
         Unregister-WiberHandler located
     }
 
+    It 'has the line of an exit in its last error' {
+        $called = Join-Path $TestDrive 'called.ps1'
+        Set-Content $called '', 'exit 4'
+        $block = {
+            function Exit-Job { exit 3 }
+            if ($_.Payload -eq 'script') { & $using:called }
+            else { try { Exit-Job } finally { & $using:called } }
+        }
+        Register-WiberHandler exited $block -Queue exited -Attempts 1 | Out-Null
+        $jobs = 'function', 'script' | Send-WiberMessage exited -PassThru | Wait-WiberJob exited -Timeout 60 | Sort-Object Offset
+        Unregister-WiberHandler exited
+
+        $jobs[0].LastError | Should -BeLike "exit code 3*Queues.Tests.ps1: line $($block.StartPosition.StartLine + 1)"
+        $jobs[1].LastError | Should -BeLike 'exit code 4*called.ps1: line 2'
+    }
+
     It 'notifies its program before the kill, and does not continue after it' -Skip:$IsWindows {
         $file = Join-Path $TestDrive 'notified'
         Register-WiberHandler notified -Queue notified -ShutdownGrace 0 {
