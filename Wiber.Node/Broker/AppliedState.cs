@@ -20,6 +20,7 @@ namespace Wiber.Node.Broker;
 /// </summary>
 internal sealed class AppliedState
 {
+    private readonly RowBuffers _buffers = new();
     private readonly Lock _gate = new();
     private LogHash _applied;
     private LogHash _frozen;
@@ -80,6 +81,8 @@ internal sealed class AppliedState
 
     /// <summary>What has changed since the last checkpoint.</summary>
     public BrokerChanges Changes { get; private set; } = new();
+
+    public BatchJournal Batches { get; } = new();
 
     /// <summary>Bytes of all entries so far, removed ones too.</summary>
     public long LogBytes { get; private set; }
@@ -210,7 +213,9 @@ internal sealed class AppliedState
             return null;
         }
 
-        BrokerDelta delta = Changes.Freeze(_applied, _clusterVersion, LogBytes, _trim, Topics.NextNumber, _horizon, Groups);
+        BrokerDelta delta = Changes.Freeze(
+            _applied, _clusterVersion, LogBytes, _trim, Topics.NextNumber, _horizon, Groups, Batches, _buffers);
+        Batches.Clear();
         delta = delta with { Tokens = _tokens == _frozenTokens ? null : _tokens, Schedules = Schedules.Freeze() };
         delta = delta with { Owners = Owners.Freeze() };
         _frozenTokens = _tokens;

@@ -89,7 +89,7 @@ internal sealed partial class BatchApplier(AppliedState state)
             state.Changes.Forget(forgotten);
         }
 
-        SequenceMatch match = producer.Find(batch.Sequence, state.Store, out ProducedBatch original);
+        SequenceMatch match = producer.Find(batch.Sequence, state.Store, state.Batches, out ProducedBatch original);
         if (batch.ChosenOutOf > 0 && MayBeStoredElsewhere(step.Topic, batch.ProducerId, batch.Sequence))
         {
             return Refuse(step, ApplyStatus.SequenceTooOld, batch.Count);
@@ -108,7 +108,7 @@ internal sealed partial class BatchApplier(AppliedState state)
                 int count = outcome.IsStored ? batch.Count : ProducedBatch.Conflict;
                 var produced = new ProducedBatch(
                     batch.Sequence, step.Entry.Index, outcome.BaseOffset, count, outcome.StoredCount, summary.Fingerprint);
-                producer.Window.Add(produced);
+                producer.Add(produced, state.Batches);
                 state.Changes.NoteBatch(producer);
                 return outcome;
         }
@@ -133,7 +133,7 @@ internal sealed partial class BatchApplier(AppliedState state)
                 continue;
             }
 
-            SequenceMatch match = producer.Find(sequence, state.Store, out ProducedBatch batch);
+            SequenceMatch match = producer.Find(sequence, state.Store, state.Batches, out ProducedBatch batch);
             if (match == SequenceMatch.TooOld || (match == SequenceMatch.Seen && batch.Index < topic.PartitionsAddedAt))
             {
                 return true;

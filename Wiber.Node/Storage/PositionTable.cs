@@ -70,7 +70,10 @@ internal sealed class PositionTable(LogIndex first)
 
     private sealed record Chunk(int[] Positions, uint[] Tags)
     {
-        public static Chunk Create(int capacity) => new(new int[capacity], new uint[capacity]);
+        /// <summary>Full chunks go to the pinned heap. Scattered among short-lived objects, each would keep a GC region in use.</summary>
+        public static Chunk Create(int capacity) => new(
+            GC.AllocateArray<int>(capacity, pinned: capacity == ChunkEntries),
+            GC.AllocateArray<uint>(capacity, pinned: capacity == ChunkEntries));
 
         public Chunk Grow()
         {

@@ -57,8 +57,9 @@ internal sealed class ProducerState(PartitionState partition, ulong producerId)
     // The batches of the checkpoint in flight, which the store may or may not have yet.
     private IReadOnlyList<ProducedBatch> _writing = [];
 
-    // Until then, the store may have batches from before this producer was last forgotten.
+    // Before its first checkpoint, the store may have batches from before this producer was last forgotten.
     private bool _isStored;
+    private int _newestInJournal = BatchJournal.None;
 
     public PartitionState Partition { get; } = partition;
 
@@ -79,12 +80,13 @@ internal sealed class ProducerState(PartitionState partition, ulong producerId)
 
     /// <summary>Looks up a sequence, and first loads the evicted batches if it may be among them.</summary>
     /// <exception cref="BrokerStoreException">They cannot be read.</exception>
-    public SequenceMatch Find(ulong sequence, IBrokerStore store, out ProducedBatch batch)
+    public SequenceMatch Find(ulong sequence, IBrokerStore store, BatchJournal journal, out ProducedBatch batch)
     {
         if (Window.EvictedCount > 0 && sequence <= Window.EvictedThrough)
         {
             IReadOnlyList<ProducedBatch> stored = _isStored ? store.FindBatches(Key, Window.EvictedThrough) : [];
-            stored = [.. stored.Union(_writing.Where(each => each.Sequence <= Window.EvictedThrough)).OrderBy(each => each.Sequence)];
+            IEnumerable<ProducedBatch> unwritten = _writing.Concat(journal.Read(_newestInJournal));
+            stored = [.. stored.Union(unwritten.Where(each => each.Sequence <= Window.EvictedThrough)).OrderBy(each => each.Sequence)];
             if (stored.Count < Window.EvictedCount)
             {
                 throw new BrokerStoreException($"the state store lacks batches of producer {ProducerId}") { IsCorrupt = true };
@@ -96,15 +98,32 @@ internal sealed class ProducerState(PartitionState partition, ulong producerId)
         return Window.Find(sequence, out batch);
     }
 
-    /// <summary>Returns the changes since the last checkpoint, and makes room in the window for those until the next one.</summary>
+    /// <summary>Adds a batch whose sequence <see cref="Find"/> has just reported as unseen.</summary>
+    public void Add(ProducedBatch batch, BatchJournal journal)
+    {
+        Window.Add(batch);
+        _newestInJournal = journal.Add(batch, _newestInJournal);
+        Window.EvictIfSparse();
+    }
+
+    /// <summary>Returns the changes since the last checkpoint, and evicts old batches.</summary>
+    /// <param name="journal">The caller clears it afterward.</param>
     /// <param name="buffer">The unused space for the batches of the checkpoint.</param>
-    public ProducerRow Freeze(ref ArraySegment<ProducedBatch> buffer)
+    public ProducerRow Freeze(BatchJournal journal, ref ArraySegment<ProducedBatch> buffer)
     {
         ulong floor = Window.Floor;
-        ArraySegment<ProducedBatch> added = buffer[..Window.AddedCount];
-        buffer = buffer[added.Count..];
-        Window.TakeAdded(added, LastUsed);
-        _writing = added;
+        int first = buffer.Count;
+        foreach (ProducedBatch batch in journal.Read(_newestInJournal))
+        {
+            if (batch.Sequence >= floor)
+            {
+                buffer[--first] = batch;
+            }
+        }
+
+        _writing = buffer[first..];
+        buffer = buffer[..first];
+        _newestInJournal = BatchJournal.None;
         var row = new ProducerRow(Key, LastUsed, floor, _writing, floor == 0 ? Window.DroppedCount : 0);
         Window.DroppedCount = 0;
         Window.Evict();
@@ -125,7 +144,7 @@ internal sealed class ProducerState(PartitionState partition, ulong producerId)
 /// The highest sequences that a producer used in a partition, in order, in a ring that grows up to its capacity. Sequences mostly
 /// come in order and then cost the same at any fill; one that comes late is put in its place.
 /// A producer that spreads its sequences over many partitions would fill a ring in each, so batches far before the newest one
-/// are evicted: they stay in the window, but only the state store has them.
+/// are evicted: they stay in the window, but only the state store or the unwritten changes have them.
 /// </summary>
 internal sealed class ProducerWindow
 {
@@ -135,7 +154,6 @@ internal sealed class ProducerWindow
     private ProducedBatch[] _ring = new ProducedBatch[FirstCapacity];
     private int _start;
     private int _count;
-    private LogIndex _takenThrough;
 
     public int Count => _count + EvictedCount;
 
@@ -143,9 +161,6 @@ internal sealed class ProducerWindow
 
     /// <summary>Evicted sequences are at most this one, and those in memory are higher.</summary>
     public ulong EvictedThrough { get; private set; }
-
-    /// <summary>The number of batches in the window that were added since the last checkpoint.</summary>
-    public int AddedCount { get; private set; }
 
     /// <summary>The number of batches that have left the window since the last checkpoint.</summary>
     public int DroppedCount { get; set; }
@@ -180,7 +195,6 @@ internal sealed class ProducerWindow
         if (IsFull)
         {
             Invariant.Require(position > 0);
-            AddedCount -= At(0).Index > _takenThrough ? 1 : 0;
             _start = Wrap(_start + 1);
             _count--;
             position--;
@@ -197,25 +211,18 @@ internal sealed class ProducerWindow
 
         At(position) = batch;
         _count++;
-        AddedCount++;
     }
 
-    /// <summary>Copies the <see cref="AddedCount"/> new batches, whose entries are at or before <paramref name="through"/>.</summary>
-    public void TakeAdded(Span<ProducedBatch> added, LogIndex through)
+    /// <summary>Keeps the smallest ring from growing between checkpoints if its sequences are far apart.</summary>
+    public void EvictIfSparse()
     {
-        for (int position = _count - 1; AddedCount > 0; position--)
+        if (_count == FirstCapacity && _ring.Length == FirstCapacity)
         {
-            Invariant.Require(position >= 0);
-            if (At(position).Index > _takenThrough)
-            {
-                added[--AddedCount] = At(position);
-            }
+            Evict();
         }
-
-        _takenThrough = through;
     }
 
-    /// <summary>Evicts the batches that a client is unlikely to retry. A checkpoint must have taken all of them.</summary>
+    /// <summary>Evicts the batches that a client is unlikely to retry.</summary>
     public void Evict()
     {
         while (_count > 1 && Newest.Sequence - At(0).Sequence >= BrokerLimits.SequencesPerProducer)
@@ -243,7 +250,6 @@ internal sealed class ProducerWindow
 
         EvictedCount = Math.Min(row.EvictedCount, BrokerLimits.SequencesPerProducer - _count);
         EvictedThrough = EvictedCount > 0 ? At(0).Sequence - 1 : 0;
-        (AddedCount, _takenThrough) = (0, row.LastUsed);
         Evict();
     }
 

@@ -36,7 +36,6 @@ internal sealed class BrokerChanges
     private readonly List<ProducerKey> _forgottenRecordProducers = [];
     private readonly List<FieldFilterRow> _fieldFilters = [];
     private readonly List<OpenBlock> _openBlocks = [];
-    private readonly RowBuffers _buffers = new();
     private int _batches;
     private int _filterBytes;
 
@@ -156,11 +155,13 @@ internal sealed class BrokerChanges
         LogTrim trim,
         int nextTopic,
         ProducerHorizon horizon,
-        ConsumerGroups groups)
+        ConsumerGroups groups,
+        BatchJournal journal,
+        RowBuffers buffers)
     {
         ForgetDeleted();
         _producers.RemoveAll(producer => producer.Forgotten);
-        ArraySegment<ProducedBatch> batches = _buffers.Rent<ProducedBatch>(_producers.Sum(producer => producer.Window.AddedCount));
+        ArraySegment<ProducedBatch> batches = buffers.Take<ProducedBatch>(journal.Count);
         return new BrokerDelta(
             applied,
             clusterVersion,
@@ -169,20 +170,20 @@ internal sealed class BrokerChanges
             nextTopic,
             _topics.ConvertAll(topic => topic.ToRow()),
             [.. _deletedTopics],
-            _buffers.Convert(_partitions, partition => partition.ToRow()),
+            buffers.Convert(_partitions, partition => partition.ToRow()),
             _offsetIndex,
             _skipped,
             _holes,
             _trimmed.ConvertAll(partition => partition.ToTrim()),
             MessageIds,
             _forgottenProducers,
-            _buffers.Convert(_producers, producer => producer.Freeze(ref batches)),
+            buffers.Convert(_producers, producer => producer.Freeze(journal, ref batches)),
             horizon,
             _forgottenRecordProducers,
             [.. _recordProducers.Where(producer => !producer.IsForgotten).Select(producer => producer.ToRow())],
             groups.Freeze(Groups),
             _fieldFilters,
-            _buffers.Convert([.. _openBlocks.Where(block => !block.IsEmpty)], block => block.Freeze()),
+            buffers.Convert([.. _openBlocks.Where(block => !block.IsEmpty)], block => block.Freeze()),
             Compaction)
         {
             Transactions = Transactions.Freeze(),
@@ -194,7 +195,6 @@ internal sealed class BrokerChanges
     {
         _openBlocks.ForEach(block => block.Written());
         _producers.ForEach(producer => producer.Written());
-        _buffers.Return();
     }
 
     private void ForgetDeleted()

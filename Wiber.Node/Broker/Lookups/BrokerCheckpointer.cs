@@ -9,8 +9,8 @@ internal sealed class BrokerCheckpointer : IDisposable
 {
     private const int PartitionsPerInterval = 5_000;
 
-    /// <summary>The approximate size of the unpooled objects that a checkpoint allocates for a partition.</summary>
-    private const long GarbageBytesPerPartition = 200;
+    /// <summary>The approximate size of the objects that a checkpoint allocates for a partition.</summary>
+    private const long GarbageBytesPerPartition = 256;
 
     private const int GarbageDivisor = 16;
 

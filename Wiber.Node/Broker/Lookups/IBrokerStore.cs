@@ -66,7 +66,7 @@ internal interface IBrokerStore : IDisposable
     public void ExcludeBlocks(int topic, int partition, long firstBlock, BlockProbe probe, Span<bool> excluded);
 
     /// <summary>Stores all of a change or nothing. When it returns, <see cref="TryFindMessageId"/> finds its ids.</summary>
-    /// <param name="delta">The change. Its rows are in pooled arrays, so the store must not keep it.</param>
+    /// <param name="delta">The change. Its rows are in reused arrays, so the store must not keep it.</param>
     /// <exception cref="BrokerStoreFullException">There is no room now.</exception>
     /// <exception cref="BrokerStoreException">It cannot be written.</exception>
     public void Write(BrokerDelta delta);

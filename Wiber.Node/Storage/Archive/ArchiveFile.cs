@@ -18,6 +18,7 @@ internal sealed class ArchiveFile : IDisposable
 
     private const uint FormatVersion = 1;
     private const int ChecksumOffset = 60;
+    private const int BlocksPerIndexRead = 1024;
 
     private readonly IDiskFile? _file;
     private readonly ArchiveBlock[] _blocks;
@@ -200,12 +201,15 @@ internal sealed class ArchiveFile : IDisposable
             return null;
         }
 
-        byte[] index = new byte[count * ArchiveBlock.Bytes];
+        byte[] index = new byte[Math.Min(count, BlocksPerIndexRead) * ArchiveBlock.Bytes];
         var blocks = new ArchiveBlock[count];
-        bool isValid = TryFill(file, index, listed.Bytes - IndexBytes(count));
+        bool isValid = true;
         for (int slot = 0; isValid && slot < count; slot++)
         {
-            isValid = ArchiveBlock.TryRead(index.AsSpan(slot * ArchiveBlock.Bytes), out blocks[slot])
+            int start = slot % BlocksPerIndexRead * ArchiveBlock.Bytes;
+            int bytes = Math.Min(count - slot, BlocksPerIndexRead) * ArchiveBlock.Bytes;
+            isValid = (start > 0 || TryFill(file, index.AsSpan(0, bytes), listed.Bytes - IndexBytes(count - slot)))
+                && ArchiveBlock.TryRead(index.AsSpan(start), out blocks[slot])
                 && (slot == 0 || blocks[slot].Follows(blocks[slot - 1]));
         }
 

@@ -63,6 +63,10 @@ internal sealed class ArchiveWriter(
         {
             block.Write(_buffer.GetSpan(ArchiveBlock.Bytes));
             _buffer.Advance(ArchiveBlock.Bytes);
+            if (_buffer.WrittenCount >= WriteBytes)
+            {
+                Flush();
+            }
         }
 
         ArchiveFile.WriteFooter(_buffer.GetSpan(ArchiveFile.FooterBytes), _blocks.Count, Listed.After, Listed.Through);

@@ -23,7 +23,6 @@ public sealed class EvictedBatchTests : IDisposable
             window.Add(new ProducedBatch(sequence, new LogIndex(sequence), 0, 1, 1, 0));
         }
 
-        window.TakeAdded(new ProducedBatch[4], new LogIndex(9_000));
         window.Evict();
         Assert.Equal((2, 4), (window.EvictedCount, window.Count));
     }
@@ -47,15 +46,18 @@ public sealed class EvictedBatchTests : IDisposable
         Publish(1, 3);
         Publish(1, 5_000);
         broker.TryFreeze();
+        Array.ForEach<ulong>([7_000, 9_000, 11_000, 13_000], sequence => Publish(1, sequence));
 
+        Assert.Equal(ApplyStatus.DuplicateBatch, Publish(1, 7_000).Status);
         Assert.Equal(ApplyStatus.DuplicateBatch, Publish(1, 1).Status);
         Assert.NotEqual(ApplyStatus.DuplicateBatch, Publish(1, 2).Status);
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Checkpoints_and_restarts_change_no_outcome(bool isSqlite)
+    [InlineData(true, 100L)]
+    [InlineData(false, 100L)]
+    [InlineData(true, 1_000L)]
+    public void Checkpoints_and_restarts_change_no_outcome(bool isSqlite, long stride)
     {
         using IBrokerStore store = !isSqlite ? new MemoryBrokerStore() : SqliteBrokerStore.Open(
             Path.Combine(_folder.FullName, "broker.db"), new BrokerStoreIdentity("test", "n1"), LogIndex.Zero, NullLogger.Instance);
@@ -76,7 +78,7 @@ public sealed class EvictedBatchTests : IDisposable
             for (int i = 0; i < 10; i++)
             {
                 // Half of the earlier sequences are retries, and half arrive late.
-                long sequence = (random.Next(40) == 0 ? random.Next(1, 2 * log.Count) : 2 * log.Count) * 100L;
+                long sequence = (random.Next(40) == 0 ? random.Next(1, 2 * log.Count) : 2 * log.Count) * stride;
                 Apply(log.AppendBatch("t", 7, (ulong)sequence, new TestMessage("m")));
             }
         }
