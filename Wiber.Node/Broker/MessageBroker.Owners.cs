@@ -27,7 +27,7 @@ internal sealed partial class MessageBroker
         lock (_applyGate)
         {
             return _state.Topics.Find(batch.Topic)?.FindPartition(batch.Partition)?.Producers.Find(batch.ProducerId) is { } producer
-                && producer.Window.Find(batch.Sequence, out ProducedBatch original) == SequenceMatch.Seen
+                && producer.Find(batch.Sequence, _state.Store, _state.Batches, out ProducedBatch original) == SequenceMatch.Seen
                 && BatchSummary.TryRead(batch, out BatchSummary summary, out _)
                 && summary.Fingerprint == original.Fingerprint;
         }

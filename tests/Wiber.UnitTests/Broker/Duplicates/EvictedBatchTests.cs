@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Lookups;
@@ -51,6 +52,22 @@ public sealed class EvictedBatchTests : IDisposable
         Assert.Equal(ApplyStatus.DuplicateBatch, Publish(1, 7_000).Status);
         Assert.Equal(ApplyStatus.DuplicateBatch, Publish(1, 1).Status);
         Assert.NotEqual(ApplyStatus.DuplicateBatch, Publish(1, 2).Status);
+    }
+
+    [Fact]
+    public void Admission_recognizes_the_retry_of_an_evicted_batch()
+    {
+        var log = new TestLog();
+        using var store = new MemoryBrokerStore();
+        MessageBroker broker = TestBroker.Open(store, log);
+        broker.Apply(log.AppendTopic("t"));
+        LogEntry first = log.AppendBatch("t", 7, 1, new TestMessage("m"));
+        broker.Apply(first);
+        broker.Apply(log.AppendBatch("t", 7, 5_000, new TestMessage("m")));
+        broker.Checkpoint(store);
+
+        Assert.True(MessageBatchReader.TryOpen(first.Body.Span, out MessageBatchReader retry, out _));
+        Assert.True(broker.IsRetry(retry));
     }
 
     [Theory]
