@@ -168,6 +168,9 @@ internal sealed partial class MessageBroker
     /// <summary>The name of the topic with a number; nothing if there is none, or not any more.</summary>
     public string? FindTopicName(int number) => _state.Topics.Find(number)?.Name;
 
+    /// <summary>The log entry that created a topic, or null if the topic does not exist.</summary>
+    public LogIndex? FindCreation(string topic) => _state.Topics.Find(topic)?.Partitions[0].CreatedAt;
+
     /// <summary>Bytes that the messages of a topic take in the log; 0 if there is none of that number any more.</summary>
     public long CountBytes(int number) => _state.Topics.Find(number)?.Partitions.Sum(partition => partition.KeptBytes) ?? 0;
 

@@ -128,6 +128,11 @@ internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinato
             return new ConsumerGroupHeartbeatResponse { MemberId = request.MemberId, MemberEpoch = request.MemberEpoch };
         }
 
+        if (request.MemberEpoch > KafkaMember.JoinEpoch && MemberFence.MayHoldRecreatedTopic(node.Broker, member!))
+        {
+            return Fail(call, KafkaError.FencedMemberEpoch, "an assigned topic was deleted; release all partitions and join again");
+        }
+
         UpdateKafkaMember command = ToCommand(request, member, call);
         HeartbeatPreview preview = Groups.Preview(command);
         if (preview.Problem is { } problem)

@@ -195,6 +195,7 @@ internal sealed partial class CoordinatedGroup
     {
         CoordinatedMember member = earlier.Rename($"{earlier.InstanceId}-{_nextGuid()}");
         member.Update(request, client);
+        TrackTopics(member);
         Remove(earlier, KafkaError.FencedInstanceId);
         _members.Add(member.Id, member);
         bool isLeader = _leader == earlier.Id;
@@ -352,6 +353,7 @@ internal sealed partial class CoordinatedGroup
         foreach (CoordinatedMember member in _members.Values)
         {
             member.Assignment = byMember.GetValueOrDefault(member.Id).ToArray();
+            TrackTopics(member);
         }
 
         CountBytes();

@@ -18,6 +18,7 @@ internal sealed partial class CoordinatedGroup
 {
     private readonly Func<ClassicView?> _findLogged;
     private readonly Func<Guid> _nextGuid;
+    private readonly Func<string, LogIndex?> _findCreation;
     private readonly OrderedDictionary<string, CoordinatedMember> _members = new(StringComparer.Ordinal);
 
     // Ids that clients were told to join by, and when.
@@ -32,11 +33,14 @@ internal sealed partial class CoordinatedGroup
     /// <param name="findLogged">Gives what the log has of it now.</param>
     /// <param name="nowMs">The time.</param>
     /// <param name="nextGuid">Makes ids of members unique; by default by chance.</param>
-    public CoordinatedGroup(string name, Func<ClassicView?> findLogged, long nowMs, Func<Guid>? nextGuid = null)
+    /// <param name="findCreation">Returns the log entry that created a topic.</param>
+    public CoordinatedGroup(
+        string name, Func<ClassicView?> findLogged, long nowMs, Func<Guid>? nextGuid = null, Func<string, LogIndex?>? findCreation = null)
     {
         Name = name;
         _findLogged = findLogged;
         _nextGuid = nextGuid ?? Guid.NewGuid;
+        _findCreation = findCreation ?? (_ => null);
         if (findLogged() is not { State: { Members.Count: > 0 } state } logged)
         {
             return;
@@ -48,6 +52,7 @@ internal sealed partial class CoordinatedGroup
         foreach (ClassicMember member in state.Members)
         {
             _members.Add(member.Id, CoordinatedMember.Of(member, _protocol, nowMs));
+            TrackTopics(_members[member.Id]);
         }
 
         CountBytes();
@@ -92,6 +97,7 @@ internal sealed partial class CoordinatedGroup
     /// <summary>A member says that it lives.</summary>
     public KafkaError Beat(HeartbeatRequest request, long nowMs)
     {
+        RemoveIfTopicRecreated(request.MemberId, nowMs);
         KafkaError error = Identify(request.MemberId, request.GroupInstanceId, request.GenerationId, out CoordinatedMember? member);
         if (error == KafkaError.None)
         {
@@ -111,6 +117,7 @@ internal sealed partial class CoordinatedGroup
             return new CommitPermit(KafkaError.None);
         }
 
+        RemoveIfTopicRecreated(request.MemberId, nowMs);
         KafkaError error = Identify(
             request.MemberId, request.GroupInstanceId, request.GenerationIdOrMemberEpoch, out CoordinatedMember? member);
         if (error != KafkaError.None || (Phase == CoordinatedPhase.CompletingRebalance && !isTransactional))
@@ -274,6 +281,32 @@ internal sealed partial class CoordinatedGroup
         return member is null ? KafkaError.UnknownMemberId
             : generation is not null && generation != Generation ? KafkaError.IllegalGeneration
             : KafkaError.None;
+    }
+
+    /// <summary>A cooperative consumer keeps its positions across a rebalance, so a topic that it retains keeps its entry.</summary>
+    private void TrackTopics(CoordinatedMember member)
+    {
+        var assigned = _protocolType == ConsumerProtocol.Type ? ConsumerProtocol.ReadPartitions(member.Assignment.Span) : null;
+        Dictionary<string, LogIndex> before = member.TopicCreations;
+        member.TopicCreations = [];
+        foreach ((string topic, _) in assigned ?? [])
+        {
+            if ((before.TryGetValue(topic, out LogIndex known) ? known : _findCreation(topic)) is { } creation)
+            {
+                member.TopicCreations[topic] = creation;
+            }
+        }
+    }
+
+    /// <summary>The classic counterpart of <see cref="MemberFence.MayHoldRecreatedTopic"/>.</summary>
+    private void RemoveIfTopicRecreated(string id, long nowMs)
+    {
+        if (_members.TryGetValue(id, out CoordinatedMember? member)
+            && member.TopicCreations.Any(each => _findCreation(each.Key) > each.Value))
+        {
+            Remove(member, KafkaError.UnknownMemberId);
+            GoOnWithout(nowMs);
+        }
     }
 
     private void Remove(CoordinatedMember member, KafkaError error)

@@ -1,5 +1,6 @@
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Kafka.Groups;
 
@@ -26,6 +27,9 @@ internal sealed class CoordinatedMember(string id, string? instanceId)
 
     /// <summary>What it got in the last rebalance.</summary>
     public ReadOnlyMemory<byte> Assignment { get; set; }
+
+    /// <summary>For each assigned topic, the log entry that created the topic that the member first got under this name.</summary>
+    public Dictionary<string, LogIndex> TopicCreations { get; set; } = [];
 
     /// <summary>When it last gave a sign of life.</summary>
     public long HeardMs

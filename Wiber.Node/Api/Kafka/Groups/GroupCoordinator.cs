@@ -170,7 +170,7 @@ internal sealed class GroupCoordinator(
     {
         group = _running.GetOrAdd(name, _ =>
         {
-            var rules = new CoordinatedGroup(name, () => broker.Groups.FindClassic(name), NowMs);
+            var rules = new CoordinatedGroup(name, () => broker.Groups.FindClassic(name), NowMs, findCreation: broker.FindCreation);
             rules.Inherit(broker.Groups.Silence);
             return new RunningGroup(rules);
         });

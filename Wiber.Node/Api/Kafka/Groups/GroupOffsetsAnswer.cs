@@ -26,7 +26,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
     /// <summary>An offset in the copy that the broker returns of a group's offsets.</summary>
     private const int CopiedOffsetBytes = 32;
 
-    private readonly MemberFence _fence = new(broker.Groups, coordinator);
+    private readonly MemberFence _fence = new(broker, coordinator);
 
     public ValueTask<OffsetCommitResponse> CommitAsync(OffsetCommitRequest request, KafkaCall call) =>
         CommitAsync(request, call, stage: null);

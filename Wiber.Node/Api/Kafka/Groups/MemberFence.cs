@@ -1,13 +1,25 @@
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 
 namespace Wiber.Node.Api.Kafka.Groups;
 
 /// <summary>Validates the member and the generation or epoch in offset requests, by the rules of Kafka's coordinator.</summary>
-internal sealed class MemberFence(ConsumerGroups groups, GroupCoordinator coordinator)
+internal sealed class MemberFence(MessageBroker broker, GroupCoordinator coordinator)
 {
     /// <summary>The first version of OffsetCommit that has the error codes of KIP-848.</summary>
     private const short MemberEpochVersion = 9;
+
+    /// <summary>
+    /// Whether a KIP-848 member has partitions of a deleted topic, and subscribes to a new topic that may have replaced it. Clients
+    /// track positions by topic name, so the member would skip the first messages and commit past them. Only a member that has
+    /// lost its partitions discards its positions without committing them.
+    /// </summary>
+    public static bool MayHoldRecreatedTopic(MessageBroker broker, GroupMember member)
+    {
+        HashSet<string?> held = [.. member.Kafka!.Announced.Select(each => broker.FindTopicName(each.Topic))];
+        return held.Contains(null) && member.Topics.Except(held).Any(topic => broker.FindCreation(topic!) > member.JoinedAt);
+    }
 
     public CommitPermit CheckCommit(OffsetCommitRequest request, short version, bool isTransactional)
     {
@@ -20,10 +32,11 @@ internal sealed class MemberFence(ConsumerGroups groups, GroupCoordinator coordi
         }
 
         bool knowsEpochs = !isTransactional && version >= MemberEpochVersion;
-        if (groups.FindKafkaMember(request.GroupId, request.MemberId)?.Kafka is { } member)
+        if (broker.Groups.FindKafkaMember(request.GroupId, request.MemberId) is { Kafka: { } kafka } member)
         {
             KafkaError error = !isTransactional && !knowsEpochs ? KafkaError.UnsupportedVersion
-                : epoch != member.Epoch ? KafkaError.StaleMemberEpoch
+                : MayHoldRecreatedTopic(broker, member) ? KafkaError.UnknownMemberId
+                : epoch != kafka.Epoch ? KafkaError.StaleMemberEpoch
                 : KafkaError.None;
             return new CommitPermit(error, request.MemberId, epoch);
         }
@@ -34,14 +47,14 @@ internal sealed class MemberFence(ConsumerGroups groups, GroupCoordinator coordi
             ? permit
             : new CommitPermit(
                 epoch < 0 ? KafkaError.None
-                : groups.HasGroup(request.GroupId) ? KafkaError.UnknownMemberId
+                : broker.Groups.HasGroup(request.GroupId) ? KafkaError.UnknownMemberId
                 : knowsEpochs ? KafkaError.GroupIdNotFound
                 : KafkaError.IllegalGeneration);
     }
 
     public KafkaError CheckFetch(OffsetFetchRequest.OffsetFetchRequestGroup request) =>
-        request.MemberEpoch < 0 || groups.FindClassic(request.GroupId) is not { UsesConsumerProtocol: true } ? KafkaError.None
-        : groups.FindKafkaMember(request.GroupId, request.MemberId ?? "")?.Kafka is not { } member ? KafkaError.UnknownMemberId
+        request.MemberEpoch < 0 || broker.Groups.FindClassic(request.GroupId) is not { UsesConsumerProtocol: true } ? KafkaError.None
+        : broker.Groups.FindKafkaMember(request.GroupId, request.MemberId ?? "")?.Kafka is not { } member ? KafkaError.UnknownMemberId
         : member.Epoch != request.MemberEpoch ? KafkaError.StaleMemberEpoch
         : KafkaError.None;
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Json;
+using Wiber.Client;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Testing;
@@ -188,6 +189,49 @@ public sealed class ConsumerProtocolTests(KafkaConformance kafka) : IClassFixtur
         }
     }
 
+    [Fact]
+    public async Task A_member_must_join_again_before_it_commits_to_a_recreated_topic()
+    {
+        WireConsumer a = await StartAsync("a");
+        await DeleteTopicAsync();
+        await kafka.CreateAsync(_group, 4);
+        Assert.Equal(KafkaError.UnknownMemberId, await a.CommitAsync());
+        Assert.Equal(KafkaError.FencedMemberEpoch, await a.BeatAsync());
+
+        await a.JoinAsync();
+        Assert.Equal((KafkaError.None, "0,1,2,3"), (await a.CommitAsync(), a.Assigned));
+        await DeleteTopicAsync();
+        Assert.Equal((KafkaError.None, ""), (await a.BeatAsync(), a.Assigned));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_classic_member_is_removed_when_its_topic_is_recreated(bool commits)
+    {
+        await kafka.CreateAsync(_group);
+        JoinGroupResponse joined = await JoinClassicAsync();
+        await SyncAsync(joined);
+        await DeleteTopicAsync();
+        Assert.Equal(KafkaError.None, await BeatAsync());
+
+        await kafka.CreateAsync(_group);
+        var member = new WireConsumer(kafka, _group, joined.MemberId) { Epoch = joined.GenerationId };
+        Assert.Equal(KafkaError.UnknownMemberId, await (commits ? member.CommitAsync() : BeatAsync()));
+
+        async Task<KafkaError> BeatAsync()
+        {
+            var request = new HeartbeatRequest { GroupId = _group, MemberId = joined.MemberId, GenerationId = joined.GenerationId };
+            return (KafkaError)(await kafka.CallAsync<HeartbeatResponse>(HeartbeatRequest.ApiKey, 3, request.Write)).ErrorCode;
+        }
+    }
+
+    private async Task DeleteTopicAsync()
+    {
+        using WiberClient client = kafka.CreateClient();
+        await client.DeleteTopicAsync(_group);
+    }
+
     private async Task<WireProducer> BeginAsync(KafkaWire wire)
     {
         var producer = new WireProducer(wire, _group);
@@ -230,7 +274,11 @@ public sealed class ConsumerProtocolTests(KafkaConformance kafka) : IClassFixtur
 
     private async Task SyncAsync(JoinGroupResponse joined)
     {
-        var request = new SyncGroupRequest { GroupId = _group, MemberId = joined.MemberId, GenerationId = joined.GenerationId };
+        var request = new SyncGroupRequest
+        {
+            GroupId = _group, MemberId = joined.MemberId, GenerationId = joined.GenerationId,
+            Assignments = [new() { MemberId = joined.MemberId, Assignment = ConsumerProtocol.WritePartitions([(_group, 0)]) }],
+        };
         Assert.Equal(0, (await kafka.CallAsync<SyncGroupResponse>(SyncGroupRequest.ApiKey, 3, request.Write)).ErrorCode);
     }
 
