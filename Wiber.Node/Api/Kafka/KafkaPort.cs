@@ -29,7 +29,7 @@ internal sealed class KafkaPort : IAsyncDisposable
         Forwarded = new ForwardedAdminEndpoint(node, router);
         var eviction = new KafkaEviction(node);
         var cluster = new KafkaCluster(node, gate, eviction);
-        _metadata = new MetadataAnswer(node, cluster, publisher);
+        _metadata = new MetadataAnswer(node, cluster, publisher, logger);
         router.Add(VersionsAnswer.Of(router, node.Broker));
         SaslLogin.AddTo(router);
         new ScramCredentialsHandler(node.TokenChanges, hasTokens: node.Tokens is not null).AddTo(router);

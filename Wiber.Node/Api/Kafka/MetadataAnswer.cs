@@ -14,12 +14,14 @@ namespace Wiber.Node.Api.Kafka;
 /// Tells clients the nodes, the topics and who leads them. A node responds from its own state, but catches up before it omits a topic.
 /// A missing topic is created if both the client and the cluster's configuration allow that.
 /// </summary>
-internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Publisher publisher) : IDisposable
+internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Publisher publisher, ILogger logger) : IDisposable
 {
     /// <summary>The operations on a topic: read, write, create, delete, alter, describe, and both on configs.</summary>
     private const int TopicOperations = 3576;
 
     private const int ClusterOperations = 8096;
+
+    private const int LimitLogIntervalMs = 60_000;
 
     /// <summary>Tools probe for these topics, and would take an empty one for Kafka's own.</summary>
     private static readonly string[] InternalTopics =
@@ -30,6 +32,8 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
     // Most nodes never ask the leader to make a topic, and start faster without.
     private readonly Lazy<WiberClient> _leader = new(
         () => new WiberClient(node.Cluster, new WiberClientOptions { CallTimeout = LeaderTimeout, Token = "", Proxy = "" }));
+
+    private long _limitLogDueMs;
 
     public async ValueTask<MetadataResponse> AnswerAsync(MetadataRequest request, KafkaCall call)
     {
@@ -159,14 +163,14 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
         }
         catch (ProblemException exception)
         {
-            error = KafkaProblems.Of(exception.Problem);
+            error = ReportLimit(KafkaProblems.Of(exception.Problem), name, exception.Problem.Detail);
         }
         catch (WiberApiException exception)
         {
             // A leader of an earlier build lets only admins make topics. It may be another one when the client asks again.
             error = KafkaProblems.Of(exception) is var code && code == KafkaError.TopicAuthorizationFailed
                 ? KafkaError.LeaderNotAvailable
-                : code;
+                : ReportLimit(code, name, exception.Detail);
         }
 
         // librdkafka retries only this error in metadata. After any other, it fails the topic's messages.
@@ -174,6 +178,26 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
             ? KafkaError.LeaderNotAvailable
             : error;
         return new() { ErrorCode = (short)error, Name = name };
+    }
+
+    /// <summary>
+    /// Producers silently retry a policy violation in metadata, so they get Kafka's error for a denied auto-creation instead.
+    /// The response has no error message, so the reason is logged.
+    /// </summary>
+    private KafkaError ReportLimit(KafkaError error, string topic, string reason)
+    {
+        if (error != KafkaError.PolicyViolation)
+        {
+            return error;
+        }
+
+        if (Environment.TickCount64 >= Volatile.Read(ref _limitLogDueMs))
+        {
+            Volatile.Write(ref _limitLogDueMs, Environment.TickCount64 + LimitLogIntervalMs);
+            logger.LogWarning("cannot auto-create topic {Topic} for a Kafka client: {Reason}", topic, reason);
+        }
+
+        return KafkaError.TopicAuthorizationFailed;
     }
 
     /// <summary>Makes a topic here, if this node leads, or through the leader: then it may come to this node a moment later.</summary>

@@ -177,6 +177,18 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
     }
 
     [Fact]
+    public async Task Auto_creation_over_the_quota_is_a_permanent_Kafka_error()
+    {
+        using Team shop = await node.AddTeamAsync(("topics", 0));
+        KafkaWire wire = await shop.ConnectAsync();
+        var request = new MetadataRequest { Topics = [new() { Name = shop.Name }], AllowAutoTopicCreation = true };
+
+        var response = await wire.CallAsync<MetadataResponse>(MetadataRequest.ApiKey, 9, request.Write);
+
+        Assert.Equal(KafkaError.TopicAuthorizationFailed, (KafkaError)response.Topics[0].ErrorCode);
+    }
+
+    [Fact]
     public async Task Kafka_clients_are_throttled_and_get_policy_violations()
     {
         using Team shop = await node.AddTeamAsync(("publish_rate", 1), ("groups", 0), ("transactional_ids", 0));
