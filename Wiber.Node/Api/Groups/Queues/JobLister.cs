@@ -44,7 +44,9 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
     {
         var jobs = new List<QueueJob>();
         var listed = new HashSet<JobId>();
-        foreach (int number in reader.Read(queue => queue.ListTopics()).Where(number => number >= first.Partition.Topic))
+        int[] numbers = reader.Read(queue => queue.ListTopics());
+        RequireReadableTopic(numbers);
+        foreach (int number in numbers.Where(number => number >= first.Partition.Topic))
         {
             if (broker.FindTopicName(number) is not { } topic || !caller.May(ClientAction.ReadTopic, topic))
             {
@@ -70,6 +72,17 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
         }
 
         return new JobPage { Jobs = jobs };
+    }
+
+    /// <summary>An empty page would suggest an idle queue. The error names only a topic that the caller may see.</summary>
+    private void RequireReadableTopic(int[] numbers)
+    {
+        string[] topics = [.. numbers.Select(broker.FindTopicName).OfType<string>()];
+        if (!topics.Any(topic => caller.May(ClientAction.ReadTopic, topic))
+            && topics.FirstOrDefault(topic => caller.May(ClientAction.DescribeTopic, topic)) is { } visible)
+        {
+            caller.Require(ClientAction.ReadTopic, visible);
+        }
     }
 
     private bool Matches(string topic, JobId candidate, FoundJob job)

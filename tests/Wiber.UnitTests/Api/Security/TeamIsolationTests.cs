@@ -140,6 +140,14 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
     }
 
     [Fact]
+    public async Task A_monitor_token_gets_an_error_instead_of_an_empty_list_of_jobs()
+    {
+        (HttpStatusCode status, _) = await SendAsync(node.TokenOf(ApiRole.Monitor), $"GET /v1/groups/{SharedQueue}/jobs", null);
+
+        Assert.Equal(HttpStatusCode.Forbidden, status);
+    }
+
+    [Fact]
     public async Task A_transaction_reaches_no_foreign_topic_group_or_transaction()
     {
         using KafkaWire wire = await KafkaWire.ConnectAsync(node, node.TeamToken);
