@@ -77,6 +77,12 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         }
 
         IWebProxy? proxy = ForwardProxy.Find(_options, config);
+        if (proxy is not null)
+        {
+            // AttemptTimer does not see a tunnel being opened, so it cannot add time for the handshakes.
+            _options = _options with { StatusTimeout = CommandTimeout };
+        }
+
         IEnumerable<Uri> seeds = config is { View: not null, Addresses: { } addresses } ? addresses.Select(NodeAddress.Normalize) : _nodes;
         _routes = new ClusterRoutes(seeds, config?.View, usesSeedsOnly: proxy is not null) { IsFromFile = config is { Addresses: null } };
         _directory = new NodeDirectory(_routes);
@@ -264,6 +270,7 @@ public sealed record WiberClientOptions
     /// <summary>
     /// Gets the forward proxy: <c>http://[USER:PASSWORD@]HOST:PORT</c>, the same with <c>socks5</c>, or <c>system</c> for the
     /// system's settings, such as HTTPS_PROXY. If null, the client uses WIBER_PROXY. If empty or unset, it connects directly.
+    /// With a proxy, <see cref="StatusTimeout"/> is at least 4 seconds.
     /// </summary>
     public string? Proxy { get; init; }
 

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Management.Automation;
+using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Kafka;
 using Wiber.Client.Lifecycle;
@@ -112,14 +113,24 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
 
         ClusterTarget target = Uri is null ? Target with { Discovered = null, Token = null } : ClusterTarget.OfNodes(Uri);
         _attempt.Wanted = target;
-        using ClusterConnection connection = ClusterConnection.Open(target, ClientOptions);
+
+        // The first attempt has the short status timeout, so that one silent node does not delay the cmdlet.
+        if (!TryConnect(target, ClientOptions) && !TryConnect(target, ClientOptions with { StatusTimeout = (TimeSpan)RequestTimeout }))
+        {
+            throw new WiberApiException(
+                WiberErrorCodes.Unreachable, null, $"no node responded at {target}; check the address, and that the nodes are running");
+        }
+    }
+
+    private bool TryConnect(ClusterTarget target, WiberClientOptions options)
+    {
+        using ClusterConnection connection = ClusterConnection.Open(target, options);
         ClusterStatus status = AskStatus(connection);
         if (connection is { Config: null, Kafka: null })
         {
             if (status.Nodes.All(node => node.Role is null))
             {
-                throw new WiberApiException(
-                    WiberErrorCodes.Unreachable, null, $"no node responded at {target}; check the address, and that the nodes are running");
+                return false;
             }
 
             target = ClusterTarget.OfNodes(FindAddresses(status, target)) with { Discovered = Await(connection.DiscoverAsync) };
@@ -131,6 +142,8 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
         {
             WriteObject(WiberCluster.Of(status, target.ToString()));
         }
+
+        return true;
     }
 
     private void ConnectToKafka()

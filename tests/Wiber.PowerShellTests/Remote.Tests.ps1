@@ -36,6 +36,14 @@ Describe 'By address' {
         Get-Content (Join-Path $TestDrive 'case' 'nodes' 'only' 'console.log') -Raw | Should -Match 'restarting: API request'
     }
 
+    It 'a connection waits for a slow node' -Tag NotOnWine {
+        Suspend-WiberNode only -Config $file
+        $later = [powershell]::Create().AddScript("Import-Module '$(Get-ModulePath)'; Start-Sleep 4; Resume-WiberNode only -Config '$file'")
+        $resuming = $later.BeginInvoke()
+        try { Connect-WiberCluster -Uri $address -RequestTimeout 60 -ErrorAction Stop }
+        finally { $later.EndInvoke($resuming); $later.Dispose() }
+    }
+
     It 'a measurement can use batches and its own topic' {
         (Measure-WiberCluster -Count 40 -Batch 10 -Topic measured).MessageCount | Should -Be 40
         @(Get-WiberMessage measured -Last 100).Count | Should -Be 40
