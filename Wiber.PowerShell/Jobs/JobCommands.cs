@@ -4,6 +4,7 @@ using Wiber.Client.Consuming.Queues;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Jobs;
@@ -99,6 +100,7 @@ public sealed class WaitWiberJobCommand : JobCommand
 public abstract class JobCommand : ClusterCommand
 {
     private readonly List<(ClusterConnection Connection, string Queue, JobRange Job)> _jobs = [];
+    private readonly RecreatedTopicCheck _check = new();
 
     /// <summary>Specifies the queue. A piped job supplies its own.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
@@ -140,6 +142,7 @@ public abstract class JobCommand : ClusterCommand
                 "a delayed message is not a job until it is delivered", "Cancel it with Remove-WiberMessage.", Piped.Current);
         }
 
+        _check.Run(this, Topic, Partition, Offset);
         if (Operation is null
             || ShouldProcess($"job {Topic}[{Partition}]@{Offset} of queue {Queue}, cluster of {connection.ConfigOrAddresses}", Operation))
         {

@@ -21,6 +21,8 @@ namespace Wiber.PowerShell.Messages;
 [Cmdlet(VerbsCommon.Remove, "WiberMessage", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.High)]
 public sealed class RemoveWiberMessageCommand : ClusterCommand
 {
+    private readonly RecreatedTopicCheck _check = new();
+
     /// <summary>Specifies the topic.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(TopicCompleter))]
@@ -42,6 +44,7 @@ public sealed class RemoveWiberMessageCommand : ClusterCommand
     internal override void ProcessInput() => Guard($"{Topic}[{Partition}]@{Offset}", () =>
     {
         ClusterConnection connection = Connect();
+        _check.Run(this, Topic, Partition, Offset);
         if (ShouldProcess($"message {Topic}[{Partition}]@{Offset}, cluster of {connection.ConfigOrAddresses}", "Delete"))
         {
             Await(token => connection.Client.DeleteMessageAsync(Topic, Partition, Offset, token));

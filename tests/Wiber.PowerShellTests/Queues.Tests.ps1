@@ -277,6 +277,18 @@ Describe 'A job' {
         Unregister-WiberHandler steered
     }
 
+    It 'rejects a message from before its topic was recreated' {
+        $old = (Send-WiberMessage reborn old -Id same -PassThru), (Receive-WiberMessage reborn)
+        Remove-WiberTopic reborn -Confirm:$false
+        $new = Send-WiberMessage reborn new -Id same -PassThru
+        foreach ($message in $old) {
+            { $message | Stop-WiberJob reborn -ErrorAction Stop } | Should -Throw '*recreated*'
+            { $message | Wait-WiberJob reborn -Timeout 1 -ErrorAction Stop } | Should -Throw '*recreated*'
+            { $message | Remove-WiberMessage -Confirm:$false -ErrorAction Stop } | Should -Throw '*recreated*'
+        }
+        $new | Remove-WiberMessage -Confirm:$false -ErrorAction Stop
+    }
+
     It 'has the script, the line and standard error in its last error' -Skip:$IsWindows {
         $block = { sh -c 'echo no price >&2; exit 3' }
         Register-WiberHandler located $block -Queue located -Attempts 1 | Out-Null
