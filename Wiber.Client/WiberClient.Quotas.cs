@@ -76,8 +76,8 @@ internal sealed class UsageReport(IReadOnlyList<LimitUsage> usage, IReadOnlyList
     public string Describe(string owner, string[] resources) => string.Join(", ", resources.Select(resource =>
     {
         LimitUsage? row = usage.FirstOrDefault(each => each.Owner == owner && each.Resource == resource);
-        return $"{row?.Used ?? 0} {resource}" + (row?.Names is { Count: > 0 } names
-            ? $" with all their messages ({string.Join(' ', names.Take(20))}{(names.Count > 20 ? " ..." : "")})"
+        return $"{row?.Used ?? 0} {(row?.Used == 1 ? resource.TrimEnd('s') : resource)}" + (row?.Names is { Count: > 0 } names
+            ? $" with all messages ({string.Join(' ', names.Take(20))}{(names.Count > 20 ? " ..." : "")})"
             : "");
     }));
 }

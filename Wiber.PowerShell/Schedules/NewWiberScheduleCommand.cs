@@ -12,7 +12,8 @@ namespace Wiber.PowerShell.Schedules;
 /// <summary>Creates a schedule that publishes a message by cron expression.</summary>
 /// <remarks>
 /// The cluster publishes the message exactly once per occurrence, with the ID NAME@TIME. The cmdlet also succeeds if the schedule
-/// exists with the same settings. A piped schedule is copied to the connected cluster, or to that of -Config.
+/// exists with the same settings. A piped schedule is copied to the connected cluster, or to that of -Config. It keeps the
+/// settings and message parts that you do not specify.
 /// </remarks>
 /// <example>
 /// <code>New-WiberSchedule nightly '0 2 * * *' imports start -TimeZone Europe/Berlin</code>
@@ -86,7 +87,7 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     internal override void ProcessInput() => Guard(Name, () =>
     {
         OutgoingMessage message = Make("", AsJson, (MessageTemplate.PayloadParameter, Payload), (nameof(Key), Key))!;
-        message = ReadPipedMessage() ?? message;
+        message = ReadPipedMessage() is { } piped ? Merge(piped, message) : message;
         bool paused = Piped?.IsArgument(nameof(Paused)) == false ? $"{Piped.Find(nameof(Paused))}" is "True" or "true" or "TRUE" : Paused.IsPresent;
         ClusterConnection connection = Connect();
         if (ShouldProcess($"schedule {Name}, cluster of {connection.ConfigOrAddresses}", "Create"))
@@ -97,21 +98,39 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
         }
     });
 
+    private OutgoingMessage Merge(OutgoingMessage piped, OutgoingMessage specified)
+    {
+        OutgoingMessage payload = Piped!.IsArgument(nameof(Payload)) ? specified : piped;
+        OutgoingMessage key = Key is not null || Piped.IsArgument(nameof(Key)) ? specified : piped;
+        OutgoingMessage headers = Headers is not null || Piped.IsArgument(nameof(Headers)) ? specified : piped;
+        bool isTypeInferred = piped.ContentType is null or "application/json" or "application/octet-stream";
+        return piped with
+        {
+            Payload = payload.Payload,
+            IsPayloadNull = payload.IsPayloadNull,
+            ContentType = (ContentType is not null ? specified : isTypeInferred ? payload : piped).ContentType,
+            Key = key.Key,
+            KeyBytes = key.KeyBytes,
+            Headers = headers.Headers,
+            HeaderList = headers.HeaderList,
+        };
+    }
+
     private OutgoingMessage? ReadPipedMessage()
     {
-        if (Piped?.Current?.Properties[nameof(WiberSchedule.Message)] is not { } property || Piped.IsArgument(nameof(Payload)))
+        if (Piped?.Current?.Properties[nameof(WiberSchedule.Message)] is not { } property)
         {
             return null;
         }
 
         try
         {
-            return (Key ?? Headers ?? ContentType) is null ? Schedule.ParseMessage($"{property.Value}") : throw new FormatException();
+            return Schedule.ParseMessage($"{property.Value}");
         }
         catch (Exception error) when (error is JsonException or FormatException)
         {
-            throw CommandException.InvalidArgument(
-                $"cannot copy the message of schedule {Name}: it is hidden, invalid, or combined with -Key, -Headers or -ContentType",
+            return Piped.IsArgument(nameof(Payload)) ? null : throw CommandException.InvalidArgument(
+                $"cannot copy the message of schedule {Name}: it is hidden or invalid",
                 "Specify the whole message, including -Payload.",
                 Name);
         }

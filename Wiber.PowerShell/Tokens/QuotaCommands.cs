@@ -165,6 +165,9 @@ public sealed class SetWiberQuotaCommand : TokenCommand
 [Cmdlet(VerbsCommon.Clear, "WiberUsage", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.High)]
 public sealed class ClearWiberUsageCommand : TokenCommand
 {
+    // Get-WiberQuota returns several objects for each token.
+    private readonly HashSet<(WiberClient Client, string Name)> _seen = [];
+
     /// <summary>Specifies the name of the token.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(NoCompleter))]
@@ -181,7 +184,8 @@ public sealed class ClearWiberUsageCommand : TokenCommand
         string[] resources = Array.ConvertAll(Resource, each => each.ToLowerInvariant());
         Guard(Name, () =>
         {
-            if (ShouldProcess($"{Await(client.GetUsageAsync).Describe(Name, resources)} of token {Name}", "Remove"))
+            if (_seen.Add((client, Name))
+                && ShouldProcess($"{Await(client.GetUsageAsync).Describe(Name, resources)} of token {Name}", "Remove"))
             {
                 UsageReport report = Await(token => client.ReleaseUsageAsync(Name, resources, token));
                 RequireConfirmed(Name, resources.Contains("connections") ? report.Unconfirmed : [], "may still have connections of");

@@ -329,6 +329,8 @@ Describe 'Binding' {
                 $schedules | Remove-WiberSchedule -Confirm:$false
                 $source | New-WiberSchedule | ConvertTo-Csv | Should -Be $csv
             }
+            "$(($schedules[0] | New-WiberSchedule -Payload new -Force).Message)" | Should -BeLike '*"key":"k"*"a":"b"*"payload":"new"*'
+            "$(($schedules[1] | New-WiberSchedule -Key new -Force).Message)" | Should -BeLike '*"key":"new"*"Days":7*'
         }
 
         It 'keeps every setting of a topic' {

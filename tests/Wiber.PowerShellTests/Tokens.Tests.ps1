@@ -136,7 +136,8 @@ Describe 'A token from a vault' {
             Clear-WiberUsage till topics -WhatIf
             Get-WiberQuota nobody, till | Where-Object Resource -eq topics | ForEach-Object { "$($_.Used) $($_.Max) $($_.OwnedTopics)" } |
                 Should -Be '1 1 till.a'
-            Clear-WiberUsage till topics -Confirm:$false
+            (Get-WiberQuota till | Clear-WiberUsage -Resource topics -Confirm:$false -Verbose 4>&1).Message.Where({ $_ -like '*of token till*' }) |
+                Should -BeLike '*"1 topic with*'
             Set-WiberQuota till -Remove topics
             (Get-WiberQuota till).Resource | Should -Not -Contain topics
         }
