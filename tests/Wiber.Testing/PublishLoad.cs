@@ -12,6 +12,10 @@ namespace Wiber.Testing;
 /// </summary>
 public sealed class PublishLoad : IAsyncDisposable
 {
+    /// <summary>On a saturated machine, dozens of simultaneous TLS handshakes time out, and their retries prolong the overload.</summary>
+    private const int ConnectingMax = 8;
+
+    private readonly SemaphoreSlim _connecting = new(ConnectingMax);
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentQueue<PublishRecord> _acknowledged = new();
     private readonly ConcurrentQueue<PublishRecord> _unknown = new();
@@ -85,6 +89,7 @@ public sealed class PublishLoad : IAsyncDisposable
     {
         await StopAsync();
         _stop.Dispose();
+        _connecting.Dispose();
     }
 
     private async Task PublishAsync(int publisher)
@@ -96,6 +101,13 @@ public sealed class PublishLoad : IAsyncDisposable
         });
         for (int number = 0; !_stop.IsCancellationRequested; number++)
         {
+            // The first two publishes open a connection each.
+            bool isConnecting = number < 2;
+            if (isConnecting)
+            {
+                await _connecting.WaitAsync();
+            }
+
             var record = new PublishRecord(publisher, number) { Began = Stopwatch.GetTimestamp() };
             try
             {
@@ -110,6 +122,13 @@ public sealed class PublishLoad : IAsyncDisposable
             catch (WiberApiException exception)
             {
                 _refused.Enqueue($"{record.Id}: {exception.Code} {exception.Message}");
+            }
+            finally
+            {
+                if (isConnecting)
+                {
+                    _connecting.Release();
+                }
             }
 
             TimeSpan left = _pause - Stopwatch.GetElapsedTime(record.Began);
