@@ -15,7 +15,7 @@ namespace Wiber.PowerShell.Cluster;
 /// <summary>Connects the session to a Wiber cluster, by node addresses or configuration file, or to an Apache Kafka cluster.</summary>
 /// <remarks>
 /// Subsequent cmdlets use this cluster unless you specify -Config. If you connect by address, you need only some of the nodes, and the
-/// others are discovered. Cmdlets that access the processes, logs or files of nodes do not work over such a connection.
+/// others are discovered. Cmdlets that need a node's host, such as Start-WiberNode, do not work over such a connection.
 ///
 /// The session keeps -Token for this cluster. If the cmdlet fails, subsequent cmdlets do not fall back to another cluster.
 ///

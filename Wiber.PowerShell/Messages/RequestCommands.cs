@@ -201,7 +201,8 @@ public abstract class AnswerCommand : ClusterCommand
 
     /// <summary>
     /// Specifies the cluster's configuration file, or node addresses such as 'http://10.0.0.1:9101, http://10.0.0.2:9101'. Default: the
-    /// connected cluster, then WIBER_CONFIG, then cluster.toml in the current directory. A reply defaults to the cluster of its request.
+    /// connected cluster, then WIBER_CONFIG, then cluster.toml in the current directory, then that of this machine's services.
+    /// A reply defaults to the cluster of its request.
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(ConfigCompleter))]

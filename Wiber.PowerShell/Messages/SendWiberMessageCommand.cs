@@ -228,7 +228,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     /// <summary>
     /// Specifies the cluster's configuration file, node addresses such as 'http://10.0.0.1:9101, http://10.0.0.2:9101', or a script block
     /// that selects a cluster for each object. Default: the cluster of a piped Wiber object, then the connected cluster, then WIBER_CONFIG,
-    /// then cluster.toml in the current directory.
+    /// then cluster.toml in the current directory, then that of this machine's services.
     /// </summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(ConfigCompleter))]

@@ -211,7 +211,7 @@ public sealed class SimulationRun
             () => _nodes.Any(node => node.IsUp && node.Core.Role == Role.Leader && node.Broker.Groups.ListSessions().Count == 0),
             "the sessions of dead members expire");
 
-        // As in Kafka, a classic member expires only under a stable leader, which needs round trips well below the election timeout.
+        // A classic rebalance completes only under a stable leader, which needs round trips well below the election timeout.
         _network.LimitDelay(_electionTimeoutUs / 4);
         List<SimulatedNode>? members = null;
         WaitFor(
