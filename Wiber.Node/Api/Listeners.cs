@@ -1,7 +1,6 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Wiber.Client.Configuration;
 using Wiber.Client.Measuring;
 using Wiber.Node.Api.Connections;
@@ -24,8 +23,6 @@ internal sealed class Listeners(
     /// <summary>A body that comes slower than this is answered with 408.</summary>
     private static readonly MinDataRate SlowestBody = new(bytesPerSecond: 240, gracePeriod: TimeSpan.FromSeconds(5));
 
-    private readonly HttpsConnectionAdapterOptions? _clientTls = tls?.CreateClientOptions();
-
     /// <summary>Listens for clients by HTTP.</summary>
     public void AddHttp(NodeConfig node, NodeLimits limits, ConnectionReserve? reserve = null)
     {
@@ -37,7 +34,7 @@ internal sealed class Listeners(
         options.Limits.KeepAliveTimeout = IdleTimeout;
         options.Limits.MinRequestBodyDataRate = SlowestBody;
         var connections = new ConnectionLimit(limits.Connections, reserve);
-        Listen(node.Port, "http", connections, _clientTls, listen => listen.Protocols = HttpProtocols.Http1);
+        Listen(node.Port, "http", connections, listen => listen.Protocols = HttpProtocols.Http1);
     }
 
     /// <summary>Listens for a protocol of its own, if the node has a port for it.</summary>
@@ -46,12 +43,11 @@ internal sealed class Listeners(
     {
         if (port is { } known)
         {
-            Listen(known, protocol, new ConnectionLimit(limit, reserve), _clientTls, listen => listen.Run(serve));
+            Listen(known, protocol, new ConnectionLimit(limit, reserve), listen => listen.Run(serve));
         }
     }
 
-    private void Listen(
-        int port, string protocol, ConnectionLimit connections, HttpsConnectionAdapterOptions? https, Action<ListenOptions> serve)
+    private void Listen(int port, string protocol, ConnectionLimit connections, Action<ListenOptions> serve)
     {
         foreach (IPAddress address in addresses)
         {
@@ -59,9 +55,9 @@ internal sealed class Listeners(
             {
                 listen.Use(connections.Limit);
                 listen.Use(clients.Keep(protocol));
-                if (https is not null)
+                if (tls is not null)
                 {
-                    listen.UseHttps(https);
+                    listen.UseQueuedTls(tls);
                 }
 
                 serve(listen);

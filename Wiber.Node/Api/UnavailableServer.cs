@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Watching;
 using Wiber.Node.Peers;
@@ -46,7 +47,7 @@ internal static class UnavailableServer
                     listen.Protocols = HttpProtocols.Http1;
                     if (tls is not null)
                     {
-                        listen.UseHttps(tls.CreateClientOptions());
+                        listen.UseQueuedTls(tls);
                     }
                 });
             }

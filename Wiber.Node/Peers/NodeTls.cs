@@ -3,7 +3,6 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Wiber.Client.Configuration;
 using Wiber.Client.Files;
 using Wiber.Client.Security;
@@ -102,17 +101,11 @@ internal sealed class NodeTls : IDisposable
         }
     }
 
-    /// <summary>How clients are served.</summary>
-    public HttpsConnectionAdapterOptions CreateClientOptions() => new()
+    /// <summary>The options for one connection from a client.</summary>
+    public SslServerAuthenticationOptions CreateClientOptions() => new()
     {
-        // Kestrel requires a selector or a certificate, and would download the issuers of a certificate.
-        ServerCertificateSelector = (_, _) => null,
-        OnAuthenticate = (_, options) =>
-        {
-            options.ServerCertificateSelectionCallback = null;
-            options.ServerCertificateContext = _current.Context;
-        },
-        SslProtocols = TrustedAuthority.Protocols,
+        ServerCertificateContext = _current.Context,
+        EnabledSslProtocols = TrustedAuthority.Protocols,
     };
 
     /// <summary>The options for one connection from another node, which must present its certificate.</summary>

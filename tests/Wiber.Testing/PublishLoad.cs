@@ -12,7 +12,7 @@ namespace Wiber.Testing;
 /// </summary>
 public sealed class PublishLoad : IAsyncDisposable
 {
-    /// <summary>On a saturated machine, dozens of simultaneous TLS handshakes time out, and their retries prolong the overload.</summary>
+    /// <summary>With a fraction of a core, this process cannot complete the TLS handshakes of dozens of clients in time.</summary>
     private const int ConnectingMax = 8;
 
     private readonly SemaphoreSlim _connecting = new(ConnectingMax);
