@@ -21,6 +21,9 @@ internal sealed class ArchiveThrottle
     /// <summary>The median of fewer syncs means little.</summary>
     private const int SyncsMin = 10;
 
+    /// <summary>A burst of writes is often followed by another, or by reads at the leader, which a follower does not see.</summary>
+    private static readonly TimeSpan HalfLife = TimeSpan.FromSeconds(1);
+
     private NodeActivity _previous = new(0, 0, []);
     private double _factor = IdleFactor;
 
@@ -36,7 +39,7 @@ internal sealed class ArchiveThrottle
 
         // Longer pauses would not relieve a log that grows fast. They would only raise the backlog at which the archiver keeps up.
         _factor = activity.LogBytes - _previous.LogBytes >= BusyBytesPerSecond * elapsed.TotalSeconds ? BusyFactor
-            : syncs.Sum() < SyncsMin ? factorMin
+            : syncs.Sum() < SyncsMin ? Math.Max(_factor / Math.Pow(2, elapsed / HalfLife), factorMin)
             : Math.Clamp(HasLongTail(syncs) ? _factor * 2 : _factor / 2, factorMin, DelayedFactorMax);
         _previous = activity;
         return backlogBytes is { } backlog ? Math.Clamp(_factor * ToleratedBacklogBytes / Math.Max(backlog, 1), IdleFactor, _factor) : 0;

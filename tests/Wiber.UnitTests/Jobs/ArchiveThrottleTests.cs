@@ -24,7 +24,14 @@ public sealed class ArchiveThrottleTests
     {
         Assert.Equal([2, 4, 8, 16, 32, 64, 128, 200, 200], Delay());
         Assert.Equal(100, AfterOneSecond([95, 5, 0]));
-        Assert.Equal(1, AfterOneSecond(NoSyncs));
+    }
+
+    [Fact]
+    public void Pauses_halve_every_second_after_a_burst()
+    {
+        AfterOneSecond(NoSyncs, bytes: 2_000_000);
+
+        Assert.Equal([25, 12.5, 6.25, 3.125, 1.5625, 1], Enumerable.Range(0, 6).Select(_ => AfterOneSecond(NoSyncs)).ToArray());
     }
 
     [Fact]
