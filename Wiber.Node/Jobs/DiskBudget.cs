@@ -11,6 +11,7 @@ namespace Wiber.Node.Jobs;
 /// <remarks>
 /// The majority with the most space limits the budget, because it must be able to store the entry that deletes a topic. The other
 /// voters fall behind when they run short. One that cannot do so safely limits the budget too, until its reserve is gone.
+/// An empty voter does not: until its snapshot arrives, it does not know that the cluster has an archive.
 /// </remarks>
 internal sealed class DiskBudget(SpaceLedger? space = null)
 {
@@ -90,7 +91,8 @@ internal sealed class DiskBudget(SpaceLedger? space = null)
                 .Select(voter => voter with { LagBytes = voter.Disk is { } disk ? CountLag(disk, logBytes, _reachedSince[voter.Id]) : 0 })
                 .OrderBy(voter => (voter.Disk is { IsExhausted: true }, voter.IsFarBehind(logBytes), -BytesLeft(voter)))
                 .Where((voter, rank) => voter.HasLimit
-                    && (rank < majority || voter.Disk is { CanFallBehind: false, IsExhausted: false } or { IsRecovering: true })),
+                    && (rank < majority
+                        || voter.Disk is { CanFallBehind: false, IsExhausted: false, LogBytes: > 0 } or { IsRecovering: true })),
         ];
         if (limiting.MinBy(BytesLeft) is not { Disk: { } tightest } voter)
         {

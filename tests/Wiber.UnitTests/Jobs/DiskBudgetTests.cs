@@ -102,6 +102,15 @@ public sealed class DiskBudgetTests
     }
 
     [Fact]
+    public void An_empty_follower_that_awaits_its_snapshot_does_not_stop_producers()
+    {
+        VoterDisk empty = Voter("n3", 3_000);
+        Update(Yielding("n1", 3_000), Yielding("n2", 3_000), empty with { Disk = empty.Disk! with { LogBytes = 0 } });
+
+        Assert.Null(_budget.Take(3_000));
+    }
+
+    [Fact]
     public void After_a_rejection_small_batches_are_rejected_too_until_a_quarter_of_the_reserve_is_free()
     {
         Update(Voter("n1", 200));
