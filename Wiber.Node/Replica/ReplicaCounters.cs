@@ -197,8 +197,12 @@ internal sealed class CommitLatency(TimeProvider time)
         while (_pending.TryPeek(out oldest) && oldest.Index <= index);
     }
 
-    /// <summary>This node does not lead any more: what becomes of what waits is for others to say.</summary>
-    public void Forget() => _pending.Clear();
+    /// <summary>Ends a leadership. Its last commits may have been slow, which the node must not report if it is elected again.</summary>
+    public void Forget()
+    {
+        _pending.Clear();
+        Array.ForEach(_slices, slice => slice.Clear());
+    }
 
     private LatencyHistogram TakeSlice(long turn)
     {

@@ -358,7 +358,8 @@ public sealed partial class ReplicaTests
         Receive(Third, new AppendEntries(
             new Term(9), _replica.Status.CommitIndex, _replica.Status.Term, [], _replica.Status.LastIndex, 0));
         PersistAll();
-        Assert.Equal(2, _replica.CommitLatency.Recent!.Count);
+        Assert.Null(_replica.CommitLatency.Recent);
+        Assert.Equal(2, _replica.CommitLatency.Total.ReadCounts().Sum());
     }
 
     private void BecomeLeader() => BecomeLeader(new Term(1));
