@@ -4,6 +4,7 @@ using Wiber.Client.Text;
 using Wiber.Node;
 using Wiber.Node.Host;
 
+MallocArenas.Limit();
 StandardText.UseUnicode();
 OpenFileLimit.Raise();
 
