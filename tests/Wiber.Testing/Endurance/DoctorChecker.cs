@@ -8,6 +8,9 @@ public sealed class DoctorChecker(EnduranceHistory history)
     /// <summary>The trial declares a recovery after one good sample, while a link may still be replaced.</summary>
     private const long SettleMs = 2_000;
 
+    /// <summary>How long the trial may take to notice free space, or to fill it.</summary>
+    private const long RefillMs = 500;
+
     private readonly Diagnosis[] _runs = [.. history[Observed.Diagnosis].Select(Diagnosis.Of).OrderBy(run => run.Ms)];
     private readonly Observation[] _stalls = [.. history[Observed.Outage].Where(each => each.Text == Observation.Stall)];
 
@@ -63,11 +66,15 @@ public sealed class DoctorChecker(EnduranceHistory history)
         .. from fault in history[Observed.Fault].Where(IsHeld)
            from first in FindReports(fault).Take(1)
            from run in _runs
-           where run.Ms > first.Ms && run.EndMs < fault.Number && run.Margin > first.Margin
+           where run.Ms > first.Ms && run.EndMs < fault.Number && run.Margin > first.Margin && !HadSpace(fault.Client, run)
            select $"{history.At(run.Ms)}: doctor claimed a margin again during {Describe(fault)}",
     ];
 
     private static bool IsHeld(Observation fault) => fault.Text != nameof(Symptom.Repair);
+
+    /// <summary>A node can free more than its reserve, for example by truncating SQLite's write-ahead log. The margin is then real.</summary>
+    private bool HadSpace(string node, Diagnosis run) =>
+        history[Observed.Refilled].Any(each => each.Client == node && run.Ms - RefillMs <= each.Ms && each.Ms <= run.EndMs + RefillMs);
 
     private string Describe(Observation fault) => $"{fault.Text} of {fault.Client} {history.At(fault.Ms)}";
 

@@ -47,6 +47,9 @@ public enum Observed
     /// </summary>
     Disturbed,
 
+    /// <summary>The node in the client field had freed space on its full disk, which the trial filled again.</summary>
+    Refilled,
+
     /// <summary>One run of doctor; see <see cref="Endurance.Diagnosis"/>.</summary>
     Diagnosis,
 

@@ -89,6 +89,11 @@ internal sealed class DiskEvents(Hosts hosts, EnduranceCluster cluster, ClientFl
         Task hold = faults.HoldAsync(Symptom.DiskFull, members);
         for (; !hold.IsCompleted; await Task.Delay(50))
         {
+            foreach (Member member in members.Where(member => member.FreeBytes > PartOfReserveBytes))
+            {
+                recorder.Write(new Observation(Recorder.Now, Observed.Refilled, member.Id));
+            }
+
             await FillAllAsync(above: members.Count > 1 ? 0 : PartOfReserveBytes);
         }
 

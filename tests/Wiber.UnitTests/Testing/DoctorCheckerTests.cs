@@ -65,6 +65,18 @@ public sealed class DoctorCheckerTests
         Assert.Equal(failed, Check());
     }
 
+    [Theory]
+    [InlineData("30040 Refilled n2", "")]
+    [InlineData("29000 Refilled n2", "margin")]
+    [InlineData("30040 Refilled n3", "margin")]
+    public void The_margin_may_return_only_while_the_faulty_node_has_freed_space(string refill, string failed)
+    {
+        _runs[30] = Healthy;
+        _trial.Add($"{refill} * 0 -1 -1 ");
+
+        Assert.Equal(failed, Check());
+    }
+
     private string Check()
     {
         IEnumerable<string> runs = _runs.Index().Where(run => run.Item is not null)
