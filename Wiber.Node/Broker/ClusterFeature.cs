@@ -88,5 +88,8 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>The offset index of a slow partition grows with the logarithm of its age.</summary>
     public static ClusterFeature GeometricIndex => new(ClusterVersion.Schedules);
 
+    /// <summary>Every voter falls behind when it is short of space, even if it has not applied the cluster version yet.</summary>
+    public static ClusterFeature LaggingVoters => new(ClusterVersion.Schedules);
+
     public bool IsIn(int clusterVersion) => clusterVersion >= Since;
 }

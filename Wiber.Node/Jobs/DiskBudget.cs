@@ -11,7 +11,6 @@ namespace Wiber.Node.Jobs;
 /// <remarks>
 /// The majority with the most space limits the budget, because it must be able to store the entry that deletes a topic. The other
 /// voters fall behind when they run short. One that cannot do so safely limits the budget too, until its reserve is gone.
-/// An empty voter does not: until its snapshot arrives, it does not know that the cluster has an archive.
 /// </remarks>
 internal sealed class DiskBudget(SpaceLedger? space = null)
 {
@@ -33,6 +32,9 @@ internal sealed class DiskBudget(SpaceLedger? space = null)
     /// headroom.
     /// </summary>
     public VoterDisk? Local { private get; set; }
+
+    /// <summary>Overrides the voters' reports, because a rebuilt voter does not know the cluster version until it has caught up.</summary>
+    public bool AllCanFallBehind { private get; set; }
 
     /// <summary>The voter whose disk makes this node reject producers; null while it accepts them.</summary>
     public VoterDisk? FullDisk => _isRejecting ? _limit?.Voter : null;
@@ -92,7 +94,7 @@ internal sealed class DiskBudget(SpaceLedger? space = null)
                 .OrderBy(voter => (voter.Disk is { IsExhausted: true }, voter.IsFarBehind(logBytes), -BytesLeft(voter)))
                 .Where((voter, rank) => voter.HasLimit
                     && (rank < majority
-                        || voter.Disk is { CanFallBehind: false, IsExhausted: false, LogBytes: > 0 } or { IsRecovering: true })),
+                        || (!AllCanFallBehind && voter.Disk is { CanFallBehind: false, IsExhausted: false } or { IsRecovering: true }))),
         ];
         if (limiting.MinBy(BytesLeft) is not { Disk: { } tightest } voter)
         {

@@ -92,6 +92,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
         int majority = (all.Count / 2) + 1;
         long unapplied = status.LastIndex > parts.Broker.AppliedIndex ? status.UnappliedBytes : 0;
         bool isBallastLow = self.Disk!.IsExhausted && parts.Space.IsBallastLow;
+        budget.AllCanFallBehind = ClusterFeature.LaggingVoters.IsIn(parts.Broker.ClusterVersion);
         budget.Update(voters, majority, parts.Broker.LogBytes + unapplied, isBallastLow, isLeader);
         var quorum = new DiskQuorum(self.Disk, [.. voters.Where(voter => voter.Id != parts.Self)], majority);
         _quorum = quorum;

@@ -101,13 +101,16 @@ public sealed class DiskBudgetTests
         Assert.Equal("n2", _budget.Take(1)?.Id.Value);
     }
 
-    [Fact]
-    public void An_empty_follower_that_awaits_its_snapshot_does_not_stop_producers()
+    [Theory]
+    [InlineData(true, null)]
+    [InlineData(false, "n3")]
+    public void An_empty_follower_stops_producers_only_if_it_may_run_an_earlier_release(bool isUpgraded, string? full)
     {
+        _budget.AllCanFallBehind = isUpgraded;
         VoterDisk empty = Voter("n3", 3_000);
         Update(Yielding("n1", 3_000), Yielding("n2", 3_000), empty with { Disk = empty.Disk! with { LogBytes = 0 } });
 
-        Assert.Null(_budget.Take(3_000));
+        Assert.Equal(full, _budget.Take(3_000)?.Id.Value);
     }
 
     [Fact]
