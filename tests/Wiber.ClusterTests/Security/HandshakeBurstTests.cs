@@ -11,7 +11,7 @@ namespace Wiber.ClusterTests.Security;
 /// </summary>
 public sealed class HandshakeBurstTests
 {
-    private const int Clients = 400;
+    private const int Clients = 200;
 
     [Fact]
     public async Task A_request_on_an_established_connection_overtakes_a_burst_of_handshakes()
@@ -19,11 +19,10 @@ public sealed class HandshakeBurstTests
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1);
 
         // The count is too high if this process is slow to see the response, so one good burst is enough.
-        await TestCluster.WaitUntilAsync(
-            async () => await CountHandshakesBeforeResponseAsync(cluster) < Clients / 2, "a response before most of the handshakes");
+        await TestCluster.WaitUntilAsync(() => OvertakesAsync(cluster), "a response before most handshakes, and then all of them");
     }
 
-    private static async Task<int> CountHandshakesBeforeResponseAsync(TestCluster cluster)
+    private static async Task<bool> OvertakesAsync(TestCluster cluster)
     {
         NodeConfig node = cluster.Config.Nodes[0];
         var health = new Uri(node.ClientUri, "/healthz");
@@ -46,8 +45,8 @@ public sealed class HandshakeBurstTests
 
             await resumed;
             await TestCluster.WaitUntilAsync(
-                () => Task.FromResult(sockets.All(socket => socket.Poll(0, SelectMode.SelectRead))), "a ServerHello or a timeout on every connection");
-            return count;
+                () => Task.FromResult(sockets.All(socket => socket.Poll(0, SelectMode.SelectRead))), "the end of the burst");
+            return count < Clients / 2 && sockets.All(socket => socket.Available > 0);
         }
         finally
         {

@@ -74,7 +74,7 @@ public sealed class DoctorChecker(EnduranceHistory history)
 
     /// <summary>A node can free more than its reserve, for example by truncating SQLite's write-ahead log. The margin is then real.</summary>
     private bool HadSpace(string node, Diagnosis run) =>
-        history[Observed.Refilled].Any(each => each.Client == node && run.Ms - RefillMs <= each.Ms && each.Ms <= run.EndMs + RefillMs);
+        history[Observed.HadSpace].Any(each => each.Client == node && run.Ms - RefillMs <= each.Ms && each.Ms <= run.EndMs + RefillMs);
 
     private string Describe(Observation fault) => $"{fault.Text} of {fault.Client} {history.At(fault.Ms)}";
 

@@ -47,8 +47,8 @@ public enum Observed
     /// </summary>
     Disturbed,
 
-    /// <summary>The node in the client field had freed space on its full disk, which the trial filled again.</summary>
-    Refilled,
+    /// <summary>The node in the client field had more free space than its reserve, and the trial began to fill its disk.</summary>
+    HadSpace,
 
     /// <summary>One run of doctor; see <see cref="Endurance.Diagnosis"/>.</summary>
     Diagnosis,

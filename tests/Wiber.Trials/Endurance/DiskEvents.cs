@@ -7,8 +7,10 @@ namespace Wiber.Trials.Endurance;
 /// <summary>The events in which a node's disk is full, hangs, or returns wrong data.</summary>
 internal sealed class DiskEvents(Hosts hosts, EnduranceCluster cluster, ClientFleet clients, Recorder recorder, FaultLog faults)
 {
-    /// <summary>About a third of a node's reserve.</summary>
-    private const long PartOfReserveBytes = 4 << 20;
+    /// <summary>A node's reserve, rounded down.</summary>
+    private const long ReserveBytes = 12 << 20;
+
+    private const long PartOfReserveBytes = ReserveBytes / 3;
 
     public async Task LoseAsync(Member member)
     {
@@ -89,11 +91,6 @@ internal sealed class DiskEvents(Hosts hosts, EnduranceCluster cluster, ClientFl
         Task hold = faults.HoldAsync(Symptom.DiskFull, members);
         for (; !hold.IsCompleted; await Task.Delay(50))
         {
-            foreach (Member member in members.Where(member => member.FreeBytes > PartOfReserveBytes))
-            {
-                recorder.Write(new Observation(Recorder.Now, Observed.Refilled, member.Id));
-            }
-
             await FillAllAsync(above: members.Count > 1 ? 0 : PartOfReserveBytes);
         }
 
@@ -108,8 +105,21 @@ internal sealed class DiskEvents(Hosts hosts, EnduranceCluster cluster, ClientFl
             recorder.WriteOutage(from);
         }
 
-        Task FillAllAsync(long above) =>
-            Task.WhenAll(members.Where(member => member.FreeBytes > above).Select(member => Task.Run(member.FillDisk)));
+        Task FillAllAsync(long above) => Task.WhenAll(members.Select(member => Task.Run(() => Fill(member, above))));
+    }
+
+    private void Fill(Member member, long above)
+    {
+        long free = member.FreeBytes;
+        if (free > ReserveBytes)
+        {
+            recorder.Write(new Observation(Recorder.Now, Observed.HadSpace, member.Id));
+        }
+
+        if (free > above)
+        {
+            member.FillDisk();
+        }
     }
 
     private static void FlipBit(string file, int position)

@@ -66,9 +66,9 @@ public sealed class DoctorCheckerTests
     }
 
     [Theory]
-    [InlineData("30040 Refilled n2", "")]
-    [InlineData("29000 Refilled n2", "margin")]
-    [InlineData("30040 Refilled n3", "margin")]
+    [InlineData("30040 HadSpace n2", "")]
+    [InlineData("29000 HadSpace n2", "margin")]
+    [InlineData("30040 HadSpace n3", "margin")]
     public void The_margin_may_return_only_while_the_faulty_node_has_freed_space(string refill, string failed)
     {
         _runs[30] = Healthy;
