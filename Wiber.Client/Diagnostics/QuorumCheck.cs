@@ -55,7 +55,8 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
         NodeStatus[] up = [.. cluster.Responses.Where(node => voters.Any(voter => voter.Id == node.Node))];
         NodeStatus[] usable =
             [.. up.Where(node => node.Role != "waiting" && HealthFindings.CanWrite(node) && cluster.Links.IsInTouch(node))];
-        NodeStatus[] copies = [.. usable.Where(node => HealthFindings.IsHealthy(node) && node.Storage is not { IsComplete: false })];
+        NodeStatus[] copies =
+            [.. usable.Where(node => HealthFindings.IsHealthy(node) && node.Storage is not { IsComplete: false } && !AwaitsLeader(node))];
         int spare = Math.Min(usable.Length - majority, Math.Max(0, cluster.Links.CountTolerableFailures(usable, majority)));
         string action = up.Length == voters.Length
             ? "All voters are running; fix the problems reported for them."
@@ -103,6 +104,13 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 $"the cluster can tolerate {spare} more node {(spare == 1 ? "failure" : "failures")}"),
         };
     }
+
+    /// <summary>
+    /// Whether a node has not heard from a leader since it started, so it cannot know what its log lacks. In an election, a node also
+    /// knows no leader, but its clock is in holdover.
+    /// </summary>
+    private bool AwaitsLeader(NodeStatus node) =>
+        cluster.Status.Leader is not null && node is { Leader: null, Clock.State: "unsynchronized" };
 
     /// <summary>The voters that run with an empty data directory.</summary>
     private string[] LostVoters() =>

@@ -85,6 +85,18 @@ public sealed class ClusterCheckTests
     public void No_margin_is_claimed_without_a_leader() => Assert.Equal(
         ["Leader", "Margin"], Bad([.. Three().Select(node => node with { Role = "candidate" })]).Select(finding => finding.Check));
 
+    [Theory]
+    [InlineData(null, "unsynchronized", FindingSeverity.Warning)]
+    [InlineData("n1", "unsynchronized", FindingSeverity.Ok)]
+    [InlineData(null, "holdover", FindingSeverity.Ok)]
+    public void A_restarted_voter_counts_as_margin_once_it_has_heard_from_a_leader(string? leader, string clock, FindingSeverity severity)
+    {
+        NodeAnswer[] nodes = Three();
+        nodes[2] = nodes[2] with { Health = "ok", Leader = leader, ClockState = clock };
+
+        Assert.Equal(severity, Assert.Single(Check(nodes), finding => finding.Check == "Margin").Severity);
+    }
+
     [Fact]
     public void The_second_query_decides_whether_a_node_responds()
     {
@@ -445,6 +457,7 @@ public sealed class ClusterCheckTests
     {
         Node = node.Id,
         Role = node.Role,
+        Leader = node.Leader,
         Term = 3,
         CommitIndex = node.Commit,
         AppliedIndex = node.Applied,
@@ -468,7 +481,7 @@ public sealed class ClusterCheckTests
         })),
         Clock = new ClockSummary
         {
-            State = "following",
+            State = node.ClockState,
             OffsetUs = node.ClockOffsetUs,
             InBound = Math.Abs(node.ClockOffsetUs) <= 100_000,
             TimestampsAheadUs = node.AheadUs,
@@ -512,6 +525,10 @@ public sealed class ClusterCheckTests
         public string Hash { get; init; } = "same";
 
         public string Version { get; init; } = "0.1.0";
+
+        public string? Leader { get; init; }
+
+        public string ClockState { get; init; } = "following";
 
         public long ClockOffsetUs { get; init; }
 
