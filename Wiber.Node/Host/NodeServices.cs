@@ -268,7 +268,8 @@ internal sealed class NodeServices : IAsyncDisposable
                 && voters.Count(voter => voter != self && Peers.IsConnected(voter)) <= voters.Count / 2,
         };
         _jobs.AddOnDedicatedThread(scrub, new JobSignal());
-        _jobs.Add([new PacedJob(Context.Usage, () => broker.PartitionCount)]);
+        var memoryTrim = new MemoryTrimJob(archive.View.Cache, MemoryTrimJob.CollectInBackground);
+        _jobs.Add([new PacedJob(Context.Usage, () => broker.PartitionCount), memoryTrim]);
         _jobs.Add([new GroupSessionWatch(broker, groupSessions, () => Loop.Status, _logger)]);
         _jobs.Add([transactions]);
         _jobs.Add([digests], _digestPoller.Responded);

@@ -43,4 +43,14 @@ internal sealed class BlockCache
 
         return entries;
     }
+
+    public void Clear()
+    {
+        lock (_gate)
+        {
+            _blocks.Clear();
+            _order.Clear();
+            _bytes = 0;
+        }
+    }
 }
