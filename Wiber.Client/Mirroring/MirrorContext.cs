@@ -28,7 +28,7 @@ internal sealed class MirrorContext
 
     private readonly HashSet<string> _warnings = new(StringComparer.Ordinal);
 
-    private MirrorContext(MirroredCluster source, MirroredCluster target, MirrorOptions options)
+    public MirrorContext(MirroredCluster source, MirroredCluster target, MirrorOptions options)
     {
         (Source, Target, Options) = (source, target, options);
         Calls = CallsOf("the mirror");

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Transport;
 
 namespace Wiber.Client.Mirroring;
 
@@ -13,19 +14,22 @@ internal sealed class SourceReader(PartitionPair pair, MirrorCheckpoint checkpoi
     private long? _lastOffset = checkpoint.LastOffset;
     private string? _lastHash = checkpoint.LastHash;
     private long _trustedUntil;
+    private bool _hadMessages;
 
     /// <exception cref="WiberApiException">The source topic was recreated or restored.</exception>
     public async Task<FetchAnswer> FetchAsync(long from, CancellationToken cancellationToken)
     {
         MirroredCluster source = pair.Context.Source;
+        TimeSpan wait = isFollowing ? LivenessProbe.LimitWait(FollowWait, _hadMessages) : TimeSpan.Zero;
         FetchAnswer page = await pair.Calls.RunAsync(
             () => source.Client.FetchPageAsync(
                 pair.Topic,
-                new(FetchStart.At(from), MirroredCluster.PageMessages, Wait: isFollowing ? FollowWait : TimeSpan.Zero),
+                new(FetchStart.At(from), MirroredCluster.PageMessages, Wait: wait),
                 pair.Partition,
                 consistency: isFollowing ? ReadConsistency.Local : ReadConsistency.Linearizable,
                 cancellationToken: cancellationToken),
             cancellationToken).ConfigureAwait(false);
+        _hadMessages = page.Messages.Count > 0;
         if (!source.IsKafka && !TopicIdentity.Of(source.Name, page).MayEqual(pair.Source.Identity))
         {
             throw MirrorErrors.Changed(pair.Topic);

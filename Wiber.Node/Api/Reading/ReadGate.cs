@@ -19,6 +19,9 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
     /// </summary>
     public const string Linearizable = "linearizable";
 
+    /// <summary>The replica fails its reads shortly before it publishes the leader change.</summary>
+    private const int StatusDelayMsMax = 50;
+
     /// <exception cref="ProblemException">Another node leads, nobody does, or it could not be confirmed in time.</exception>
     public async Task PassAsync(HttpContext context, string consistency)
     {
@@ -29,7 +32,7 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
         }
         else if (consistency == Linearizable)
         {
-            await ConfirmAsync(context.RequestAborted);
+            await ConfirmAcrossElectionAsync(context.RequestAborted);
         }
     }
 
@@ -89,6 +92,31 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
         catch (ProblemException)
         {
             return false;
+        }
+    }
+
+    /// <summary>
+    /// A leader change fails the reads in flight. Their clients would try the next node, which may be the silent former leader, so
+    /// this node retries with the new leader first.
+    /// </summary>
+    private async Task ConfirmAcrossElectionAsync(CancellationToken aborted)
+    {
+        CancellationToken changed = loop.LeaderChanged;
+        bool hadLeader = loop.Status.Leader is not null;
+        try
+        {
+            await ConfirmAsync(aborted);
+        }
+        catch (ProblemException) when (hadLeader)
+        {
+            await Task.Delay(StatusDelayMsMax, changed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!changed.IsCancellationRequested)
+            {
+                throw;
+            }
+
+            await leadership.WaitAsync(ApiLimits.PositionTimeoutMs, aborted);
+            await ConfirmAsync(aborted);
         }
     }
 

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Mirroring;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -117,6 +118,24 @@ public sealed class ReadTests
         FakeApiNode.Recorded[] requests = node.Requests.ToArray();
         Assert.Contains("from=latest&limit=1000&waitMs=0", requests[0].Target, StringComparison.Ordinal);
         Assert.Contains("cursor=0-41&limit=1000&waitMs=2000", requests[1].Target, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_mirror_shortens_the_poll_after_a_delivery()
+    {
+        int polls = 0;
+        await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => ServeAsync(context, end: 1, from: Math.Min(polls++, 1)));
+        using var client = new WiberClient([node.Uri], new WiberClientOptions { AttemptTimeout = TimeSpan.FromMinutes(1) });
+        var side = new MirroredCluster(new MirrorSide(client, IsKafka: false), "c");
+        var topic = new TopicState(new() { Topic = "t", Partitions = [], Acks = "all" }, new TopicIdentity("c", null, null, false));
+        var pair = new PartitionPair(new MirrorContext(side, side, new MirrorOptions()), topic, topic, partition: 0);
+        var reader = new SourceReader(pair, new MirrorCheckpoint { Source = topic.Identity, Tag = "a" }, isFollowing: true);
+
+        await reader.FetchAsync(0, CancellationToken.None);
+        await reader.FetchAsync(1, CancellationToken.None);
+        await reader.FetchAsync(1, CancellationToken.None);
+
+        Assert.Equal(["2000", "750", "2000"], node.Requests.Select(request => request.Target.Split("waitMs=")[1].Split('&')[0]));
     }
 
     [Fact]
