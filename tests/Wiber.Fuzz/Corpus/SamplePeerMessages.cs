@@ -17,6 +17,8 @@ internal static class SamplePeerMessages
         new AppendEntries(Term, new LogIndex(1), new Term(1), [SampleLog.Entries[1]], new LogIndex(1), 19),
         new AppendEntriesReply(Term, IsSuccess: true, new LogIndex(4), LogIndex.Zero, Term.Zero, 17, NeedsState: false),
         new AppendEntriesReply(Term, IsSuccess: false, new LogIndex(9), new LogIndex(4), new Term(1), 17, NeedsState: true),
+        new Heartbeat(Term, new LogIndex(3), 17),
+        new HeartbeatReply(Term, 17),
         new TimeoutNow(Term),
         new ReadIndex(Term, 4711),
         new ReadIndexReply(Term, 4711, new LogIndex(5)),
