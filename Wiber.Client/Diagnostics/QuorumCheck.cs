@@ -106,8 +106,8 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
     }
 
     /// <summary>
-    /// Whether a node has not heard from a leader since it started, so it cannot know what its log lacks. In an election, a node also
-    /// knows no leader, but its clock is in holdover.
+    /// Whether a node knows neither a leader nor the cluster time, as after a restart, so it cannot know what its log lacks.
+    /// In an election, a node also knows no leader, but its clock is in holdover.
     /// </summary>
     private bool AwaitsLeader(NodeStatus node) =>
         cluster.Status.Leader is not null && node is { Leader: null, Clock.State: "unsynchronized" };
