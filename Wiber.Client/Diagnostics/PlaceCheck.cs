@@ -30,7 +30,10 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, ICluster
             {
                 wrong.Add(isUp
                     ? ClusterFinding.Warning(
-                        "Ports", node.Id, $"the node is running but not listening on {name} {known}", advice.Restart(node.Id))
+                        "Ports",
+                        node.Id,
+                        $"the node is running but not listening on {name} {known}",
+                        $"It may be starting or stopping. If the warning persists: {advice.Restart(node.Id)}")
                     : ClusterFinding.Error(
                         "Ports",
                         node.Id,
