@@ -120,8 +120,24 @@ public sealed class ClusterMirror
 
     /// <summary>Reads all mirrored messages from both clusters and compares them one by one.</summary>
     /// <exception cref="WiberApiException">A cluster did not respond or rejected a request.</exception>
-    public Task<IReadOnlyList<MirrorCheck>> CheckAsync(CancellationToken cancellationToken = default) =>
-        PartitionComparison.RunAsync(Partitions.Select(each => (each.Pair, each.Checkpoint)), cancellationToken);
+    public async Task<IReadOnlyList<MirrorCheck>> CheckAsync(CancellationToken cancellationToken = default)
+    {
+        await WarnOfNewPartitionsAsync(cancellationToken).ConfigureAwait(false);
+        return await PartitionComparison.RunAsync(Partitions.Select(each => (each.Pair, each.Checkpoint)), cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>The comparison omits what was created after the last scan, and would look complete without a warning.</summary>
+    private async Task WarnOfNewPartitionsAsync(CancellationToken cancellationToken)
+    {
+        ILookup<string, MirroredPartition> mirrored = Partitions.ToLookup(each => each.Topic);
+        TopicDescription[] topics =
+            await _context.Calls.RunAsync(() => _context.ListTopicsAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
+        foreach (TopicDescription topic in topics.Where(each => each.Partitions.Count > mirrored[each.Topic].Count()))
+        {
+            _context.Warn($"topic \"{topic.Topic}\" is new or has new partitions, which were not copied; run the mirror again");
+        }
+    }
 
     /// <summary>Repeats work until it returns true. The state is reloaded first, after any change or interruption.</summary>
     private async Task RunAsync(Func<CancellationToken, Task<bool>> work, CancellationToken cancellationToken)

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Mirroring;
 using Wiber.Testing;
 using static Wiber.KafkaTests.MirrorClusters;
 
@@ -46,6 +47,22 @@ public sealed class MirrorStopTests(MirrorClusters clusters)
         (int exitCode, string output, string errors) = await mirror.WaitAsync().WaitAsync(Deadline);
         Assert.True(exitCode == 0, errors);
         Assert.Contains("identical", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_comparison_warns_of_a_topic_that_was_created_after_the_last_scan()
+    {
+        await using TestCluster source = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
+        await using TestCluster target = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
+        await SendAsync(source.Client, "early", "1");
+        ClusterMirror mirror = await ClusterMirror.OpenAsync(
+            new MirrorSide(source.Client, IsKafka: false), new MirrorSide(target.Client, IsKafka: false), new MirrorOptions());
+        await mirror.CopyAsync();
+        await SendAsync(source.Client, "late", "1");
+
+        await mirror.CheckAsync();
+
+        Assert.StartsWith("topic \"late\" is new", Assert.Single(mirror.Warnings), StringComparison.Ordinal);
     }
 
     [Fact]
