@@ -10,8 +10,14 @@ namespace Wiber.Node.Broker.Duplicates;
 /// </summary>
 internal sealed class ProducerTable
 {
+    /// <summary>A producer that none of this many entries names is unlikely to retry.</summary>
+    public const int IdleEntries = 4_096;
+
     private readonly Dictionary<ulong, LinkedListNode<ProducerState>> _producers = [];
     private readonly LinkedList<ProducerState> _byUse = [];
+
+    // The producers before this one have already been evicted as idle.
+    private LinkedListNode<ProducerState>? _firstActive;
 
     public IReadOnlyCollection<ProducerState> All => _byUse;
 
@@ -29,7 +35,7 @@ internal sealed class ProducerTable
         forgotten = null;
         if (_producers.TryGetValue(producerId, out LinkedListNode<ProducerState>? node))
         {
-            _byUse.Remove(node);
+            Unlink(node);
         }
         else
         {
@@ -37,17 +43,35 @@ internal sealed class ProducerTable
             {
                 forgotten = _byUse.First!.Value;
                 forgotten.Forgotten = true;
-                _byUse.RemoveFirst();
+                Unlink(_byUse.First);
                 _producers.Remove(forgotten.ProducerId);
             }
 
+            EvictIdle(index);
             node = new LinkedListNode<ProducerState>(new ProducerState(partition, producerId));
             _producers.Add(producerId, node);
         }
 
         _byUse.AddLast(node);
+        _firstActive ??= node;
         node.Value.LastUsed = index;
         return node.Value;
+    }
+
+    private void Unlink(LinkedListNode<ProducerState> node)
+    {
+        _firstActive = node == _firstActive ? node.Next : _firstActive;
+        _byUse.Remove(node);
+    }
+
+    /// <summary>A client has a new producer id after each start, and each former id would keep 40 KiB of batches in memory.</summary>
+    private void EvictIdle(LogIndex index)
+    {
+        while (_firstActive is { } node && node.Value.LastUsed.Value + IdleEntries < index.Value)
+        {
+            node.Value.Window.Evict(distance: 1);
+            _firstActive = node.Next;
+        }
     }
 }
 
@@ -223,9 +247,10 @@ internal sealed class ProducerWindow
     }
 
     /// <summary>Evicts the batches that a client is unlikely to retry.</summary>
-    public void Evict()
+    /// <param name="distance">How far a sequence must be before the newest one.</param>
+    public void Evict(ulong distance = BrokerLimits.SequencesPerProducer)
     {
-        while (_count > 1 && Newest.Sequence - At(0).Sequence >= BrokerLimits.SequencesPerProducer)
+        while (_count > 1 && Newest.Sequence - At(0).Sequence >= distance)
         {
             EvictedThrough = At(0).Sequence;
             EvictedCount++;

@@ -29,6 +29,65 @@ public sealed class EvictedBatchTests : IDisposable
     }
 
     [Fact]
+    public void A_new_producer_evicts_the_batches_of_idle_ones()
+    {
+        var table = new ProducerTable();
+        ProducerWindow Use(ulong producer, ulong index)
+        {
+            ProducerWindow window = table.Use(null!, producer, new LogIndex(index), out _).Window;
+            window.Add(new ProducedBatch((ulong)window.Count + 1, new LogIndex(index), 0, 1, 1, 0));
+            return window;
+        }
+
+        (ProducerWindow active, ProducerWindow idle) = (Use(1, 1), Use(2, 2));
+        Use(2, 3);
+        Use(1, 5_000);
+        Use(3, 5_001);
+        Assert.Equal((0, 1), (active.EvictedCount, idle.EvictedCount));
+
+        Use(2, 5_002);
+        Use(4, 10_000);
+        Assert.Equal((1, 2), (active.EvictedCount, idle.EvictedCount));
+    }
+
+    [Theory]
+    [InlineData(0UL, false)]
+    [InlineData(0UL, true)]
+    [InlineData(1_200UL, false)]
+    [InlineData(1_200UL, true)]
+    [InlineData(1_500UL, true)]
+    public void An_idle_producer_keeps_its_whole_window(ulong checkpointAfter, bool restarts)
+    {
+        using IBrokerStore store = SqliteBrokerStore.Open(
+            Path.Combine(_folder.FullName, "broker.db"), new BrokerStoreIdentity("test", "n1"), LogIndex.Zero, NullLogger.Instance);
+        var log = new TestLog();
+        MessageBroker broker = TestBroker.Open(store, log);
+        ApplyStatus Publish(ulong producer, ulong sequence) =>
+            broker.Apply(log.AppendBatch("t", producer, sequence, new TestMessage("m"))).Status;
+        broker.Apply(log.AppendTopic("t"));
+        for (ulong sequence = 1; sequence <= 1_500 + ProducerTable.IdleEntries; sequence++)
+        {
+            Publish(sequence <= 1_500 ? 1UL : 2UL, sequence);
+            if (sequence == checkpointAfter)
+            {
+                broker.Checkpoint(store);
+            }
+        }
+
+        Publish(3, 1);
+        if (restarts)
+        {
+            broker.Checkpoint(store);
+            broker = TestBroker.Open(store, log);
+        }
+
+        Publish(1, 1_501);
+
+        Assert.Equal(ApplyStatus.SequenceTooOld, Publish(1, 477));
+        Assert.All(Enumerable.Range(478, 1_024), sequence => Assert.Equal(ApplyStatus.DuplicateBatch, Publish(1, (ulong)sequence)));
+    }
+
+    [Fact]
     public void A_forgotten_producer_that_returns_does_not_load_its_former_batches()
     {
         var log = new TestLog();
