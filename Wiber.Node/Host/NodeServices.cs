@@ -268,8 +268,9 @@ internal sealed class NodeServices : IAsyncDisposable
                 && voters.Count(voter => voter != self && Peers.IsConnected(voter)) <= voters.Count / 2,
         };
         _jobs.AddOnDedicatedThread(scrub, new JobSignal());
-        var memoryTrim = new MemoryTrimJob(archive.View.Cache, MemoryTrimJob.CollectInBackground);
-        _jobs.Add([new PacedJob(Context.Usage, () => broker.PartitionCount), memoryTrim]);
+        var memoryTrim = new MemoryTrimJob(archive.View.Cache, TrimNativeMemory, MemoryTrimJob.CollectInBackground);
+        _jobs.AddOnDedicatedThread(memoryTrim, new JobSignal());
+        _jobs.Add([new PacedJob(Context.Usage, () => broker.PartitionCount)]);
         _jobs.Add([new GroupSessionWatch(broker, groupSessions, () => Loop.Status, _logger)]);
         _jobs.Add([transactions]);
         _jobs.Add([digests], _digestPoller.Responded);
@@ -478,4 +479,10 @@ internal sealed class NodeServices : IAsyncDisposable
     };
 
     private static int Ticks(int milliseconds) => Math.Max(1, milliseconds / TickMs);
+
+    private void TrimNativeMemory()
+    {
+        _brokerStore.ClearCache();
+        MallocArenas.Trim();
+    }
 }

@@ -7,8 +7,9 @@ namespace Wiber.Node.Jobs;
 /// lightly loaded node rarely needs, so every thread would keep the largest buffers that it has ever used.
 /// </summary>
 /// <param name="blocks">Evicts only when it is full, even the blocks of deleted files.</param>
+/// <param name="trimNative">Frees memory outside the managed heap. It can wait for a write to the state store.</param>
 /// <param name="collect">Starts a full garbage collection, and returns the size of the heap.</param>
-internal sealed class MemoryTrimJob(BlockCache blocks, Func<long> collect) : IJob
+internal sealed class MemoryTrimJob(BlockCache blocks, Action trimNative, Func<long> collect) : IJob
 {
     private const long PeriodMsMin = 30_000;
 
@@ -31,6 +32,7 @@ internal sealed class MemoryTrimJob(BlockCache blocks, Func<long> collect) : IJo
         if (nowMs >= _dueMs)
         {
             blocks.Clear();
+            trimNative();
             _dueMs = nowMs + Math.Max(PeriodMsMin, collect() / HeapBytesPerMs);
         }
 

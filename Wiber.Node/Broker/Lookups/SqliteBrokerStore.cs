@@ -163,6 +163,9 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         }
     }
 
+    /// <inheritdoc cref="SqliteSession.ClearCache"/>
+    public int ClearCache() => Use(session => session.ClearCache());
+
     public long CopyBytes => Use(session => session.UsedBytes);
 
     /// <summary>Prefers a copy on disk, which is compact and stays valid under any load.</summary>

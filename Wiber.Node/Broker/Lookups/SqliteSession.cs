@@ -195,6 +195,15 @@ internal sealed class SqliteSession : IDisposable
         }
     }
 
+    /// <summary>Empties the writer's page cache, which keeps every page that it has written until it is full.</summary>
+    /// <returns>The number of bytes freed.</returns>
+    public int ClearCache()
+    {
+        int before = MeasureCache();
+        _connection.Execute("PRAGMA shrink_memory");
+        return before - MeasureCache();
+    }
+
     /// <summary>Returns free pages to the file system.</summary>
     /// <param name="bytesMax">Limits the step, if the file <see cref="IsIncremental"/>.</param>
     public void Vacuum(long bytesMax)
@@ -286,6 +295,12 @@ internal sealed class SqliteSession : IDisposable
         {
             Invariant.Require(_connection.ExecuteScalar("PRAGMA journal_mode = DELETE") is "delete");
         }
+    }
+
+    private int MeasureCache()
+    {
+        raw.sqlite3_db_status(_connection.Handle, raw.SQLITE_DBSTATUS_CACHE_USED, out int bytes, out _, resetFlg: 0);
+        return bytes;
     }
 
     private long CheckpointGrowthBytes() => UsedBytes + FreeBytes - new FileInfo(_path).Length;

@@ -13,7 +13,8 @@ public sealed class MemoryTrimJobTests
     {
         int second = 0;
         List<int> collections = [];
-        var job = new MemoryTrimJob(new BlockCache(), () =>
+        List<int> trims = [];
+        var job = new MemoryTrimJob(new BlockCache(), () => trims.Add(second), () =>
         {
             collections.Add(second);
             return heapKiB * 1024;
@@ -25,6 +26,7 @@ public sealed class MemoryTrimJobTests
         }
 
         Assert.Equal(expectedSeconds, collections);
+        Assert.Equal(expectedSeconds, trims);
     }
 
     [Fact]
@@ -36,7 +38,7 @@ public sealed class MemoryTrimJobTests
         BlockCache cache = node.Archive.View.Cache;
         var block = new BlockLocation(node.Archive.View.Files[^1], 0);
         IReadOnlyList<ArchivedEntry> entries = cache.Read(block);
-        var job = new MemoryTrimJob(cache, () => 0);
+        var job = new MemoryTrimJob(cache, () => { }, () => 0);
 
         Assert.Empty(job.Run(0));
         Assert.Same(entries, cache.Read(block));

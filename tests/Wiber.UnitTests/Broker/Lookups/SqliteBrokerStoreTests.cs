@@ -22,6 +22,19 @@ public sealed class SqliteBrokerStoreTests : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
+    [Fact]
+    public void Clearing_the_cache_frees_the_written_pages_and_keeps_the_state()
+    {
+        RandomWorkload.Append(_log, seed: 4, entries: 600);
+        using SqliteBrokerStore store = Open();
+        MessageBroker broker = TestBroker.Open(store, _log);
+        broker.ApplyAll(_log);
+        broker.Checkpoint(store);
+
+        Assert.InRange(store.ClearCache(), store.CopyBytes / 2, long.MaxValue);
+        Assert.Equal(broker.Describe(), TestBroker.Open(store, _log).Describe());
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(37)]
