@@ -17,6 +17,9 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     private const long SettledLookIntervalUs = 1_000_000;
     private const int LookIntervalMs = 250;
 
+    /// <summary>A round during a failover would take CPU time from the election and the clients' retries, and get worse samples.</summary>
+    private const int ElectionDelayMs = 100;
+
     private readonly ulong _epoch = RandomNumber.Next();
     private readonly CancellationTokenSource _stop = new();
     private readonly JobRequests _round = new();
@@ -40,6 +43,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     private HashSet<NodeId> _connected = [];
     private long? _wallOffsetUs;
     private long? _roundBeganUs;
+    private long? _leaderChangedUs;
     private bool _isRoundDue = true;
     private bool _isSettled;
 
@@ -85,7 +89,9 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         bool isDue = Look();
-        IntervalMs = _isSettled ? (int)(Math.Min(SettledLookIntervalUs, _intervalUs) / 1_000) : LookIntervalMs;
+        IntervalMs = _leaderChangedUs is not null ? ElectionDelayMs / 2
+            : _isSettled ? (int)(Math.Min(SettledLookIntervalUs, _intervalUs) / 1_000)
+            : LookIntervalMs;
         if (_round.IsIdle() && isDue)
         {
             _round.Start(RunRoundAsync());
@@ -133,7 +139,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         lock (_sync)
         {
             ClockMoment now = Now();
-            _isRoundDue |= HasLeaderChanged() | HasWallJumped(now) | HasConnected();
+            _isRoundDue |= IsDueAfterElection(now) | HasWallJumped(now) | HasConnected();
             Decide(now);
             long intervalUs = Clock.Setting is null ? SearchIntervalUs
                 : _discipline.IsSettled ? _intervalUs
@@ -153,13 +159,19 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         return ClockMoment.Of(Clock.Source);
     }
 
-    private bool HasLeaderChanged()
+    private bool IsDueAfterElection(ClockMoment now)
     {
         RoleChange? role = _role?.Value;
         (NodeId?, Term) leader = (role?.Leader, role?.Term ?? Term.Zero);
-        bool isNews = leader != _leader;
-        _leader = leader;
-        return isNews;
+        if (leader != _leader)
+        {
+            (_leader, _leaderChangedUs) = (leader, now.MonotonicUs);
+        }
+
+        long delayUs = Clock.Setting is null ? 0 : ElectionDelayMs * 1_000L;
+        bool isDue = now.MonotonicUs - _leaderChangedUs >= delayUs;
+        _leaderChangedUs = isDue ? null : _leaderChangedUs;
+        return isDue;
     }
 
     private bool HasWallJumped(ClockMoment now)
