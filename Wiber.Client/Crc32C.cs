@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.ComponentModel;
 using System.Numerics;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
 
 namespace Wiber.Client;
 
@@ -22,28 +23,40 @@ public static class Crc32C
     /// <summary>What a lane of zeros makes of a state, for each value of each of the state's bytes: the four of them add up.</summary>
     private static readonly uint[] AfterLane = ComputeAfterLane();
 
+    private interface IStep
+    {
+        public static abstract uint Update(uint state, ulong word);
+    }
+
     /// <summary>Computes the checksum of <paramref name="data"/>, eight bytes at a time with the CPU's CRC instruction.</summary>
     public static uint Compute(ReadOnlySpan<byte> data) => ~Update(uint.MaxValue, data);
 
     /// <summary>
     /// Updates a running checksum with another chunk. Start with <see cref="uint.MaxValue"/> and invert the final result.
     /// </summary>
-    public static uint Update(uint state, ReadOnlySpan<byte> data)
+    public static uint Update(uint state, ReadOnlySpan<byte> data) =>
+        Sse42.X64.IsSupported ? Update<Sse42Step>(state, data) : UpdatePortably(state, data);
+
+    internal static uint UpdatePortably(uint state, ReadOnlySpan<byte> data) => Update<PortableStep>(state, data);
+
+    private static uint Update<TStep>(uint state, ReadOnlySpan<byte> data)
+        where TStep : struct, IStep
     {
         while (BitConverter.IsLittleEndian && data.Length >= LanesBytes)
         {
-            state = UpdateLanes(state, data[..LanesBytes]);
+            state = UpdateLanes<TStep>(state, data[..LanesBytes]);
             data = data[LanesBytes..];
         }
 
-        return UpdateInOrder(state, data);
+        return UpdateInOrder<TStep>(state, data);
     }
 
-    private static uint UpdateInOrder(uint state, ReadOnlySpan<byte> data)
+    private static uint UpdateInOrder<TStep>(uint state, ReadOnlySpan<byte> data)
+        where TStep : struct, IStep
     {
         while (data.Length >= sizeof(ulong))
         {
-            state = BitOperations.Crc32C(state, BinaryPrimitives.ReadUInt64LittleEndian(data));
+            state = TStep.Update(state, BinaryPrimitives.ReadUInt64LittleEndian(data));
             data = data[sizeof(ulong)..];
         }
 
@@ -55,7 +68,8 @@ public static class Crc32C
         return state;
     }
 
-    private static uint UpdateLanes(uint state, ReadOnlySpan<byte> data)
+    private static uint UpdateLanes<TStep>(uint state, ReadOnlySpan<byte> data)
+        where TStep : struct, IStep
     {
         ReadOnlySpan<ulong> first = MemoryMarshal.Cast<byte, ulong>(data[..LaneBytes]);
         ReadOnlySpan<ulong> second = MemoryMarshal.Cast<byte, ulong>(data[LaneBytes..])[..first.Length];
@@ -64,9 +78,9 @@ public static class Crc32C
         uint thirdState = 0;
         for (int i = 0; i < first.Length; i++)
         {
-            state = BitOperations.Crc32C(state, first[i]);
-            secondState = BitOperations.Crc32C(secondState, second[i]);
-            thirdState = BitOperations.Crc32C(thirdState, third[i]);
+            state = TStep.Update(state, first[i]);
+            secondState = TStep.Update(secondState, second[i]);
+            thirdState = TStep.Update(thirdState, third[i]);
         }
 
         return PassLane(PassLane(state) ^ secondState) ^ thirdState;
@@ -91,7 +105,7 @@ public static class Crc32C
             // States add up, so those of one bit give all others.
             int start = bit / BitsPerByte << BitsPerByte;
             int value = 1 << (bit % BitsPerByte);
-            after[start + value] = UpdateInOrder(1u << bit, zeros);
+            after[start + value] = UpdateInOrder<PortableStep>(1u << bit, zeros);
             for (int lower = 1; lower < value; lower++)
             {
                 after[start + value + lower] = after[start + value] ^ after[start + lower];
@@ -99,5 +113,16 @@ public static class Crc32C
         }
 
         return after;
+    }
+
+    private readonly struct PortableStep : IStep
+    {
+        public static uint Update(uint state, ulong word) => BitOperations.Crc32C(state, word);
+    }
+
+    /// <summary>With Native AOT, the portable step tests the CPU for every word, and spills the loop's registers.</summary>
+    private readonly struct Sse42Step : IStep
+    {
+        public static uint Update(uint state, ulong word) => (uint)Sse42.X64.Crc32(state, word);
     }
 }

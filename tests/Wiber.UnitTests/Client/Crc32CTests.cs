@@ -28,6 +28,7 @@ public sealed class Crc32CTests
             ReadOnlySpan<byte> part = data.AsSpan(0, bytes);
             uint expected = ComputeByBits(part);
             Assert.Equal((bytes, expected), (bytes, Crc32C.Compute(part)));
+            Assert.Equal(expected, ~Crc32C.UpdatePortably(uint.MaxValue, part));
             Assert.Equal(expected, ~Crc32C.Update(Crc32C.Update(uint.MaxValue, part[..(bytes / 3)]), part[(bytes / 3)..]));
         }
     }
