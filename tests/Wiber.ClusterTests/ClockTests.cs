@@ -115,6 +115,30 @@ public sealed class ClockTests
         Assert.Equal(statistics.Offsets!.Count, statistics.SuccessfulSyncs);
     }
 
+    [Fact]
+    public async Task Clocks_follow_a_new_leader_without_waiting_for_the_sync_interval()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(clock: new ClockOptions { SyncIntervalMs = 3_600_000 });
+        await ClusterClocks.WaitForOneReignAsync(cluster);
+
+        // A node with fewer than six samples measures every 2 s, even without an election.
+        for (int round = 0; round < 6; round++)
+        {
+            await Task.WhenAll(cluster.Config.Nodes.Select(node => cluster.Client.SyncTimeAsync(node.ClientUri)));
+        }
+
+        string leader = await cluster.WaitForLeaderAsync();
+        Uri oldLeader = cluster.Address(leader).ClientUri;
+        NodeTime before = await cluster.Client.GetTimeAsync(oldLeader);
+
+        await cluster.Client.MoveLeaderAsync(cluster.NodeIds.First(id => id != leader));
+
+        await TestCluster.WaitUntilAsync(
+            async () => (await cluster.Client.GetTimeAsync(oldLeader)).Reign > before.Reign, "the old leader's clock to follow");
+        await ClusterClocks.WaitForOneReignAsync(cluster);
+        Assert.True((await cluster.Client.GetTimeAsync(oldLeader)).SyncAttempts > before.SyncAttempts);
+    }
+
     private static Task StopAllAsync(TestCluster cluster) =>
         Task.WhenAll(cluster.NodeIds.Select(id => cluster.Node(id).StopAsync()));
 
