@@ -43,15 +43,18 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
     /// <summary>Serves it to its end, or until another thread does.</summary>
     public void Run()
     {
+        Stream? connection = null;
         try
         {
             socket.NoDelay = true;
 
             // The caller times the progress of a response. A send blocks until much of the socket's buffer has drained.
             socket.SendTimeout = IdleTimeoutMs;
-            if (ServeRequests() is { } stream)
+            connection = OpenStream();
+            Authenticate(connection);
+            if (ServeRequests(connection) is { } stream)
             {
-                options.Streams.Serve(stream, End);
+                options.Streams.Serve(stream, () => End(connection));
                 return;
             }
         }
@@ -71,13 +74,12 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
             options.Streams.Forget(_hello);
         }
 
-        End();
+        End(connection);
     }
 
     /// <summary>Answers requests until one begins a stream; nothing if none does.</summary>
-    private PeerStream? ServeRequests()
+    private PeerStream? ServeRequests(Stream stream)
     {
-        Stream stream = OpenStream();
         var input = new PeerInput(stream);
         while (true)
         {
@@ -88,7 +90,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
             }
 
             var context = new DefaultHttpContext(new FeatureCollection());
-            var body = new MemoryStream();
+            using var response = new PeerResponse();
             bool isLast = true;
             try
             {
@@ -98,7 +100,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
                     return null;
                 }
 
-                Describe(context, request, body, stream);
+                Describe(context, request, response, stream);
                 if (!PeerEndpoint.IsStream(request))
                 {
                     PeerRequest.ReadBody(request, input);
@@ -107,7 +109,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
             }
             catch (BadHttpRequestException exception)
             {
-                PeerRequest.Refuse(stream, exception);
+                PeerResponse.Reject(stream, exception);
                 Linger(input);
                 return null;
             }
@@ -125,7 +127,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
                 return new PeerStream(hello, input, this, context.Request.Headers.Expect.Count > 0 ? stream : null);
             }
 
-            PeerRequest.Answer(stream, context.Features.GetRequiredFeature<IHttpResponseFeature>(), body, isLast);
+            response.Send(stream, isLast);
             if (isLast)
             {
                 Linger(input);
@@ -137,15 +139,16 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
     private Stream OpenStream()
     {
         var plain = new ThrottledStream(new NetworkStream(socket), options.Streams.Isolation);
-        if (options.Tls is null)
-        {
-            return plain;
-        }
+        return options.Tls is null ? plain : new SslStream(plain);
+    }
 
-        var encrypted = new SslStream(plain);
-        using Timer slow = AbortLater();
-        encrypted.AuthenticateAsServer(options.Tls.CreatePeerOptions());
-        return encrypted;
+    private void Authenticate(Stream connection)
+    {
+        if (connection is SslStream encrypted)
+        {
+            using Timer slow = AbortLater();
+            encrypted.AuthenticateAsServer(options.Tls!.CreatePeerOptions());
+        }
     }
 
     private void Handle(HttpContext context)
@@ -155,12 +158,12 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
         context.Features.GetRequiredFeature<IHttpResponseBodyFeature>().CompleteAsync().GetAwaiter().GetResult();
     }
 
-    private void Describe(DefaultHttpContext context, HttpRequestFeature request, MemoryStream body, Stream stream)
+    private void Describe(DefaultHttpContext context, HttpRequestFeature request, PeerResponse response, Stream stream)
     {
         IFeatureCollection features = context.Features;
         features.Set<IHttpRequestFeature>(request);
-        features.Set<IHttpResponseFeature>(new HttpResponseFeature());
-        features.Set<IHttpResponseBodyFeature>(new StreamResponseBodyFeature(body));
+        features.Set<IHttpResponseFeature>(response);
+        features.Set<IHttpResponseBodyFeature>(new StreamResponseBodyFeature(response.Content));
         features.Set<IHttpRequestLifetimeFeature>(this);
         features.Set<IHttpConnectionFeature>(new HttpConnectionFeature
         {
@@ -185,9 +188,12 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
         }
     }
 
-    private void End()
+    private void End(Stream? connection)
     {
         socket.Dispose();
+
+        // The native TLS buffers would otherwise wait for a finalizer.
+        connection?.Dispose();
         OnEnded();
     }
 }

@@ -4,15 +4,13 @@ using System.Globalization;
 using System.Text;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http;
-using Microsoft.AspNetCore.WebUtilities;
-using Microsoft.Extensions.Primitives;
 using Microsoft.Net.Http.Headers;
 using HttpVersion = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpVersion;
 
 namespace Wiber.Node.Peers;
 
 /// <summary>
-/// The requests by which nodes find each other and begin their streams: HTTP/1.1 as far as they need it, read and answered by a
+/// The requests by which nodes find each other and begin their streams: HTTP/1.1 as far as they need it, read by a
 /// thread that blocks on the connection.
 /// </summary>
 internal static class PeerRequest
@@ -84,38 +82,6 @@ internal static class PeerRequest
         byte[] body = new byte[bytes <= bytesMax ? bytes : throw TooLarge()];
         request.Body = input.TryRead(body) ? new MemoryStream(body) : throw Broken();
     }
-
-    /// <summary>Writes an answer.</summary>
-    /// <param name="stream">The connection.</param>
-    /// <param name="response">Its head.</param>
-    /// <param name="body">What follows.</param>
-    /// <param name="isLast">Whether the connection ends behind it.</param>
-    public static void Answer(Stream stream, IHttpResponseFeature response, MemoryStream body, bool isLast)
-    {
-        var head = new StringBuilder(StatusLine(response.StatusCode));
-        foreach ((string name, StringValues values) in response.Headers)
-        {
-            if (!name.Equals(HeaderNames.ContentLength, StringComparison.OrdinalIgnoreCase))
-            {
-                head.Append(CultureInfo.InvariantCulture, $"{name}: {values}\r\n");
-            }
-        }
-
-        if (response.StatusCode != StatusCodes.Status204NoContent)
-        {
-            head.Append(CultureInfo.InvariantCulture, $"Content-Length: {body.Length}\r\n");
-        }
-
-        head.Append(isLast ? "Connection: close\r\n\r\n" : "\r\n");
-        stream.Write([.. Encoding.Latin1.GetBytes(head.ToString()), .. body.ToArray()]);
-    }
-
-    /// <summary>Says what is wrong with a request that could not be read; the connection ends behind it.</summary>
-    public static void Refuse(Stream stream, BadHttpRequestException problem) => stream.Write(Encoding.Latin1.GetBytes(
-        $"{StatusLine(problem.StatusCode)}Content-Type: text/plain\r\nContent-Length: {problem.Message.Length}\r\n"
-        + $"Connection: close\r\n\r\n{problem.Message}"));
-
-    private static string StatusLine(int status) => $"HTTP/1.1 {status} {ReasonPhrases.GetReasonPhrase(status)}\r\n";
 
     private static MemoryStream ReadChunks(PeerInput input)
     {

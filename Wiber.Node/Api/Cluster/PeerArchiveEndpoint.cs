@@ -21,12 +21,8 @@ internal sealed class PeerArchiveEndpoint(NodeContext node)
         {
             context.Response.StatusCode = StatusCodes.Status400BadRequest;
         }
-        else if (!node.Digests.IsInDoubt
-            && ArchivePage.Serve(node.Broker, node.Archiver.Status.View, request, ArchivePage.TargetBytes) is { } page)
-        {
-            await context.Response.Body.WriteAsync(page, context.RequestAborted);
-        }
-        else
+        else if (node.Digests.IsInDoubt
+            || !ArchivePage.TryServe(node.Broker, node.Archiver.Status.View, request, ArchivePage.TargetBytes, context.Response.Body))
         {
             context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
         }

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using Wiber.Client;
 using Wiber.Node.Broker;
@@ -59,39 +58,41 @@ internal sealed record ArchivePage(
         }
         : null;
 
-    /// <summary>Encodes the response to a request; null if this node can serve none of it.</summary>
-    public static ReadOnlyMemory<byte>? Serve(MessageBroker broker, ArchiveView archive, CopyRequest request, int targetBytes)
+    /// <summary>Writes the response to a request. Returns false, and writes nothing, if this node can serve none of it.</summary>
+    public static bool TryServe(MessageBroker broker, ArchiveView archive, CopyRequest request, int targetBytes, Stream body)
     {
         if (broker.AppliedIndex < request.AppliedMin)
         {
-            return null;
+            return false;
         }
 
-        var body = new ArrayBufferWriter<byte>();
+        int blockBytes = 0;
         CopyResult result = broker.Copy(
             request,
             (block, stored) =>
             {
-                block.Write(body.GetSpan(ArchiveBlock.Bytes));
-                body.Advance(ArchiveBlock.Bytes);
+                byte[] description = new byte[ArchiveBlock.Bytes];
+                block.Write(description);
+                body.Write(description);
                 body.Write(stored);
+                blockBytes += description.Length + stored.Length;
             },
             targetBytes);
-        if (result.Failure is not null && body.WrittenCount == 0)
+        if (result.Failure is not null && blockBytes == 0)
         {
-            return null;
+            return false;
         }
 
         int file = archive.CountBefore(request.After.Next);
         LogIndex fileEnd = file < archive.Files.Length ? archive.Files[file].Listed.Through : request.Through;
-        Span<byte> trailer = body.GetSpan(TrailerBytes);
+        Span<byte> trailer = stackalloc byte[TrailerBytes];
         BinaryPrimitives.WriteUInt64LittleEndian(trailer, LogIndex.Min(fileEnd, request.Through).Value);
         Write(trailer[8..], result.Rest ?? default);
         BinaryPrimitives.WriteUInt32LittleEndian(trailer[24..], result.Rest is null ? 0u : 1u);
         BinaryPrimitives.WriteUInt64LittleEndian(trailer[28..], broker.FindOmittedAt().Value);
-        BinaryPrimitives.WriteUInt32LittleEndian(trailer[ChecksumOffset..], ChecksumOf(body.WrittenCount, trailer));
-        body.Advance(TrailerBytes);
-        return body.WrittenMemory;
+        BinaryPrimitives.WriteUInt32LittleEndian(trailer[ChecksumOffset..], ChecksumOf(blockBytes, trailer));
+        body.Write(trailer);
+        return true;
     }
 
     /// <summary>Decodes a response and verifies its checksums; null if it is corrupt or truncated.</summary>

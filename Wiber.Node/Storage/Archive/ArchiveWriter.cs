@@ -13,7 +13,8 @@ namespace Wiber.Node.Storage.Archive;
 internal sealed class ArchiveWriter(
     IDisk disk, ListedFile listed, SpaceLedger space, SpacePurpose purpose, Action pace, Action<ListedFile> discard) : IDisposable
 {
-    private const int WriteBytes = 512 * 1024;
+    /// <summary>The buffer grows to twice this size, and a paced merge keeps it until it is in generation 2.</summary>
+    private const int WriteBytes = 128 * 1024;
 
     /// <summary>Syncing a large file at once would delay the syncs of the log on the same disk.</summary>
     private const long SyncBytes = 4 * 1024 * 1024;

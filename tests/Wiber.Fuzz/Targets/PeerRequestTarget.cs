@@ -60,7 +60,7 @@ internal sealed class PeerRequestTarget : FuzzTarget
         catch (BadHttpRequestException exception)
         {
             using var response = new MemoryStream();
-            PeerRequest.Refuse(response, exception);
+            PeerResponse.Reject(response, exception);
             string[] parts = Encoding.Latin1.GetString(response.ToArray()).Split("\r\n\r\n", 2);
             Require(parts[0].Contains($"\r\nContent-Length: {parts[1].Length}\r\n", StringComparison.Ordinal), "the length of a rejection");
             isRejected = true;

@@ -208,8 +208,14 @@ internal sealed partial class SimulatedNode
     private byte[]? Serve(byte[] request)
     {
         byte[]? body = null;
-        TryServe(() => body = ArchivePage
-            .Serve(_broker!, _archive!.View, ArchivePage.DecodeRequest(request)!, _profile.ArchivePageBytes)?.ToArray());
+        TryServe(() =>
+        {
+            using var page = new MemoryStream();
+            if (ArchivePage.TryServe(_broker!, _archive!.View, ArchivePage.DecodeRequest(request)!, _profile.ArchivePageBytes, page))
+            {
+                body = page.ToArray();
+            }
+        });
         if (body is not null && _world.Chance(_world.Plan.DamagePerMille))
         {
             body[_world.Random.Next(body.Length)] ^= (byte)(1 << _world.Random.Next(8));

@@ -150,10 +150,11 @@ internal sealed class ArchivingNode
         CopyRequest received = ArchivePage.DecodeRequest(ArchivePage.EncodeRequest(request))!;
         foreach (ArchivingNode peer in Peers)
         {
-            if (ArchivePage.Serve(peer.Broker, peer.Archive.View, received, PageBytes) is { } body)
+            using var body = new MemoryStream();
+            if (ArchivePage.TryServe(peer.Broker, peer.Archive.View, received, PageBytes, body))
             {
                 FetchedBytes += body.Length;
-                return ArchivePage.Decode(body);
+                return ArchivePage.Decode(body.ToArray());
             }
         }
 
