@@ -15,7 +15,7 @@ public sealed class GrowthChecker(EnduranceHistory history)
     private const long MiB = 1 << 20;
     private const long BytesPerKeptMessage = 400;
     private const double GrowthMax = 1.25;
-    private const double CreepMax = 1.03;
+    private const double CreepShareMax = 0.03;
 
     /// <summary>In a shorter run, a node is still warming up in the second third.</summary>
     private static readonly TimeSpan ShortestRunForCreep = TimeSpan.FromMinutes(50);
@@ -41,16 +41,29 @@ public sealed class GrowthChecker(EnduranceHistory history)
             .Select(third => third.Select(sample => (double)sample.Number / MiB).ToArray()),
     ];
 
-    /// <summary>Peaks vary too much to show a slow leak, but medians do not.</summary>
+    /// <summary>
+    /// Peaks vary too much to show a slow leak, but medians do not. The kernel can reclaim mapped files at any time, which would hide a
+    /// leak in the RSS, so the RSS only scales the limit.
+    /// </summary>
     private IEnumerable<string> FindCreep()
     {
-        if (history.EndedMs - history.BeganMs >= ShortestRunForCreep.TotalMilliseconds
-            && Array.ConvertAll(SplitIntoThirds(Observed.Memory), third => third.Median()) is [var first, var second, var last]
-            && last > CreepMax * Math.Max(first, second))
+        if (history.EndedMs - history.BeganMs < ShortestRunForCreep.TotalMilliseconds
+            || MediansOf(Observed.Memory) is not [var resident, _, _])
         {
-            yield return $"{LongLivedHost} keeps growing: its medians by thirds are {first:0.0}, {second:0.0} and {last:0.0} MiB";
+            yield break;
+        }
+
+        if (MediansOf(Observed.AnonymousMemory) is not [var first, var second, var last])
+        {
+            yield return $"{LongLivedHost} lacks samples of its anonymous memory";
+        }
+        else if (last - Math.Max(first, second) > CreepShareMax * resident)
+        {
+            yield return $"{LongLivedHost} keeps growing: its anonymous memory by thirds is {first:0.0}, {second:0.0} and {last:0.0} MiB";
         }
     }
+
+    private double[] MediansOf(Observed kind) => Array.ConvertAll(SplitIntoThirds(kind), third => third.Median());
 
     private IEnumerable<string> Find(Observed kind, long ceiling, long noise)
     {

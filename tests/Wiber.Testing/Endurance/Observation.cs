@@ -80,6 +80,9 @@ public enum Observed
     /// <summary>The number is a node's proportional set size in bytes.</summary>
     ProportionalMemory,
 
+    /// <summary>The number is a process's resident memory in bytes, without its mapped files.</summary>
+    AnonymousMemory,
+
     /// <summary>The number is a process's count of open files and sockets.</summary>
     Files,
 

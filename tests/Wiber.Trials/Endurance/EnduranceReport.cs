@@ -35,6 +35,7 @@ internal static class EnduranceReport
             teams at their quotas: {Count(Observed.Admitted):N0} messages admitted, {Count(Observed.Rejected):N0} rejected
             RSS of {GrowthChecker.LongLivedHost} by thirds, median (peak): {Thirds(Observed.Memory)} MiB
             PSS of {GrowthChecker.LongLivedHost} by thirds, median (peak): {Thirds(Observed.ProportionalMemory)} MiB
+            its anonymous memory by thirds, median (peak): {Thirds(Observed.AnonymousMemory)} MiB
             longest pause: {Longest(ofKafka: false)}; of Kafka clients: {Longest(ofKafka: true)}
             excused for all clients: {outages.Sum() / 1000:N0} s in {outages.Length} outages and stalls of the machine
             doctor: {Count(Observed.Diagnosis)} runs, {Count(Observed.Fault)} faults, none unreported for over {doctorDelayMs:N0} ms

@@ -75,8 +75,11 @@ internal sealed class Sampler : IDisposable
 
         try
         {
-            long pages = long.Parse(File.ReadAllText($"/proc/{pid}/statm").Split(' ')[1], CultureInfo.InvariantCulture);
-            Write(Observed.Memory, name, pages * Environment.SystemPageSize);
+            string[] pages = File.ReadAllText($"/proc/{pid}/statm").Split(' ');
+            long resident = long.Parse(pages[1], CultureInfo.InvariantCulture);
+            long mapped = long.Parse(pages[2], CultureInfo.InvariantCulture);
+            Write(Observed.Memory, name, resident * Environment.SystemPageSize);
+            Write(Observed.AnonymousMemory, name, (resident - mapped) * Environment.SystemPageSize);
             Write(Observed.Files, name, Directory.EnumerateFileSystemEntries($"/proc/{pid}/fd").Count());
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)

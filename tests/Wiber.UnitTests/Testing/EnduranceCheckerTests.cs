@@ -207,11 +207,13 @@ public sealed class EnduranceCheckerTests
     }
 
     [Theory]
-    [InlineData(117, null)]
-    [InlineData(121, "memory flat")]
-    public void The_memory_of_the_long_lived_node_must_level_off(long last, string? check)
+    [InlineData(new[] { 50, 60, 62 }, null)]
+    [InlineData(new[] { 50, 60, 64 }, "memory flat")]
+    [InlineData(new[] { 50, 60 }, "memory flat")]
+    public void The_anonymous_memory_of_the_long_lived_node_must_level_off_even_if_its_rss_is_flat(int[] thirds, string? check)
     {
-        _lines.AddRange([$"3600000 Memory host1 * {116 * MiB} -1 -1 ", $"7200000 Memory host1 * {last * MiB} -1 -1 "]);
+        _lines.AddRange([$"3600000 Memory host1 * {100 * MiB} -1 -1 ", $"7200000 Memory host1 * {100 * MiB} -1 -1 "]);
+        _lines.AddRange(thirds.Select((size, third) => $"{third * 3_600_000} AnonymousMemory host1 * {size * MiB} -1 -1 "));
 
         AssertFailed(check);
     }
