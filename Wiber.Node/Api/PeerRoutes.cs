@@ -83,6 +83,7 @@ internal static class PeerRoutes
     private static Task RefuseClientAsync(HttpContext context)
     {
         context.Response.StatusCode = StatusCodes.Status404NotFound;
+        context.Response.ContentType = "text/plain";
         return context.Response.WriteAsync(
             "this is the peer port, which only the nodes of the cluster use; connect to the client port\n", context.RequestAborted);
     }

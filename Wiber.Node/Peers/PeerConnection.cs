@@ -77,7 +77,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
         End(connection);
     }
 
-    /// <summary>Answers requests until one begins a stream; nothing if none does.</summary>
+    /// <summary>Responds to requests until one starts a stream. Returns null if none does.</summary>
     private PeerStream? ServeRequests(Stream stream)
     {
         var input = new PeerInput(stream);

@@ -13,7 +13,7 @@ namespace Wiber.Node.Storage.Archive;
 internal sealed class ArchiveWriter(
     IDisk disk, ListedFile listed, SpaceLedger space, SpacePurpose purpose, Action pace, Action<ListedFile> discard) : IDisposable
 {
-    /// <summary>The buffer grows to twice this size, and a paced merge keeps it until it is in generation 2.</summary>
+    /// <summary>Small, because the buffer can grow to twice this size and survives garbage collections in a paced merge.</summary>
     private const int WriteBytes = 128 * 1024;
 
     /// <summary>Syncing a large file at once would delay the syncs of the log on the same disk.</summary>

@@ -45,6 +45,15 @@ public sealed class PeerPortTests(SingleNode node) : IClassFixture<SingleNode>
         }
     }
 
+    [Fact]
+    public async Task A_client_is_directed_to_the_client_port()
+    {
+        using HttpResponseMessage response = await node.Http.GetAsync(new Uri(node.Context.Node.PeerUri, "/v1/status"));
+
+        Assert.Equal((HttpStatusCode.NotFound, "text/plain"), (response.StatusCode, response.Content.Headers.ContentType?.MediaType));
+        Assert.EndsWith("connect to the client port\n", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
     private async Task<HttpStatusCode> SendAsync(string path, string header, string value)
     {
         using var request = new HttpRequestMessage(

@@ -26,6 +26,17 @@ public sealed class PeerResponseTests
     }
 
     [Fact]
+    public void A_last_response_without_content_has_no_length_and_announces_the_close()
+    {
+        using var connection = new MemoryStream();
+        using var response = new PeerResponse { StatusCode = 204 };
+
+        response.Send(connection, isLast: true);
+
+        Assert.Equal("HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n", Encoding.ASCII.GetString(connection.ToArray()));
+    }
+
+    [Fact]
     public void A_large_body_is_allocated_at_most_once()
     {
         const int Blocks = 100;

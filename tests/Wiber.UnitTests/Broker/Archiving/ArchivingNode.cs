@@ -156,6 +156,8 @@ internal sealed class ArchivingNode
                 FetchedBytes += body.Length;
                 return ArchivePage.Decode(body.ToArray());
             }
+
+            Assert.Equal(0, body.Length);
         }
 
         return null;
