@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 
 namespace Wiber.Client.Transport;
@@ -35,6 +36,7 @@ internal sealed class AttemptTimer : IDisposable
     private readonly Timer _poll;
     private long _expiry;
     private long _connectStart;
+    private long _connectedAt;
     private bool _isDisposed;
 
     public AttemptTimer(
@@ -102,6 +104,12 @@ internal sealed class AttemptTimer : IDisposable
     {
         if (context.InitialRequestMessage.Options.TryGetValue(Key, out AttemptTimer? timer) && timer._connectStart != 0)
         {
+            if (context.PlaintextStream is SslStream)
+            {
+                timer._entry.NoteHandshake();
+            }
+
+            Volatile.Write(ref timer._connectedAt, Environment.TickCount64);
             timer._node.NoteSetup(Stopwatch.GetElapsedTime(timer._connectStart));
         }
     }
@@ -128,7 +136,8 @@ internal sealed class AttemptTimer : IDisposable
         lock (_sync)
         {
             // A node cannot hold a write that still waits for its connection, and asking would open another one.
-            long last = _isDisposed ? 0 : _progress.Poll(_start + _waitMs, _body is { WasStarted: false } ? null : _call?.Probe);
+            long due = Math.Max(_start, Volatile.Read(ref _connectedAt)) + _waitMs;
+            long last = _isDisposed ? 0 : _progress.Poll(due, _body is { WasStarted: false } ? null : _call?.Probe);
             if (last <= _start)
             {
                 return;

@@ -65,6 +65,9 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
     public async Task WaitUntilSilentAsync(Uri node, TimeSpan wait, long since, CancellationToken cancellationToken)
     {
         NodeContact contact = exchange.Health[node];
+
+        // The kernel of a suspended node also accepts connections, so their setup replaces only the first check.
+        bool isFirst = true;
         while (true)
         {
             since = Math.Max(since, contact.LastResponse);
@@ -74,14 +77,15 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
             {
                 await Task.Delay(left, cancellationToken).ConfigureAwait(false);
             }
-            else if (await MissesCheckAsync(node, cancellationToken).ConfigureAwait(false) && contact.LastResponse < now)
+            else if (await MissesCheckAsync(node, isFirst ? contact.FindSetup(since) : null, cancellationToken).ConfigureAwait(false)
+                && contact.LastResponse < now)
             {
                 contact.NoteSilence(now);
                 return;
             }
             else
             {
-                since = Environment.TickCount64;
+                (since, isFirst) = (Environment.TickCount64, false);
             }
         }
     }
@@ -105,15 +109,23 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
     }
 
     /// <summary>The request occupies its connection, so a check may need a new one while the other nodes have idle ones.</summary>
-    private TimeSpan Limit(Uri node) => margin == Timeout.InfiniteTimeSpan ? margin : margin + exchange.Health[node].SetupTime;
+    private TimeSpan Limit(Uri node, TimeSpan headStart) =>
+        margin == Timeout.InfiniteTimeSpan ? margin : margin - headStart + exchange.Health[node].SetupTime;
 
     private bool IsResponsive(Uri node) => exchange.Health[node] is { IsSilent: false } contact
-        && Environment.TickCount64 - contact.LastResponse < RecentMs;
+        && Environment.TickCount64 - Math.Max(contact.LastResponse, contact.LastHandshake) < RecentMs;
 
-    private async Task<bool> MissesCheckAsync(Uri node, CancellationToken cancellationToken)
+    /// <summary>
+    /// After a failover, many clients connect at once, and checks would multiply the TLS handshakes that delay them. So a connection
+    /// that is being opened serves as the node's check, and gets most of the margin before the other nodes are checked.
+    /// </summary>
+    private async Task<bool> MissesCheckAsync(Uri node, Task<bool>? setup, CancellationToken cancellationToken)
     {
-        Task<bool> own = CheckAsync(node);
-        if (IsResponsive(node) && await PassesAsync(own, Step, cancellationToken).ConfigureAwait(false))
+        bool isResponsive = IsResponsive(node);
+        setup = isResponsive ? null : setup;
+        Task<bool> own = setup ?? CheckAsync(node);
+        TimeSpan headStart = setup is not null && margin > Step ? margin - Step : TimeSpan.Zero;
+        if (await PassesAsync(own, isResponsive ? Step : headStart, cancellationToken).ConfigureAwait(false))
         {
             return false;
         }
@@ -125,7 +137,9 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
             return false;
         }
 
-        if (await PassesAsync(own, Limit(node), cancellationToken).ConfigureAwait(false))
+        // If the other checks were slow too, this client is overloaded, and the head start says little about the node.
+        headStart = TimeSpan.FromMilliseconds(Math.Max(headStart.TotalMilliseconds - (Environment.TickCount64 - start), 0));
+        if (await PassesAsync(own, Limit(node, headStart), cancellationToken).ConfigureAwait(false))
         {
             return false;
         }

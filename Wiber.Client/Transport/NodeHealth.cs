@@ -30,8 +30,10 @@ internal sealed class NodeContact
     private readonly Queue<TimeSpan> _setups = new();
     private long _lastResponse = Never;
     private long _failingSince = Never;
+    private long _lastConnecting = Never;
+    private long _lastHandshake = Never;
     private volatile bool _isSilent;
-    private volatile bool _isConnecting;
+    private TaskCompletionSource<bool>? _pendingSetup;
 
     public NodeProgress Progress { get; } = new();
 
@@ -40,8 +42,11 @@ internal sealed class NodeContact
 
     public bool HasResponded => LastResponse != Never;
 
-    /// <summary>Whether a request needed a new connection, and no handshake or response has completed since.</summary>
-    public bool IsConnecting => _isConnecting;
+    /// <summary>When a TLS handshake last completed. It does not count as a response, because a proxy may terminate TLS.</summary>
+    public long LastHandshake => Volatile.Read(ref _lastHandshake);
+
+    /// <summary>Whether a request needed a new connection, and no handshake, response or connection error has followed.</summary>
+    public bool IsConnecting => Volatile.Read(ref _pendingSetup) is not null;
 
     /// <summary>Whether the node has stopped responding without closing or refusing connections, so that every attempt costs a timeout.</summary>
     public bool IsSilent => _isSilent;
@@ -66,11 +71,22 @@ internal sealed class NodeContact
         }
     }
 
-    public void NoteConnecting() => _isConnecting = true;
+    /// <summary>Returns a task that reports whether the connection that is being opened succeeds, or null if there is none.</summary>
+    /// <param name="since">An earlier setup is ignored, because it may have timed out unnoticed.</param>
+    public Task<bool>? FindSetup(long since) =>
+        Volatile.Read(ref _lastConnecting) >= since ? Volatile.Read(ref _pendingSetup)?.Task : null;
+
+    public void NoteConnecting()
+    {
+        Volatile.Write(ref _lastConnecting, Environment.TickCount64);
+        Interlocked.CompareExchange(ref _pendingSetup, new(TaskCreationOptions.RunContinuationsAsynchronously), null);
+    }
+
+    public void NoteHandshake() => Volatile.Write(ref _lastHandshake, Environment.TickCount64);
 
     public void NoteSetup(TimeSpan elapsed)
     {
-        _isConnecting = false;
+        EndSetup(isReachable: true);
         lock (_setups)
         {
             _setups.Enqueue(elapsed);
@@ -91,14 +107,25 @@ internal sealed class NodeContact
     {
         foreach ((Socket other, IPAddress address) in _sockets)
         {
-            if (other.SafeHandle.IsClosed || !addresses.Any(current => current.MapToIPv6().Equals(address)))
+            if (!addresses.Any(current => current.MapToIPv6().Equals(address)))
             {
-                _sockets.TryRemove(other, out _);
                 other.Dispose();
             }
         }
 
+        Track(socket);
+    }
+
+    /// <summary>Adds a connection to those that <see cref="NoteConnection"/> closes after the host has moved.</summary>
+    public Socket Track(Socket socket)
+    {
+        foreach (Socket closed in _sockets.Keys.Where(other => other.SafeHandle.IsClosed))
+        {
+            _sockets.TryRemove(closed, out _);
+        }
+
         _sockets[socket] = ((IPEndPoint)socket.RemoteEndPoint!).Address.MapToIPv6();
+        return socket;
     }
 
     public void NoteResponse()
@@ -106,7 +133,7 @@ internal sealed class NodeContact
         Volatile.Write(ref _lastResponse, Environment.TickCount64);
         Volatile.Write(ref _failingSince, Never);
         _isSilent = false;
-        _isConnecting = false;
+        EndSetup(isReachable: true);
     }
 
     /// <summary>A connection was refused, reset or not trusted.</summary>
@@ -114,6 +141,7 @@ internal sealed class NodeContact
     {
         Interlocked.CompareExchange(ref _failingSince, Environment.TickCount64, Never);
         _isSilent = false;
+        EndSetup(isReachable: false);
     }
 
     /// <summary>A request timed out. That counts only if no other request got a response meanwhile.</summary>
@@ -126,4 +154,6 @@ internal sealed class NodeContact
             _isSilent = true;
         }
     }
+
+    private void EndSetup(bool isReachable) => Interlocked.Exchange(ref _pendingSetup, null)?.SetResult(isReachable);
 }

@@ -91,6 +91,7 @@ internal sealed class PublishConnections(
     /// <summary>Opens a connection; nothing if the node has none of this kind.</summary>
     private async Task<PublishConnection?> TryOpenAsync(Uri node, CancellationToken cancellationToken)
     {
+        Route route = routes?.Resolve(node) ?? new Route(node, null, null);
         BlockingStream? socket = null;
         using var handler = new SocketsHttpHandler
         {
@@ -99,10 +100,10 @@ internal sealed class PublishConnections(
             UseProxy = proxy is not null,
             Proxy = proxy,
             PlaintextStreamFilter = (context, token) => ConnectionCheck.RunAsync(routes, context, token),
-            ConnectCallback = async (context, token) => socket = new BlockingStream(
+            ConnectCallback = async (context, token) => socket = new BlockingStream(health[route.Address].Track(
                 guard is null
                     ? await BlockingStream.ConnectAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, token).ConfigureAwait(false)
-                    : await guard.ConnectBlockingAsync(context, token).ConfigureAwait(false)),
+                    : await guard.ConnectBlockingAsync(context, token).ConfigureAwait(false))),
         };
         if (tls is not null)
         {
@@ -110,7 +111,6 @@ internal sealed class PublishConnections(
         }
 
         using var invoker = new HttpMessageInvoker(handler, disposeHandler: false);
-        Route route = routes?.Resolve(node) ?? new Route(node, null, null);
         using var request = new HttpRequestMessage(HttpMethod.Get, NodeAddress.Append(route.Address, PublishFrame.Path));
         route.AddHeaders((name, value) => request.Headers.TryAddWithoutValidation(name, value));
         request.Headers.Connection.Add("Upgrade");
