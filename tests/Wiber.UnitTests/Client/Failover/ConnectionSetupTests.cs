@@ -26,7 +26,7 @@ public sealed class ConnectionSetupTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Health_checks_start_only_after_the_setup_has_ended(bool succeeds)
+    public async Task Health_checks_start_only_after_the_first_setup_has_ended(bool succeeds)
     {
         using var handler = new HealthyHandler();
         using var exchange = new NodeExchange(handler);
@@ -48,23 +48,7 @@ public sealed class ConnectionSetupTests : IDisposable
             exchange.Health[Own].NoteFailure();
         }
 
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(handler.Ports.Contains(Own.Port)), "a check of the request's node");
-        await stop.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watch);
-    }
-
-    [Fact]
-    public async Task A_stream_of_new_connections_does_not_prevent_health_checks()
-    {
-        using var handler = new HealthyHandler();
-        using var exchange = new NodeExchange(handler);
-        using var stop = new CancellationTokenSource();
-        var probe = new LivenessProbe(new NodeDirectory(new ClusterRoutes([Own, Other])), exchange, Never);
-        exchange.Health[Own].NoteConnecting();
-
-        Task watch = probe.WaitUntilSilentAsync(Own, TimeSpan.Zero, since: 0, stop.Token);
-        exchange.Health[Own].NoteSetup(TimeSpan.Zero);
-
+        // Further connections must not postpone the checks again.
         await TestCluster.WaitUntilAsync(
             () =>
             {
