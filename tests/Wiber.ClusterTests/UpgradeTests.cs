@@ -15,6 +15,7 @@ namespace Wiber.ClusterTests;
 /// node starts with each of them. <c>format-2</c> is of release 0.1.0, <c>version-2</c> of the cluster's version 2, and
 /// <c>0.2.0</c> of that release (commit 9e051f0). <c>version-3</c> has an archive, and <c>0.3.0</c> is of commit e7f775d.
 /// <c>version-4</c> has the formats that commit 2f88a8b introduced, and <c>version-5</c> those of b6d6d8a.
+/// <c>0.4.0</c> is of commit 1d6b129.
 /// </summary>
 public sealed class UpgradeTests
 {
@@ -24,6 +25,7 @@ public sealed class UpgradeTests
     [InlineData("0.2.0")]
     [InlineData("version-3")]
     [InlineData("0.3.0")]
+    [InlineData("0.4.0")]
     public async Task A_folder_of_an_older_build_opens_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
@@ -45,6 +47,7 @@ public sealed class UpgradeTests
     [InlineData("0.2.0")]
     [InlineData("version-3")]
     [InlineData("0.3.0")]
+    [InlineData("0.4.0")]
     public async Task A_backup_of_an_older_build_is_restored_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(prepare: config => RestoreAsync(sample, config));
@@ -63,12 +66,15 @@ public sealed class UpgradeTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Transactions_compacted_topics_queues_and_tokens_of_a_release_survive_the_upgrade(bool fromBackup)
+    [InlineData("0.3.0", false)]
+    [InlineData("0.3.0", true)]
+    [InlineData("0.4.0", false)]
+    [InlineData("0.4.0", true)]
+    public async Task Transactions_compacted_topics_queues_and_tokens_of_a_release_survive_the_upgrade(
+        string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
-            fromBackup ? RestoreAsync("0.3.0", config) : UnpackAsync("0.3.0", "folder.zip", config.Nodes[0].DataDirectory));
+            fromBackup ? RestoreAsync(sample, config) : UnpackAsync(sample, "folder.zip", config.Nodes[0].DataDirectory));
 
         Assert.Equal(
             ["ledger: archived, logged", "compact: new", "paused queue: first, last", "restricted token: read"],
@@ -77,12 +83,14 @@ public sealed class UpgradeTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Conditional_messages_and_conflicts_of_an_older_build_keep_their_outcomes(bool fromBackup)
+    [InlineData("version-4", false)]
+    [InlineData("version-4", true)]
+    [InlineData("0.4.0", false)]
+    [InlineData("0.4.0", true)]
+    public async Task Conditional_messages_and_conflicts_of_an_older_build_keep_their_outcomes(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
-            fromBackup ? RestoreAsync("version-4", config) : UnpackAsync("version-4", "folder.zip", config.Nodes[0].DataDirectory));
+            fromBackup ? RestoreAsync(sample, config) : UnpackAsync(sample, "folder.zip", config.Nodes[0].DataDirectory));
 
         Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
         Assert.Equal("conflict, duplicate at 0", await ConditionSampleData.PublishAsync(cluster.Client, offset: 0));
@@ -93,12 +101,14 @@ public sealed class UpgradeTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Jobs_schedules_and_quotas_of_an_older_build_survive_the_upgrade(bool fromBackup)
+    [InlineData("version-5", false)]
+    [InlineData("version-5", true)]
+    [InlineData("0.4.0", false)]
+    [InlineData("0.4.0", true)]
+    public async Task Jobs_schedules_and_quotas_of_an_older_build_survive_the_upgrade(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
-            fromBackup ? RestoreAsync("version-5", config) : UnpackAsync("version-5", "folder.zip", config.Nodes[0].DataDirectory));
+            fromBackup ? RestoreAsync(sample, config) : UnpackAsync(sample, "folder.zip", config.Nodes[0].DataDirectory));
 
         Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
         Assert.Equal(
