@@ -51,7 +51,11 @@ internal sealed class ArchiveUsage
     {
         int first = file.Seek(partition.ArchiveKey, LogIndex.Zero, partition.Bounds.FirstOffset);
         long live = file.BytesBetween(first, end);
-        int checkedEnd = partition.HoleCount > 0 || partition.IsCompacted ? end : Math.Min(first + 1, end);
+
+        // Retention cuts only the first block, so the others usually need no visit.
+        int second = Math.Min(first + 1, end);
+        bool mayHaveGaps = second < end && partition.MayHaveGaps(file.Blocks[second].FirstOffset, file.Blocks[end - 1].EndOffset);
+        int checkedEnd = mayHaveGaps ? end : second;
         for (int slot = first; slot < checkedEnd; slot++)
         {
             ArchiveBlock block = file.Blocks[slot];

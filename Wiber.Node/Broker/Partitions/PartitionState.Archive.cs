@@ -94,6 +94,9 @@ internal sealed partial class PartitionState
         }
     }
 
+    /// <summary>Returns false only if every offset of a range, without its end, is retained.</summary>
+    public bool MayHaveGaps(long from, long to) => IsCompacted || CountRetained(from, to) < to - from;
+
     /// <summary>The item from which the retained messages after an entry can be read; null if there are none.</summary>
     private OffsetIndexItem? FindItemFor(LogIndex after)
     {

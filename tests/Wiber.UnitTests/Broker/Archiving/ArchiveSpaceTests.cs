@@ -1,12 +1,14 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Host;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
@@ -109,6 +111,32 @@ public sealed class ArchiveSpaceTests
         _node.Settle();
 
         Assert.Equal(["on"], Payloads("t"));
+    }
+
+    [Fact]
+    public void A_reclaim_removes_a_message_that_was_aborted_after_it_was_archived()
+    {
+        // Many partitions make the blocks small, so the message is not in the first block of its file.
+        Create("t", TopicConfig.Default with { Partitions = 256 });
+        LogEntry init = _log.AppendCommand(new InitTransactions("p", ProducerEpoch.None, 60_000));
+        _node.Apply(init);
+        var producer = new ProducerEpoch((long)ProducerIdBlock.Of(init).First, 0);
+        string[] kept = Publish("t", 20);
+        string aborted = new(_random.GetItems<char>(Alphabet, 1000));
+        RecordNumbers numbers = TransactionMark.Add(new RecordNumbers(producer.ProducerId, producer.Epoch, 0), mayOpen: true);
+        _node.Apply(_log.AppendNumbered("t", numbers, new TestMessage(aborted)));
+        Apply(new Reclaim());
+        _node.Settle();
+        Assert.Equal(2, Assert.Single(_node.Archive.View.Files).Blocks.Length);
+        Assert.True(IsOnDisk(aborted));
+
+        Apply(new EndTransaction("p", producer, IsCommit: false, RaisesEpoch: true));
+        Apply(new Reclaim());
+        _node.Settle();
+
+        Assert.False(_node.Archiver.IsReclaiming);
+        Assert.False(IsOnDisk(aborted));
+        Assert.Equal(kept, Payloads("t"));
     }
 
     [Fact]
