@@ -72,7 +72,7 @@ internal sealed class LogModel
         }
         else if (isFirst)
         {
-            CheckFirst(node.Value, entry.Index, expected, broker);
+            CheckFirst(node.Value, entry, expected, broker);
         }
     }
 
@@ -110,25 +110,26 @@ internal sealed class LogModel
     }
 
     /// <summary>The first node to apply an entry shows what it made of it.</summary>
-    private void CheckFirst(string node, LogIndex index, Expectation expected, MessageBroker broker)
+    private void CheckFirst(string node, LogEntry entry, Expectation expected, MessageBroker broker)
     {
+        LogIndex index = entry.Index;
         if (expected.Status is ApplyStatus.TopicCreated or ApplyStatus.TopicAltered or ApplyStatus.TopicDeleted
             or ApplyStatus.OfTransaction or ApplyStatus.Trimmed)
         {
             CheckTopics(node, broker);
-            _groups.Follow(index, broker.Groups);
-            Queue.Follow(index, broker.Groups);
-        }
-        else if (expected.Group is not null)
-        {
-            _groups.Follow(index, broker.Groups);
-            Queue.Follow(index, broker.Groups);
         }
         else if (expected.Topic is { } topic)
         {
             TopicDescription? there = broker.FindTopic(topic.Name);
             Check.That(there is not null, $"{node}: entry {index} is for topic {topic.Name}, which it does not have");
             CheckTopic(node, topic, there, index);
+        }
+
+        // A command can change a group without naming it: deleting or compacting a message ends its job.
+        if (entry.Kind == EntryKind.Command)
+        {
+            _groups.Follow(index, broker.Groups);
+            Queue.Follow(index, broker.Groups);
         }
     }
 
