@@ -16,4 +16,7 @@ internal sealed record Expectation(
 
     /// <summary>The result of a transaction command.</summary>
     public TransactionStatus? Transaction { get; init; }
+
+    /// <summary>The groups whose offsets a transaction command commits.</summary>
+    public IReadOnlyList<string> CommittedGroups { get; init; } = [];
 }

@@ -191,7 +191,7 @@ internal sealed class LogModel
         DeleteMessage delete => _topics.Apply(index, delete),
         GroupCommand { Group: QueueModel.Name } queue => Queue.Apply(index, queue),
         GroupCommand group => _groups.Apply(index, group),
-        TransactionCommand transaction => _transactions.Apply(entry, transaction),
+        TransactionCommand transaction => ApplyTransaction(entry, transaction),
         RaiseVersion raise => Raise(raise),
         ScheduleCommand schedule => Schedule.Apply(index, schedule),
         OwnerCommand owner => _owners.Apply(index, owner),
@@ -202,6 +202,17 @@ internal sealed class LogModel
         ReserveProducerIds => ReserveIds(entry),
         _ => throw new SimulationException($"nobody expects a {command.GetType().Name} in entry {index}"),
     };
+
+    private Expectation ApplyTransaction(LogEntry entry, TransactionCommand command)
+    {
+        Expectation expected = _transactions.Apply(entry, command);
+        foreach (string group in expected.CommittedGroups)
+        {
+            _owners.NoteCommit(entry.Index, command.Id, group);
+        }
+
+        return expected;
+    }
 
     private Expectation Raise(RaiseVersion raise)
     {

@@ -42,6 +42,15 @@ internal sealed class OwnerModel(ModelTopics topics, TransactionModel transactio
         return new Expectation(ApplyStatus.Advanced);
     }
 
+    /// <summary>A commit can create a group, so the owner of the transactional id claims it provisionally.</summary>
+    public void NoteCommit(LogIndex index, string transactionalId, string group)
+    {
+        if (RowOf(new OwnerKey(OwnedResource.TransactionalIds, IsQuota: false, transactionalId)).Current?.Owner is { } owner)
+        {
+            Apply(index, new ClaimResource(owner, OwnedResource.Groups, group, ClaimKind.Provisional));
+        }
+    }
+
     /// <summary>A resource that does not exist after an entry has no owner.</summary>
     public void Follow(LogIndex index, MessageBroker broker)
     {
@@ -67,6 +76,13 @@ internal sealed class OwnerModel(ModelTopics topics, TransactionModel transactio
 
         foreach (string owner in Owners)
         {
+            foreach (OwnedResource resource in OwnedResources.All)
+            {
+                Check.That(
+                    broker.Owners.List(owner, resource).Length == ListOwned(owner, resource, at).Length,
+                    $"{node} charges unclaimed {resource} to {owner} after entry {at}");
+            }
+
             long expected = ListOwned(owner, OwnedResource.Topics, at).Sum(each => topics.FindAt(each.Name, at)!.PartitionCountAt(at));
             long charged = broker.Owners.Count(owner, OwnedResource.Partitions);
             Check.That(charged == expected, $"{node} charges {charged} partitions to {owner} after entry {at}, not {expected}");

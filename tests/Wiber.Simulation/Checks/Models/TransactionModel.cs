@@ -19,6 +19,7 @@ internal sealed class TransactionModel(ModelTopics topics, GroupModel groups)
             _holders.Add(command.Id, new Holder((long)ProducerIdBlock.Of(entry).First));
         }
 
+        string[] staged = [.. holder?.Staged.Select(commit => commit.Group) ?? []];
         TransactionStatus status = command switch
         {
             _ when holder is null => command is InitTransactions ? TransactionStatus.Done : TransactionStatus.UnknownProducer,
@@ -29,7 +30,8 @@ internal sealed class TransactionModel(ModelTopics topics, GroupModel groups)
             AbortTransaction abort when holder.BeganAt == abort.BeganAt => Decide(entry.Index, holder, false, raisesEpoch: true),
             _ => TransactionStatus.InvalidState,
         };
-        return new Expectation(ApplyStatus.OfTransaction) { Transaction = status };
+        bool isCommitted = command is EndTransaction { IsCommit: true } && status == TransactionStatus.Done;
+        return new Expectation(ApplyStatus.OfTransaction) { Transaction = status, CommittedGroups = isCommitted ? staged : [] };
     }
 
     /// <summary>The reason why a transactional batch must be rejected, or null.</summary>
