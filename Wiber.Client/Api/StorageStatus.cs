@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Wiber.Client.Backups;
 
 namespace Wiber.Client.Api;
 
@@ -31,6 +32,10 @@ public sealed record StorageStatus
 
     /// <summary>Gets the number of archive files that are lost or known to be corrupt.</summary>
     public int CorruptFiles { get; init; }
+
+    /// <summary>Gets the offsets of up to 1,000 corrupt blocks that the node has failed to repair, or null if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<LostOffsets>? CorruptOffsets { get; init; }
 
     /// <summary>Gets the number of log entries whose messages the node has yet to fetch from other nodes.</summary>
     public long MissingEntries { get; init; }

@@ -1,6 +1,6 @@
 namespace Wiber.Client.Backups;
 
-/// <summary>Describes a range of a partition whose messages a salvage could not recover.</summary>
+/// <summary>Describes a range of a partition whose messages a salvage or a repair could not recover.</summary>
 /// <param name="topic">The topic.</param>
 /// <param name="partition">The partition.</param>
 /// <param name="firstOffset">The first offset.</param>

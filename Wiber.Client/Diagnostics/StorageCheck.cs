@@ -50,6 +50,16 @@ internal sealed class StorageCheck(ClusterSurvey cluster, IClusterAdvice advice)
 
     public IEnumerable<ClusterFinding> CheckArchives()
     {
+        if (UnrecoverableRange.FindAll(cluster.Status) is [_, ..] lost)
+        {
+            yield return ClusterFinding.Error(
+                "Archive",
+                cluster.Name,
+                $"no node has an intact copy of {string.Join(", ", lost.AsEnumerable())}, so reads of these offsets and all backups fail",
+                $"Restore a backup, or delete these messages: wiber reclaim --accept-loss {string.Join(' ', lost.AsEnumerable())}");
+            yield break;
+        }
+
         bool hasSource = cluster.Responses.Any(node => node.Storage is { IsComplete: true } && node.Role is not ("waiting" or "joining"));
         foreach (NodeStatus node in cluster.Responses.Where(node => node.Storage is { IsComplete: false }))
         {

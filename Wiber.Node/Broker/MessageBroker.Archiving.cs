@@ -1,3 +1,4 @@
+using Wiber.Client.Backups;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
@@ -28,6 +29,13 @@ internal sealed partial class MessageBroker
     /// <summary>An upper bound of the size of the live records after one entry, up to and including another.</summary>
     public long CountLiveBytes(LogIndex after, LogIndex through) =>
         _state.Topics.ToArray().SelectMany(topic => topic.Partitions).Sum(partition => partition.CountBytes(after, through));
+
+    /// <summary>The offsets that would be lost with a block; null if all its messages are removed.</summary>
+    public LostOffsets? FindLive(ArchiveBlock block) =>
+        _state.Topics.Find(block.Partition.Topic)?.FindPartition(block.Partition.Partition) is { } partition
+        && partition.CountRetained(block.FirstOffset, block.EndOffset) is > 0 and var count
+            ? new LostOffsets(partition.TopicName, partition.Partition, block.FirstOffset, block.EndOffset - 1, count)
+            : null;
 
     /// <summary>The last entry whose effects a read can have seen. It waits for an entry that is being applied.</summary>
     public LogIndex FindVisibleIndex()

@@ -61,7 +61,8 @@ internal sealed class BackupSource(
 internal sealed class BackupContent : IDisposable
 {
     public const string CorruptionRemedy =
-        "back up another node; if no node has an intact copy, add --salvage (PowerShell: -Salvage) to save everything that is readable";
+        "back up another node; if no node has an intact copy, add --salvage (PowerShell: -Salvage) to save everything that is readable, "
+        + "or delete the corrupt messages with the `wiber reclaim --accept-loss` command that `wiber doctor` shows";
 
     private readonly ArchivePin? _pin;
 

@@ -1,5 +1,7 @@
 using System.CommandLine;
 using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Diagnostics;
 using Wiber.Client.Lifecycle;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
@@ -12,6 +14,7 @@ internal static class ReclaimVerb
 {
     private const double WaitSecondsDefault = 600;
     private const double WaitSecondsMax = 86_400;
+    private const int ConcurrentDeletes = 32;
 
     public static Verb Create(CommandRunner runner)
     {
@@ -26,6 +29,7 @@ internal static class ReclaimVerb
             Examples:
               wiber topics delete imports && wiber reclaim
               wiber reclaim --wait 3600
+              wiber reclaim --accept-loss orders/0:1200-1263
             """);
         var wait = new Option<double>("--wait")
         {
@@ -34,15 +38,57 @@ internal static class ReclaimVerb
             DefaultValueFactory = _ => WaitSecondsDefault,
             CustomParser = NumberRule.Seconds("--wait", 0, WaitSecondsMax),
         };
+        var acceptLoss = new Option<string[]>("--accept-loss")
+        {
+            Description = "First delete these messages, which must be corrupt on every node. `wiber doctor` lists the ranges.",
+            HelpName = "RANGE",
+            Arity = ArgumentArity.OneOrMore,
+            AllowMultipleArgumentsPerToken = true,
+        };
         verb.Options.Add(wait);
+        verb.Options.Add(acceptLoss);
         runner.Bind(verb, async context =>
         {
             using WiberClient client = context.Connect(await context.LoadClusterAsync());
+            if (context.Arguments.GetValue(acceptLoss) is [_, ..] ranges)
+            {
+                await AcceptLossAsync(context, client, ranges);
+            }
+
             var timeout = TimeSpan.FromSeconds(context.Arguments.GetValue(wait));
             return Print(context, await ProgressLine.RunAsync(
                 context.Streams, report => new SpaceReclaim(client, report).RunAsync(timeout, context.CancellationToken)));
         });
         return verb;
+    }
+
+    private static async Task AcceptLossAsync(CommandContext context, WiberClient client, string[] accepted)
+    {
+        UnrecoverableRange[] lost = UnrecoverableRange.FindAll(await client.GetClusterStatusAsync(context.CancellationToken));
+        if (accepted.Except(lost.Select(range => range.ToString())).FirstOrDefault() is { } other)
+        {
+            throw new CommandException(
+                ExitCode.Usage,
+                $"{other} is not a range that every node reports as corrupt, so nothing was deleted; "
+                    + "start all nodes, and specify a range that `wiber doctor` lists");
+        }
+
+        foreach (UnrecoverableRange range in lost.Where(range => accepted.Contains(range.ToString())))
+        {
+            var options = new ParallelOptions { MaxDegreeOfParallelism = ConcurrentDeletes, CancellationToken = context.CancellationToken };
+            await Parallel.ForAsync(range.First, range.Last + 1, options, async (offset, token) =>
+            {
+                try
+                {
+                    await client.DeleteMessageAsync(range.Topic, range.Partition, offset, token);
+                }
+                catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownMessage)
+                {
+                    // It has expired already.
+                }
+            });
+            context.Error.WriteLine($"deleted {range}");
+        }
     }
 
     private static int Print(CommandContext context, IReadOnlyList<NodeReclaim> nodes)

@@ -41,6 +41,35 @@ public sealed class ConsoleTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_command_that_doctor_shows_accepts_the_loss_of_a_block_without_an_intact_copy()
+    {
+        await SucceedAsync(null, "up");
+        await SucceedAsync("a\nb\nc\n", "send", "t");
+        await SucceedAsync(null, "reclaim");
+        await SucceedAsync(null, "send", "t", "survivor");
+        await SucceedAsync(null, "down");
+        foreach (string path in Directory.GetFiles(_folder, "*.archive", SearchOption.AllDirectories))
+        {
+            byte[] content = await File.ReadAllBytesAsync(path);
+            content[0] ^= 1;
+            await File.WriteAllBytesAsync(path, content);
+        }
+
+        await SucceedAsync(null, "up");
+        await WaitForDoctorAsync("wiber reclaim --accept-loss t/0:0-2");
+        Assert.Equal(2, (await RunAsync(null, "reclaim", "--accept-loss", "t/0:0-3")).ExitCode);
+        await SucceedAsync(null, "stop", "n3");
+        Assert.Equal(2, (await RunAsync(null, "reclaim", "--accept-loss", "t/0:0-2")).ExitCode);
+        await SucceedAsync(null, "up");
+        await WaitForDoctorAsync("wiber reclaim --accept-loss t/0:0-2");
+
+        await SucceedAsync(null, "reclaim", "--accept-loss", "t/0:0-2");
+
+        await SucceedAsync(null, "backup", _folder);
+        Assert.Equal(["\"survivor\""], Lines(await SucceedAsync(null, "history", "t", "--json")).Select(Payload));
+    }
+
+    [Fact]
     public async Task A_cluster_is_started_used_broken_and_stopped()
     {
         using JsonDocument up = JsonDocument.Parse(await SucceedAsync(null, "up", "--json"));
@@ -253,6 +282,9 @@ public sealed class ConsoleTests : IAsyncLifetime
         using JsonDocument document = JsonDocument.Parse(json);
         return document.RootElement.GetProperty(name).ToString();
     }
+
+    private Task WaitForDoctorAsync(string text) => TestCluster.WaitUntilAsync(
+        async () => (await RunAsync(null, "doctor", "--json")).Output.Contains(text, StringComparison.Ordinal), text);
 
     private async Task<string> SucceedAsync(string? input, params string[] arguments)
     {

@@ -18,6 +18,7 @@ using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Admission;
@@ -163,12 +164,20 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
     private string? FindOwner(in Caller caller, DeleteMessage delete)
     {
         string? topic = broker.FindTopicName(delete.Topic);
-        return topic == PlannedDelivery.WaitingTopic
-            && broker.FindMessage(topic, delete.Partition, delete.Offset) is { } message
-            && Authorization.FindTarget(message.Open()) is { } target
-            && caller.May(ClientAction.ManageTopic, target)
-                ? target
-                : topic;
+        try
+        {
+            return topic == PlannedDelivery.WaitingTopic
+                && broker.FindMessage(topic, delete.Partition, delete.Offset) is { } message
+                && Authorization.FindTarget(message.Open()) is { } target
+                && caller.May(ClientAction.ManageTopic, target)
+                    ? target
+                    : topic;
+        }
+        catch (ArchiveCorruptException)
+        {
+            // The target is unreadable, so the caller needs the right for all delayed messages.
+            return topic;
+        }
     }
 
     private IEnumerable<string?> NamesOf(IEnumerable<TopicPartition> partitions) =>

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using Wiber.Client.Api;
+using Wiber.Client.Backups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
@@ -51,8 +52,7 @@ internal sealed class StatusEndpoint(NodeContext node)
         WriteHealth(json);
         WriteDisk(json);
         WriteNearLimits(json, caller);
-        json.WritePropertyName("storage"u8);
-        JsonSerializer.Serialize(json, node.Usage.Status, WiberJsonContext.Default.StorageStatus);
+        WriteStorage(json, caller);
         json.WriteStartObject("logHash"u8);
         json.WriteNumber("index"u8, applied.Index.Value);
         json.WriteString("hash"u8, applied.Hash.ToString("x16", System.Globalization.CultureInfo.InvariantCulture));
@@ -128,6 +128,16 @@ internal sealed class StatusEndpoint(NodeContext node)
             json.WritePropertyName("nearLimits"u8);
             JsonSerializer.Serialize(json, near, WiberJsonContext.Default.IReadOnlyListLimitUsage);
         }
+    }
+
+    private void WriteStorage(Utf8JsonWriter json, Caller caller)
+    {
+        const int BlocksMax = 1_000;
+        LostOffsets[] corrupt =
+            [.. node.Archiver.CorruptOffsets.Where(range => caller.May(ClientAction.DescribeTopic, range.Topic)).Take(BlocksMax)];
+        json.WritePropertyName("storage"u8);
+        JsonSerializer.Serialize(
+            json, node.Usage.Status with { CorruptOffsets = corrupt is [] ? null : corrupt }, WiberJsonContext.Default.StorageStatus);
     }
 
     private void WriteDisk(Utf8JsonWriter json)

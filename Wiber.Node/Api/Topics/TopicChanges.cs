@@ -7,6 +7,7 @@ using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Delays;
+using Wiber.Node.Storage.Archive;
 using Problem = Wiber.Node.Api.Problems.Problem;
 using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
 
@@ -136,7 +137,7 @@ internal sealed class TopicChanges(
         TopicDescription known = await FindAsync(topic, context.RequestAborted);
 
         using IDisposable? held = await HoldDelaysAsync(topic, context.RequestAborted);
-        if (held is not null && broker.FindMessage(topic, partition, offset) is null)
+        if (held is not null && !Exists(topic, partition, offset))
         {
             throw new ProblemException(TopicProblems.UnknownMessage(topic, partition, offset));
         }
@@ -150,6 +151,19 @@ internal sealed class TopicChanges(
     }
 
     public void Dispose() => _altering.Dispose();
+
+    private bool Exists(string topic, int partition, long offset)
+    {
+        try
+        {
+            return broker.FindMessage(topic, partition, offset) is not null;
+        }
+        catch (ArchiveCorruptException)
+        {
+            // Deleting a corrupt message is how an operator accepts its loss.
+            return true;
+        }
+    }
 
     /// <summary>
     /// Where delayed messages are cancelled: what is on its way cannot be cancelled any more, and nothing goes that is.

@@ -29,6 +29,7 @@ internal sealed class MessageCopier(ILogReader log, Func<LogIndex> findUnavailab
     private readonly BlockBuilder _blocks = new(sink);
     private readonly ReusedMemory _memory = new();
     private CopyPosition _position;
+    private long _firstOffset;
 
     private bool IsFull => _blocks.AddedBytes >= bytesMax;
 
@@ -67,7 +68,8 @@ internal sealed class MessageCopier(ILogReader log, Func<LogIndex> findUnavailab
             int blockBytes = BlockBytesOf(topic);
             foreach (PartitionState partition in topic.Partitions.Where(each => request.Includes(each.ArchiveKey)))
             {
-                LogIndex done = partition.ArchiveKey == request.From.Partition ? request.From.After : LogIndex.Zero;
+                (LogIndex done, _firstOffset) =
+                    partition.ArchiveKey == request.From.Partition ? (request.From.After, request.FromOffset) : (LogIndex.Zero, 0);
                 _position = new CopyPosition(partition.ArchiveKey, LogIndex.Max(request.After, done));
                 string? failure = CopyPartition(partition, request.Through, blockBytes);
                 if (failure is not null || IsFull)
@@ -114,6 +116,7 @@ internal sealed class MessageCopier(ILogReader log, Func<LogIndex> findUnavailab
 
         var cursor = new PartitionCursor(partition, partition.StartAtFirst(findUnavailable()));
         cursor.SkipTo(_position.After.Next);
+        cursor.Want(_firstOffset);
         var scanner = new LogScanner(log, [cursor], LogIndex.Min(through, cursor.Bounds.LastIndex), ReadBytes, _memory.Take);
         while (!IsFull && scanner.MoveNext())
         {

@@ -46,13 +46,31 @@ internal sealed class ArchiveScanner(
 
             if (skip?.Invoke(_current.Cursor) is not true)
             {
-                _current.Load(read(location), location.Block.LastIndex);
+                _current.Load(Read(location, _current.Cursor), location.Block.LastIndex);
             }
 
             Enqueue(_current);
         }
 
         return false;
+    }
+
+    private IReadOnlyList<ArchivedEntry> Read(BlockLocation location, PartitionCursor cursor)
+    {
+        try
+        {
+            return read(location);
+        }
+        catch (ArchiveCorruptException)
+        {
+            // The checksummed index proves which offsets the block held. If all are removed, a rewritten file would omit it too.
+            if (cursor.Partition.CountRetained(Math.Max(location.Block.FirstOffset, cursor.Next), location.Block.EndOffset) > 0)
+            {
+                throw;
+            }
+
+            return [];
+        }
     }
 
     private void Enqueue(Lane lane)

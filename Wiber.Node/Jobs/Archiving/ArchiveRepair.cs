@@ -1,3 +1,4 @@
+using Wiber.Client.Backups;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
@@ -25,6 +26,12 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
     private int _nextSlot;
     private long _scrubAtMs = long.MinValue;
     private int _failures;
+
+    /// <summary>The corrupt blocks that had live messages when the repair of their file last failed.</summary>
+    private volatile BlockLocation[] _unrepaired = [];
+
+    /// <summary>The live messages in corrupt blocks that this node has failed to repair. For any thread.</summary>
+    public IEnumerable<LostOffsets> CorruptOffsets => _unrepaired.Select(FindLive).OfType<LostOffsets>();
 
     /// <summary>
     /// A node whose log waits for space cannot reach the entry that deleted its messages, so it replaces its files with other nodes'
@@ -86,6 +93,13 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
     /// <summary>Replaces one corrupt or lost file; returns whether it did.</summary>
     public bool Repair(long nowMs)
     {
+        if (_unrepaired.Any(block => FindLive(block) is null))
+        {
+            // The obstacle was deleted or has expired, and backups should not wait for the backoff.
+            _unrepaired = [.. _unrepaired.Where(block => FindLive(block) is not null)];
+            _repairBackoff.Note(isSuccess: true, nowMs);
+        }
+
         ArchiveFile[] corrupt = [.. parts.Archive.View.Files.Where(file => file.Corruption is not null)];
         if (corrupt.Length == 0 || !_repairBackoff.IsDue(nowMs))
         {
@@ -104,6 +118,12 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
         if (isRepaired)
         {
             parts.Logger.LogInformation("ARCHIVE -> repaired {File}", file.FullName);
+        }
+        else
+        {
+            IEnumerable<BlockLocation> blocks = Enumerable.Range(0, file.Blocks.Length).Select(slot => new BlockLocation(file, slot))
+                .Where(block => FindLive(block) is not null && !IsIntact(file, block.Slot, reopened: null));
+            _unrepaired = [.. _unrepaired.Where(block => block.File != file), .. blocks];
         }
 
         return isRepaired;
@@ -193,6 +213,9 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
         NoteFetched(after);
         return isFetched;
     }
+
+    private LostOffsets? FindLive(BlockLocation location) =>
+        parts.Archive.View.Files.Contains(location.File) ? parts.Broker.FindLive(location.Block) : null;
 
     private static bool IsIntact(ArchiveFile file, int slot, IDiskFile? reopened)
     {

@@ -1,3 +1,4 @@
+using Wiber.Client.Backups;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
@@ -44,6 +45,9 @@ internal sealed class Archiver
 
     /// <summary>Whether a <see cref="Reclaim"/> is in progress.</summary>
     public bool IsReclaiming => _parts.Broker.ReclaimRequestedAt > _parts.Archive.View.Marks.ReclaimedAt;
+
+    /// <inheritdoc cref="ArchiveRepair.CorruptOffsets"/>
+    public IEnumerable<LostOffsets> CorruptOffsets => _repair.CorruptOffsets;
 
     public SpaceOutlook Outlook { private get; set; } = new(SpaceShortage.None);
 

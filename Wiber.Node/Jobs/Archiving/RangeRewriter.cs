@@ -27,7 +27,8 @@ internal sealed class RangeRewriter(ArchiverParts parts)
         TryReplace(after, through, purpose, (request, writer) => TryCopy(request, writer, isMissing));
 
     /// <summary>Replaces a range with another node's copy, which omits the messages that this node does not know to be dead.</summary>
-    public bool TryRefetch(LogIndex after, LogIndex through) => TryReplace(after, through, SpacePurpose.Reclaim, TryFetch);
+    public bool TryRefetch(LogIndex after, LogIndex through) =>
+        TryReplace(after, through, SpacePurpose.Reclaim, (request, writer) => TryFetch(request, writer, out _));
 
     private bool TryReplace(LogIndex after, LogIndex through, SpacePurpose purpose, Func<CopyRequest, ArchiveWriter, bool> tryFill)
     {
@@ -61,25 +62,34 @@ internal sealed class RangeRewriter(ArchiverParts parts)
         while (parts.Broker.Copy(request, writer.Add) is { Rest: { } rest } result)
         {
             ArchivedPartition last = isMissing ? request.Last : rest.Partition;
-            if (!TryFetch(request with { From = rest, Last = last }, writer))
+            if (TryFetch(request with { From = rest, Last = last }, writer, out ArchiveBlock? lastFetched))
             {
-                parts.Logger.LogError("ARCHIVE -> {Reason}, and no other node can supply the messages now", result.Failure);
+                if (isMissing)
+                {
+                    break;
+                }
+
+                request = request with { From = new CopyPosition(last.Next, LogIndex.Zero), FromOffset = 0 };
+            }
+            else if (!isMissing && lastFetched is { } block)
+            {
+                // The other nodes stopped at a corrupt block of their own, which may be intact here.
+                request = request with { From = new CopyPosition(block.Partition, block.LastIndex), FromOffset = block.EndOffset };
+            }
+            else
+            {
+                parts.Logger.LogError(
+                    "ARCHIVE -> {Reason}, and no other node can supply the messages now; `wiber doctor` shows the remedy", result.Failure);
                 return false;
             }
-
-            if (isMissing)
-            {
-                break;
-            }
-
-            request = request with { From = new CopyPosition(last.Next, LogIndex.Zero) };
         }
 
         return true;
     }
 
-    private bool TryFetch(CopyRequest request, ArchiveWriter writer)
+    private bool TryFetch(CopyRequest request, ArchiveWriter writer, out ArchiveBlock? lastFetched)
     {
+        lastFetched = null;
         while (parts.Fetch(request) is { } page)
         {
             _fetchedAt = LogIndex.Max(_fetchedAt, page.OmittedAt);
@@ -91,6 +101,7 @@ internal sealed class RangeRewriter(ArchiverParts parts)
                 }
 
                 writer.Add(block, stored.Span);
+                lastFetched = block;
                 Interlocked.Add(ref _fetchedBytes, stored.Length);
             }
 

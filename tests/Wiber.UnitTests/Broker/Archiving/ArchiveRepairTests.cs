@@ -1,6 +1,8 @@
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
@@ -72,6 +74,35 @@ public sealed class ArchiveRepairTests
 
         Assert.InRange(_node.FetchedBytes, 1, fileBytes / 2);
         Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
+    }
+
+    [Fact]
+    public void A_block_that_is_corrupt_on_every_node_is_dropped_when_its_last_message_is_deleted()
+    {
+        ArchivingNode[] nodes = CreateCorruptPair([1], [1], out TestLog log);
+        ArchiveBlock block = nodes[0].Archive.View.Files[0].Blocks[1];
+
+        for (long offset = block.FirstOffset; offset < block.EndOffset; offset++)
+        {
+            Assert.Equal(block.EndOffset - offset, Assert.Single(nodes[0].Archiver.CorruptOffsets).Messages);
+            Assert.Throws<ArchiveCorruptException>(() => EveryRead.Forward(nodes[0].Broker, "t"));
+            log.AppendCommand(new DeleteMessage(0, 0, offset));
+            Array.ForEach(nodes, node => node.Follow(log));
+        }
+
+        Assert.Equal(100 - block.MessageCount, EveryRead.Forward(nodes[0].Broker, "t").Count);
+        Array.ForEach(nodes, node => node.Work());
+        Assert.All(nodes, node => Assert.True(node.Archiver.Status.IsComplete));
+        Assert.All(nodes, node => Assert.Equal(100 - block.MessageCount, EveryRead.Forward(node.Broker, "t").Count));
+    }
+
+    [Fact]
+    public void A_partition_is_assembled_from_the_intact_blocks_of_two_nodes()
+    {
+        ArchivingNode[] nodes = CreateCorruptPair([0, 2], [1], out _);
+
+        Assert.All(nodes, node => Assert.Equal(100, EveryRead.Forward(node.Broker, "t").Count));
+        Assert.All(nodes, node => Assert.Empty(node.Archiver.CorruptOffsets));
     }
 
     [Fact]
@@ -215,6 +246,33 @@ public sealed class ArchiveRepairTests
 
         Assert.True(_node.Archiver.TryCover(_peer.Log.PreviousIndex));
         Assert.Equal(CountMessages(_peer), CountMessages(_node));
+    }
+
+    /// <summary>Archives 100 messages of one partition on two nodes, corrupts blocks, and lets the nodes try to repair them.</summary>
+    private static ArchivingNode[] CreateCorruptPair(int[] firstSlots, int[] secondSlots, out TestLog log)
+    {
+        log = new TestLog();
+        log.AppendCommand(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero));
+        log.AppendTopic("t");
+        for (int entry = 0; entry < 100; entry++)
+        {
+            log.AppendBatch("t", 0, 0, 0, new TestMessage(new Random(entry).GetHexString(3_000)));
+        }
+
+        log.AppendCommand(new Reclaim());
+        ArchivingNode[] nodes = [new(options: new ArchiveOptions()), new(options: new ArchiveOptions())];
+        foreach ((ArchivingNode node, int[] slots) in nodes.Zip([firstSlots, secondSlots]))
+        {
+            node.Follow(log);
+            node.Settle();
+            ArchiveFile file = node.Archive.View.Files[0];
+            Array.ForEach(slots, slot => node.Disk.Flip(file.Listed.Path, file.BytesBetween(0, slot), 1));
+            node.Restart();
+            node.Peers.AddRange(nodes.Except([node]));
+        }
+
+        Array.ForEach(nodes, node => node.Settle());
+        return nodes;
     }
 
     private static int CountMessages(ArchivingNode node) =>
