@@ -18,7 +18,7 @@ public sealed class LostOffsets(string topic, int partition, long firstOffset, l
     public long FirstOffset { get; } = firstOffset;
 
     /// <summary>
-    /// Gets the last lost offset, or null if the end of the log is lost. The partition may then have had any number of further
+    /// Gets the last lost offset, or null if the end of the log may be missing. The partition may then have had any number of further
     /// messages, and a restored cluster reuses their offsets.
     /// </summary>
     public long? LastOffset { get; } = lastOffset;

@@ -205,7 +205,8 @@ internal static class BackupVerbs
             null => "",
             [] => "\nsalvaged; no lost messages were found",
             var lost => $"\nsalvaged, with losses:\n  {string.Join("\n  ", lost)}" + (lost.Any(range => range.LastOffset is null)
-                ? "\nthe end of the log is lost, including any topics, commits and deletes in it; new messages reuse its offsets"
+                ? "\nthe end of the log is corrupt, or other nodes may have later entries; any topics, commits and deletes in those are "
+                    + "lost, and new messages reuse their offsets; if there are other nodes, salvage each and compare"
                 : ""),
         };
 }

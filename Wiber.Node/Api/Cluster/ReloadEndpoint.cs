@@ -90,7 +90,7 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
         using BackupContent taken = await PrepareAsync(() => node.Backups.Take(isConfirmed, allowsCorruption: isSalvage), ended.Token);
         using Salvage? salvage =
             isSalvage ? await SalvageAsync(() => node.Backups.StartSalvage(folder, ended.Token), ended.Token) : null;
-        BackupContent content = salvage is null ? taken : await SalvageAsync(() => salvage.OfNode(folder, taken), ended.Token);
+        BackupContent content = salvage is null ? taken : await SalvageAsync(() => salvage.OfNode(folder, taken, isConfirmed), ended.Token);
         logger.LogInformation(
             "[{Node}] BACKUP -> entries {First} to {Last} to {Client}",
             node.Self, taken.First, taken.Last, context.Connection.RemoteIpAddress);

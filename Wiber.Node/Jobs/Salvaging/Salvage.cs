@@ -72,11 +72,14 @@ internal sealed class Salvage : IDisposable
     {
         var disk = new ReadOnlyDisk(folder);
         _log.ScanSegments(disk, end: null);
-        return Run(disk, SalvagedState.CopyNewest(disk, _work.Root), OpenArchive(disk), original: null);
+        return Run(disk, SalvagedState.CopyNewest(disk, _work.Root), OpenArchive(disk), original: null, mayLag: !IsOnlyMember(disk));
     }
 
     /// <summary>Salvages a running node, as of a backup's content.</summary>
-    public BackupContent OfNode(string folder, BackupContent content)
+    /// <param name="folder">The data folder.</param>
+    /// <param name="content">The node's data.</param>
+    /// <param name="isConfirmed">Whether a majority has confirmed that the node is up to date.</param>
+    public BackupContent OfNode(string folder, BackupContent content, bool isConfirmed)
     {
         var disk = new ReadOnlyDisk(folder);
         _log.ScanSegments(disk, content.Last);
@@ -86,7 +89,8 @@ internal sealed class Salvage : IDisposable
         }
 
         Own(_space.Reserve(SpacePurpose.Rewrite, StateCopies * content.State.Length));
-        return Run(disk, SalvagedState.Copy(content.State, _work.Root), content.Archive, content.Manifest);
+        bool mayLag = !isConfirmed && !IsOnlyMember(disk);
+        return Run(disk, SalvagedState.Copy(content.State, _work.Root), content.Archive, content.Manifest, mayLag);
     }
 
     /// <summary>Salvages a backup file.</summary>
@@ -100,7 +104,7 @@ internal sealed class Salvage : IDisposable
         var disk = new ReadOnlyDisk(Path.Combine(_work.Root, "source"));
         var unpacker = new BackupUnpacker(file, new PhysicalDisk(disk.Root), _cancellationToken);
         _log.ScanBackup(source, path, unpacker.Run(manifest, reader.BytesRead), manifest);
-        return Run(disk, SalvagedState.CopyNewest(disk, _work.Root), OpenArchive(disk), manifest);
+        return Run(disk, SalvagedState.CopyNewest(disk, _work.Root), OpenArchive(disk), manifest, mayLag: false);
     }
 
     public void Dispose()
@@ -132,7 +136,28 @@ internal sealed class Salvage : IDisposable
         return LogEntry.Seal(raise, index, term, PeerProtocol.Group, chain: 0);
     }
 
-    private BackupContent Run(IDisk disk, SalvagedState? copy, ArchiveView source, BackupManifest? original)
+    /// <summary>If the node may have peers, its files cannot show what they acknowledged without it.</summary>
+    private bool IsOnlyMember(ReadOnlyDisk disk)
+    {
+        if (_log.Membership is { } logged)
+        {
+            return logged.Members.Count == 1;
+        }
+
+        try
+        {
+            // Opening the file repairs it, and the source must not change.
+            SmallFile.Create(_work, StorageLayout.Members, SmallFile.Read(disk, StorageLayout.Members));
+            using MembersFile members = MembersFile.Open(_work, isNew: false);
+            return members.At(new LogIndex(ulong.MaxValue)) is { Membership.Members.Count: 1 };
+        }
+        catch (Exception exception) when (exception is StorageException or IOException)
+        {
+            return false;
+        }
+    }
+
+    private BackupContent Run(IDisk disk, SalvagedState? copy, ArchiveView source, BackupManifest? original, bool mayLag)
     {
         // Without a state store, a log that starts at the first entry rebuilds it.
         copy ??= new SalvagedState(
@@ -140,7 +165,7 @@ internal sealed class Salvage : IDisposable
         SqliteBrokerStore store = Own(SqliteBrokerStore.Open(copy.Path, copy.Identity, copy.Applied, NullLogger.Instance));
         AppliedState state = Replay(store);
         LogIndex omittedAt = source.Marks.OmittedAt == ArchiveRecovery.UnknownMark ? source.Marks.FetchedAt : source.Marks.OmittedAt;
-        bool isEndUnknown = _log.End != state.Applied.Index || LogIndex.Max(source.Through, omittedAt) > state.Applied.Index;
+        bool isEndUnknown = mayLag || _log.End != state.Applied.Index || LogIndex.Max(source.Through, omittedAt) > state.Applied.Index;
         if (state.Applied.Index == LogIndex.Zero || (isEndUnknown && state.Topics.Count == 0))
         {
             throw new BackupException(

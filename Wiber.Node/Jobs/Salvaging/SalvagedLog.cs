@@ -22,6 +22,9 @@ internal sealed class SalvagedLog(CancellationToken cancellationToken) : IDispos
     /// <summary>The last entry that the log had; null if its end is unreadable or missing.</summary>
     public LogIndex? End { get; private set; }
 
+    /// <summary>The last membership in the log; unknown if its record is corrupt, and null if there is none.</summary>
+    public Membership? Membership { get; private set; }
+
     /// <param name="disk">A data folder.</param>
     /// <param name="end">The last entry, if it is known.</param>
     public void ScanSegments(IDisk disk, LogIndex? end)
@@ -100,9 +103,14 @@ internal sealed class SalvagedLog(CancellationToken cancellationToken) : IDispos
                 && CanFollow(header, next, position - expectedAt))
             {
                 int length = LogRecordHeader.RecordBytes(header.BodyBytes);
-                if (LogEntry.Read(window.At(position, length), out _) > 0)
+                if (LogEntry.Read(window.At(position, length), out LogEntry? entry) > 0)
                 {
                     _records.Add(new SalvagedRecord(header.Index, file, position, length));
+                }
+
+                if (header.Kind == EntryKind.Membership)
+                {
+                    Membership = entry is null ? Membership.Unknown : Membership.Of(entry);
                 }
 
                 expectedAt = position += length;

@@ -12,6 +12,7 @@ using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Space;
+using Wiber.Simulation.Storage;
 using Wiber.UnitTests.Broker;
 using Wiber.UnitTests.Broker.Archiving;
 
@@ -74,12 +75,24 @@ public sealed class SalvageSample : IAsyncLifetime
         {
             Files[name] = _node.Disk.ReadAll(name);
         }
+
+        Files[StorageLayout.Members] = EncodeMembers(1);
     }
 
     public Task DisposeAsync()
     {
         Directory.Delete(_folder, recursive: true);
         return Task.CompletedTask;
+    }
+
+    internal static byte[] EncodeMembers(int count)
+    {
+        var disk = new SimulatedDisk();
+        var membership = new Membership(
+            Enumerable.Range(1, count).Select(n => new Member(new NodeId($"n{n}", 1), MemberRole.Voter, $"host{n}", 1, 2)));
+        using MembersFile file = MembersFile.Open(disk, isNew: true);
+        file.Save(LogIndex.Zero, new PlacedMembership(new LogIndex(1), membership));
+        return disk.ReadAll(StorageLayout.Members);
     }
 
     /// <summary>Every third transaction is aborted, and the one of round 34 stays open.</summary>

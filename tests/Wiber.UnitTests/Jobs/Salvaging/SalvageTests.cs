@@ -94,6 +94,20 @@ public sealed class SalvageTests(SalvageSample sample) : IClassFixture<SalvageSa
         Assert.Equal(expected, await SalvageAsync());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_intact_node_that_may_have_peers_reports_an_unknown_loss(bool hasMembersFile)
+    {
+        _files.Remove(StorageLayout.Members);
+        if (hasMembersFile)
+        {
+            _files[StorageLayout.Members] = SalvageSample.EncodeMembers(3);
+        }
+
+        Assert.Equal("plain 80-, table 40-, ledger 35-", await SalvageAsync());
+    }
+
     [Fact]
     public async Task A_missing_last_segment_is_an_unknown_loss()
     {
