@@ -15,6 +15,15 @@ public sealed partial class WiberClient
         await SendToNodeAsync(node, Change(HttpMethod.Post, PathOf(node, action), default), cancellationToken)
             .ConfigureAwait(false);
 
+    /// <summary>Returns the error of a node's <c>/readyz</c>, or null if the node is ready.</summary>
+    internal async Task<WiberApiException?> CheckReadyAsync(NodeConfig node, CancellationToken cancellationToken)
+    {
+        ApiRequest request = Get("/readyz", TimeSpan.Zero) with { AttemptTimeout = CommandTimeout };
+        Attempt attempt = await _exchange.TryAsync(request, node.ClientUri, cancellationToken).ConfigureAwait(false);
+        cancellationToken.ThrowIfCancellationRequested();
+        return attempt.Error;
+    }
+
     /// <inheritdoc cref="ClusterRoutes.FindEntryMember"/>
     internal string? FindEntryMember(NodeConfig node) => _routes.FindEntryMember(node.ClientUri);
 

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Client.Security;
 
 namespace Wiber.Client.Lifecycle;
 
@@ -117,6 +118,20 @@ public sealed class NodeControl(
     /// <exception cref="NodeControlException">The process is not on this machine.</exception>
     public Task<bool> ResumeAsync(CancellationToken cancellationToken = default) =>
         SignalAsync("resume", _process.ResumeAsync, cancellationToken);
+
+    /// <inheritdoc cref="ReadinessWait"/>
+    internal async Task WaitUntilReadyAsync(Action<string> warn, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await new ReadinessWait(config, connect(), warn).RunAsync([node], cancellationToken).ConfigureAwait(false);
+        }
+        catch (SecurityFileException error)
+        {
+            // Starting a local process needs neither the token file nor the CA.
+            warn($"cannot check whether {node.Id} is ready: {error.Message}");
+        }
+    }
 
     /// <summary>
     /// Decides how to restart the node. If that is over the API, the node confirms that it would accept the request.

@@ -57,6 +57,7 @@ public sealed class RollingRestart(
             }
 
             status = await WaitForAllAsync($"{next.Id} was restarted{untouched}", cancellationToken).ConfigureAwait(false);
+            await ControlOf(next).WaitUntilReadyAsync(tell, cancellationToken).ConfigureAwait(false);
             done.Add(new RestartedNode(next.Id, wasLeader, Stopwatch.GetElapsedTime(start)));
         }
 

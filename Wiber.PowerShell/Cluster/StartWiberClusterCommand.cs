@@ -19,7 +19,8 @@ namespace Wiber.PowerShell.Cluster;
 /// are removed when the session ends, even if PowerShell is killed. Subsequent cmdlets use this cluster unless you specify -Config.
 /// If the start fails, they do not fall back to another cluster.
 ///
-/// If some nodes are on other hosts, the cmdlet succeeds when the local nodes run, even without a leader.
+/// If some nodes are on other hosts, the cmdlet succeeds when the local nodes run, even without a leader. It waits up to 15 seconds
+/// until /readyz succeeds on each node that it started, and otherwise writes a warning.
 ///
 /// If you specify -Nodes without -Config or -Ephemeral, the cmdlet ignores the current connection. It uses the file specified by
 /// WIBER_CONFIG, or cluster.toml in the current directory, and prints its path.
@@ -146,7 +147,11 @@ public sealed class StartWiberClusterCommand : ClusterCommand
         try
         {
             Task watch = Ephemeral ? EphemeralCluster.EndWithThisProcessAsync(config, StopToken) : Task.CompletedTask;
-            status = WaitForLeader(connection, StartNodes(config));
+            IReadOnlyList<StartedNode> nodes = StartNodes(config);
+            status = WaitForLeader(connection, nodes);
+            var warnings = new List<string>();
+            Await(token => new ReadinessWait(config, connection.Client, warnings.Add).RunAsync(nodes, token));
+            warnings.ForEach(WriteWarning);
             WarnIfUnwatched(watch);
         }
         finally

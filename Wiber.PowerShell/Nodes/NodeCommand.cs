@@ -57,6 +57,14 @@ public abstract class NodeCommand : ClusterCommand
         }
     }
 
+    private protected void WaitUntilReady(NodeControl control)
+    {
+        // Not a warning: in a pipeline that starts all nodes, the first one never has a majority.
+        var reasons = new List<string>();
+        Await(token => control.WaitUntilReadyAsync(reasons.Add, token));
+        reasons.ForEach(Detail);
+    }
+
     private void Do(ClusterConnection connection, NodeControl control)
     {
         NodeConfig node = control.Node;
@@ -81,8 +89,8 @@ public abstract class NodeCommand : ClusterCommand
 
 /// <summary>Starts nodes on this machine.</summary>
 /// <remarks>
-/// Returns when each node is listening on its ports, although it may still be catching up. A node that is already running is not affected.
-/// The nodes keep running after the session ends.
+/// Returns when each node is ready, or after 15 seconds. It does not wait while a majority is down or the node's disk is full; -Verbose shows
+/// the reason. A node that is already running is not affected. The nodes keep running after the session ends.
 /// </remarks>
 /// <example>
 /// <code>Start-WiberNode n1 -PassThru</code>
@@ -104,6 +112,18 @@ public sealed class StartWiberNodeCommand : NodeCommand
     internal override Task ActAsync(
         ClusterConnection connection, NodeControl control, CancellationToken cancellationToken) =>
         control.StartAsync(cancellationToken);
+
+    internal override ClusterStatus? Act(ClusterConnection connection, NodeControl control)
+    {
+        bool wasDown = control.GetLocalState().State == NodeRunState.Down;
+        _ = base.Act(connection, control);
+        if (wasDown)
+        {
+            WaitUntilReady(control);
+        }
+
+        return null;
+    }
 }
 
 /// <summary>Stops nodes gracefully, or kills them to simulate a crash.</summary>
@@ -227,7 +247,9 @@ public sealed class RestartWiberNodeCommand : NodeCommand
         if (connection.Config is { } config && new ClusterControl(config).IsHostWithoutToken(connection.Client))
         {
             WriteWarning($"without a token, the cmdlet cannot wait for {id} to catch up");
-            return base.Act(connection, control);
+            _ = base.Act(connection, control);
+            WaitUntilReady(control);
+            return null;
         }
 
         bool canCatchUp = CanCatchUp(Await(connection.Client.GetClusterStatusAsync), id);
@@ -240,7 +262,9 @@ public sealed class RestartWiberNodeCommand : NodeCommand
             }
 
             var wait = new ClusterWait(connection.Client, missing => Progress($"Restarting {id}", missing));
-            return Await(token => wait.WaitAsync((TimeSpan)Timeout, node => node.Id == id, token));
+            ClusterStatus status = Await(token => wait.WaitAsync((TimeSpan)Timeout, node => node.Id == id, token));
+            WaitUntilReady(control);
+            return status;
         }
         catch (Exception error)
             when (error is not (NodeControlException or CommandException) && FailureCatalog.Find(error) is { } failure)

@@ -15,7 +15,7 @@ internal static class NodeVerbs
         """;
 
     public static Verb CreateStart(CommandRunner runner) => Create(runner, "start", "Start a node.", $"""
-        Does nothing if the node is already running. Works only on the node's host.
+        Does nothing if the node is already running. Works only on the node's host. Waits for /readyz like `wiber up`.
         {JsonNote}
 
         Examples:
@@ -55,8 +55,13 @@ internal static class NodeVerbs
         {
             ClusterConfig config = await context.LoadClusterAsync();
             NodeConfig found = CommandContext.FindNode(config, context.Arguments.GetRequiredValue(node));
-            NodeActionResult result =
-                await act(new NodeControl(config, found, context.ConnectLazily(config)), context.CancellationToken);
+            var control = new NodeControl(config, found, context.ConnectLazily(config));
+            NodeActionResult result = await act(control, context.CancellationToken);
+            if (result.Outcome == "started")
+            {
+                await control.WaitUntilReadyAsync(context.Error.WriteLine, context.CancellationToken);
+            }
+
             string pid = result.Pid is null ? "" : $" (pid {result.Pid})";
             context.Output.WriteLine(
                 context.IsJson ? JsonLine.Of(result) : $"{result.Id} {result.Outcome.Replace('_', ' ')}{pid}");

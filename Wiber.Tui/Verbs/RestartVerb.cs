@@ -15,7 +15,7 @@ internal static class RestartVerb
         var verb = new Verb("restart", "Restart a node, or perform a rolling restart while the cluster stays available.", """
             Without --rolling, stops one node if it is running, and starts it again. A node on another host is restarted over the
             API, which requires an admin token. It then rereads cluster.toml and its certificates, but keeps its process and
-            program. A service stays with its service manager, and also keeps its program.
+            program. A service stays with its service manager, and also keeps its program. Waits for /readyz like `wiber up`.
 
             With --rolling, restarts the specified nodes, or all nodes, one at a time. Each restart waits until all members are up
             and have applied the entries committed so far. The leader is restarted last, after it transfers leadership. If a node
@@ -86,7 +86,9 @@ internal static class RestartVerb
 
     private static async Task<int> RestartAsync(CommandContext context, ClusterConfig config, NodeConfig node)
     {
-        int? pid = await new NodeControl(config, node, context.ConnectLazily(config)).RestartAsync(context.CancellationToken);
+        var control = new NodeControl(config, node, context.ConnectLazily(config));
+        int? pid = await control.RestartAsync(context.CancellationToken);
+        await control.WaitUntilReadyAsync(context.Error.WriteLine, context.CancellationToken);
         var result = new NodeActionResult(node.Id, "restarted", pid);
         string how = pid is null ? "over the API" : $"(pid {pid})";
         context.Output.WriteLine(context.IsJson ? JsonLine.Of(result) : $"{result.Id} {result.Outcome} {how}");

@@ -16,11 +16,14 @@ internal static class UpVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("up", "Start the nodes of this machine, and wait until a leader is ready.", """
+        var verb = new Verb("up", "Start the nodes of this machine, and wait until they are ready.", """
             Running nodes are not affected, so the command is safe to run twice. The nodes keep running after the command exits;
             stop them with `wiber down`. --monitor then runs `wiber monitor`, and --web runs `wiber gateway`. With --json, prints
             the cluster status, like `wiber status --json`. If some nodes are on other hosts, the command succeeds when the local
             nodes run, even without a leader.
+
+            The command waits up to 15 seconds until /readyz succeeds on each node that it started. It prints a warning for a node
+            that takes longer, or that cannot become ready because a majority is down or its disk is full.
 
             Examples:
               wiber up
@@ -82,6 +85,7 @@ internal static class UpVerb
             context.Error.WriteLine($"on other hosts: {string.Join(", ", others)}");
         }
 
+        await new ReadinessWait(config, client, context.Error.WriteLine).RunAsync(nodes, context.CancellationToken);
         if (others.Length > 0 || control.IsHostWithoutToken(client))
         {
             Print(context, await control.WaitOnHostAsync(client, LeaderTimeout, context.CancellationToken));

@@ -73,6 +73,7 @@ public sealed partial class WiberTestCluster
         Client.HealAsync(Find(node).ClientUri, cancellationToken);
 
     /// <summary>Stops a node gracefully if it is running or suspended, and starts it again.</summary>
+    /// <remarks>If a majority is running, waits up to 15 seconds until the node is ready.</remarks>
     /// <param name="node">The node ID.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="NodeStartException">The node failed to start. The message states the reason.</exception>
@@ -80,6 +81,7 @@ public sealed partial class WiberTestCluster
     {
         await ResumeAsync(node, cancellationToken).ConfigureAwait(false);
         await ProcessOf(node).RestartAsync(cancellationToken).ConfigureAwait(false);
+        await new ReadinessWait(Config, Client, _ => { }).RunAsync([Find(node)], cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>

@@ -140,8 +140,11 @@ public sealed partial class WiberTestCluster : IAsyncDisposable
         }
     }
 
-    private Task<ClusterStatus> WaitForAllAsync(CancellationToken cancellationToken) =>
-        new ClusterWait(Client, _ => { }).WaitAsync(_options.Timeout, _ => true, cancellationToken);
+    private async Task WaitForAllAsync(CancellationToken cancellationToken)
+    {
+        await new ClusterWait(Client, _ => { }).WaitAsync(_options.Timeout, _ => true, cancellationToken).ConfigureAwait(false);
+        await new ReadinessWait(Config, Client, _ => { }).RunAsync(Config.Nodes, cancellationToken).ConfigureAwait(false);
+    }
 }
 
 /// <summary>Specifies the options of a <see cref="WiberTestCluster"/>.</summary>

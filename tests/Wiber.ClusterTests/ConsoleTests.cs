@@ -70,6 +70,26 @@ public sealed class ConsoleTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_start_waits_for_readiness_unless_a_majority_is_down()
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        IReadOnlyList<NodeConfig> nodes = ClusterConfig.Load(ConfigPath).Nodes;
+        Task<string> RequireReadyAsync(NodeConfig node) => http.GetStringAsync(new Uri(node.ClientUri, "/readyz"));
+
+        await SucceedAsync(null, "up");
+        await Task.WhenAll(nodes.Select(RequireReadyAsync));
+        await SucceedAsync(null, "down");
+
+        (int exitCode, _, string errors) = await RunAsync(null, "start", "n1");
+        Assert.Equal(0, exitCode);
+        Assert.Contains("n1 has started, but is not ready", errors, StringComparison.Ordinal);
+        await SucceedAsync(null, "start", "n2");
+        await RequireReadyAsync(nodes[1]);
+        await SucceedAsync(null, "restart", "n1");
+        await RequireReadyAsync(nodes[0]);
+    }
+
+    [Fact]
     public async Task A_cluster_is_started_used_broken_and_stopped()
     {
         using JsonDocument up = JsonDocument.Parse(await SucceedAsync(null, "up", "--json"));

@@ -1,0 +1,81 @@
+using System.Diagnostics;
+using Wiber.Client.Api;
+using Wiber.Client.Configuration;
+using Wiber.Client.Processes;
+
+namespace Wiber.Client.Lifecycle;
+
+/// <summary>
+/// Waits until started nodes return 200 on <c>/readyz</c>. A node that does not is only a warning, because starting it can be the first
+/// step of the remedy, for example without a majority or on a full disk.
+/// </summary>
+/// <param name="config">The cluster configuration.</param>
+/// <param name="client">A client of the cluster. It needs no token.</param>
+/// <param name="warn">Receives the reason for each node that is not ready.</param>
+internal sealed class ReadinessWait(ClusterConfig config, WiberClient client, Action<string> warn)
+{
+    private const string NotReady = "not_ready";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(25);
+
+    private bool _isStatusDenied = config.Security.Tokens is not null && !client.HasToken;
+
+    public Task RunAsync(IEnumerable<StartedNode> nodes, CancellationToken cancellationToken) => RunAsync(
+        nodes.Where(node => node is { Error: null, Before: NodeRunState.Down }).Select(node => node.Node), cancellationToken);
+
+    public async Task RunAsync(IEnumerable<NodeConfig> nodes, CancellationToken cancellationToken)
+    {
+        long start = Stopwatch.GetTimestamp();
+        foreach (NodeConfig node in nodes)
+        {
+            while (await client.CheckReadyAsync(node, cancellationToken).ConfigureAwait(false) is { } error)
+            {
+                if (error.Code != NotReady || Stopwatch.GetElapsedTime(start) >= Timeout
+                    || !await CanBecomeReadyAsync(node, cancellationToken).ConfigureAwait(false))
+                {
+                    warn($"{node.Id} has started, but is not ready: {error.Detail}");
+                    break;
+                }
+
+                await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Whether the node can become ready without an operator.</summary>
+    private static bool CanBecomeReady(ClusterStatus status, string id)
+    {
+        ClusterNodeStatus[] members = [.. status.Nodes.Where(node => node.Member != false)];
+        int running = members.Count(node => (node.Role is not null || node.State == "up") && node.Health != "disk_full");
+
+        // A bootstrap needs all nodes.
+        bool canElect = members.All(node => node.Member is null) ? running == members.Length : running > members.Length / 2;
+        return (status.Leader is not null || canElect) && Array.Find(members, node => node.Id == id) is { } own && own.Health switch
+        {
+            "retired" or "disk_full" => false,
+            "rebuilding" => members.Any(node => node.Storage is { IsComplete: true }),
+            _ => true,
+        };
+    }
+
+    private async Task<bool> CanBecomeReadyAsync(NodeConfig node, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (!_isStatusDenied)
+            {
+                return CanBecomeReady(await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false), node.Id);
+            }
+        }
+        catch (WiberApiException)
+        {
+            // Every further attempt with a rejected token would be logged by the nodes.
+            _isStatusDenied = true;
+        }
+
+        WiberApiException?[] errors =
+            await Task.WhenAll(config.Nodes.Select(each => client.CheckReadyAsync(each, cancellationToken))).ConfigureAwait(false);
+        return errors.Count(error => error is null or { Code: NotReady }) > errors.Length / 2;
+    }
+}
