@@ -20,6 +20,8 @@ x-settings: &settings
   WIBER_NODE__N3__KAFKA_PORT: "9094"
   # For Kafka clients on this machine. Remove it for clients in other containers.
   WIBER_NODE__KAFKA_ADVERTISED: 127.0.0.1
+  # Nodes that have been members bootstrap no new cluster in empty volumes, until the volume "markers" is removed too.
+  WIBER_MARKER_DIR: /var/lib/wiber-markers
   WIBER_TOKEN_FILE: /etc/wiber/admin.token
 
 x-container: &container
@@ -56,19 +58,19 @@ services:
     <<: *server
     command: [wiber-node, --id, n1]
     ports: ["127.0.0.1:9101:9101", "127.0.0.1:9092:9092"]
-    volumes: ["secrets:/etc/wiber:ro", "n1:/var/lib/wiber"]
+    volumes: ["secrets:/etc/wiber:ro", "markers:/var/lib/wiber-markers", "n1:/var/lib/wiber"]
 
   n2:
     <<: *server
     command: [wiber-node, --id, n2]
     ports: ["127.0.0.1:9102:9102", "127.0.0.1:9093:9093"]
-    volumes: ["secrets:/etc/wiber:ro", "n2:/var/lib/wiber"]
+    volumes: ["secrets:/etc/wiber:ro", "markers:/var/lib/wiber-markers", "n2:/var/lib/wiber"]
 
   n3:
     <<: *server
     command: [wiber-node, --id, n3]
     ports: ["127.0.0.1:9103:9103", "127.0.0.1:9094:9094"]
-    volumes: ["secrets:/etc/wiber:ro", "n3:/var/lib/wiber"]
+    volumes: ["secrets:/etc/wiber:ro", "markers:/var/lib/wiber-markers", "n3:/var/lib/wiber"]
 
   dashboard:
     <<: *server
@@ -78,6 +80,7 @@ services:
 
 volumes:
   secrets:
+  markers:
   n1:
   n2:
   n3:

@@ -35,6 +35,15 @@ internal static class HealthFindings
             string remedy = $"Its state differs from the majority's. If it does not rebuild by itself: {advice.ShowLog(node.Node)}";
             yield return ClusterFinding.Error("Node", node.Node, message, remedy);
         }
+        else if (verdict == "data_missing")
+        {
+            yield return ClusterFinding.Error(
+                "Node",
+                node.Node,
+                "the node has been a member, but its data folder is empty, so it bootstraps no new cluster",
+                "Mount its disk and restart it. If the data is gone, the node rejoins when the others have a leader. To start an empty "
+                    + $"cluster instead, run {advice.StartCluster} on each host; see docs/reference/system-services.md#empty-data-folders.");
+        }
         else if (verdict is not ("ok" or "joining"))
         {
             // The remedy for a joining node depends on the membership, so NodeCheck reports it.

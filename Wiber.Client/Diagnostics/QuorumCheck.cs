@@ -17,6 +17,7 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 cluster.Name,
                 "the cluster has no leader, so it cannot accept writes",
                 HasLostMajority() ? "Restore the cluster; see the finding Margin."
+                : cluster.Responses.Any(node => node.Health == "data_missing") ? "Check the nodes whose data folder is empty."
                 : cluster.Responses.Count > cluster.Status.Nodes.Count / 2
                     ? "A majority is running. Check again shortly; if this persists, check the network between the nodes."
                     : "Start nodes until a majority is up.")

@@ -13,6 +13,9 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(25);
 
     /// <summary>Starts the stopped nodes of this machine concurrently, and completes when each is running or has failed.</summary>
+    /// <remarks>
+    /// Unlike a start by the service manager, this lets services whose data folders were emptied bootstrap a new cluster.
+    /// </remarks>
     /// <returns>The local nodes. See <see cref="LocalCluster.IsLocal"/>.</returns>
     /// <exception cref="FileNotFoundException">The node executable was not found.</exception>
     /// <exception cref="NodeControlException">No node belongs to this machine.</exception>
@@ -226,6 +229,7 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
         try
         {
             await process.StartAsync(cancellationToken).ConfigureAwait(false);
+            process.FindServices()?.AllowBootstrap(node);
             return new StartedNode(node, before, null);
         }
         catch (NodeStartException error)

@@ -52,6 +52,9 @@ public abstract class ServiceManager
     /// <summary>Why the caller may not change services, with the remedy; null if it may.</summary>
     internal abstract string? MissingPrivileges { get; }
 
+    /// <summary>The folder in which each service keeps its <see cref="MemberMarker"/>.</summary>
+    private protected abstract string MarkerFolder { get; }
+
     /// <summary>Returns the manager for this operating system.</summary>
     /// <param name="config">The cluster configuration.</param>
     /// <param name="isForUser">True for per-user systemd units.</param>
@@ -133,6 +136,18 @@ public abstract class ServiceManager
         await AssignDataAsync(node, cancellationToken).ConfigureAwait(false);
         await WaitForStartAsync(node, token => LaunchAsync(node, token), timeout, cancellationToken).ConfigureAwait(false);
     }
+
+    /// <summary>Lets a service that has lost its data take part in a new cluster. One that has its data stays protected.</summary>
+    internal void AllowBootstrap(NodeConfig node)
+    {
+        if (MissingPrivileges is null && MarkerOf(node) is { MatchesData: false } marker)
+        {
+            marker.Delete();
+        }
+    }
+
+    internal MemberMarker MarkerOf(NodeConfig node) =>
+        new(MarkerFolder, Path.GetFullPath(FindRecord(node)?.DataDirectoryOf(node) ?? node.DataDirectory));
 
     /// <exception cref="SetupException">The service did not stop.</exception>
     internal abstract Task StopAsync(NodeConfig node, CancellationToken cancellationToken);

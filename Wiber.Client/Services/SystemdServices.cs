@@ -26,6 +26,8 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
 
     internal override string? MissingPrivileges => place.MissingPrivileges;
 
+    private protected override string MarkerFolder => $"{(IsForUser ? place.Programs : StateFolder)}-markers";
+
     /// <summary>What system units may write (StateDirectory=).</summary>
     private string StateFolder => $"{place.Root}/var/lib/wiber";
 
@@ -71,7 +73,9 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
 
         RequirePrivileges();
         string programs = ProgramsOf(node);
+        MemberMarker marker = MarkerOf(node);
         await place.RemoveAsync(NameOf(node), [FileOf(node)], cancellationToken).ConfigureAwait(false);
+        marker.Delete();
         StagedProgram.Delete(programs);
         if (!place.IsForUser && Directory.Exists(node.DataDirectory))
         {
@@ -246,6 +250,7 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
 
         // A renewal replaces the certificate file.
         string? writable = Config.Tls is null ? null : Path.GetDirectoryName(Config.CertificateFilesOf(node).Certificate);
-        return SystemdUnit.Write([start.FileName, .. start.ArgumentList, .. ArgumentsOf(node)], place.IsForUser, writable);
+        return SystemdUnit.Write(
+            [start.FileName, .. start.ArgumentList, .. ArgumentsOf(node)], place.IsForUser, writable, node.DataDirectory, MarkerFolder);
     }
 }

@@ -12,14 +12,17 @@ internal static class SystemdUnit
     private static readonly string[] ForUsers =
     [
         "Description", "StartLimitIntervalSec", "StartLimitBurst", "Type", Command, "ExecReload", "UMask", "TimeoutStartSec",
-        "TimeoutStopSec", "Restart", "RestartSec", "RestartPreventExitStatus", "SyslogLevel", "LimitNOFILE", "WantedBy",
+        "TimeoutStopSec", "Restart", "RestartSec", "RestartPreventExitStatus", "SyslogLevel", "LimitNOFILE", "WantedBy", "Environment",
     ];
 
     /// <summary>Returns the unit of one node.</summary>
     /// <param name="command">The program and its arguments.</param>
     /// <param name="isForUser">True for a per-user unit.</param>
     /// <param name="writable">A directory outside the data directory that the sandbox must not make read-only, or null.</param>
-    public static string Write(IReadOnlyList<string> command, bool isForUser, string? writable = null)
+    /// <param name="data">The node's data directory, or null for that of the template.</param>
+    /// <param name="markers">The directory of the <see cref="MemberMarker"/>, or null for that of the template.</param>
+    public static string Write(
+        IReadOnlyList<string> command, bool isForUser, string? writable = null, string? data = null, string? markers = null)
     {
         using var reader = new StreamReader(typeof(SystemdUnit).Assembly.GetManifestResourceStream(Template)!);
 
@@ -32,9 +35,13 @@ internal static class SystemdUnit
                 .Select(line => line.StartsWith("WantedBy=", StringComparison.Ordinal) ? "WantedBy=default.target\n" : line);
         }
 
-        string start = WriteStart(command, isForUser ? null : writable);
-        return "# Written by `wiber service install`.\n" + string.Join(
-            '\n', lines.Select(line => line.StartsWith($"{Command}=", StringComparison.Ordinal) ? start : line));
+        return "# Written by `wiber service install`.\n" + string.Join('\n', lines.Select(line => line.Split('=')[0] switch
+        {
+            Command => WriteStart(command, isForUser ? null : writable),
+            "RequiresMountsFor" when data is not null => $"RequiresMountsFor=\"{Escape(data)}\"",
+            "Environment" when markers is not null => $"Environment=\"{MemberMarker.Variable}={Escape(markers)}\"",
+            _ => line,
+        }));
     }
 
     /// <summary>Returns the settings that run a command and let it write to a directory.</summary>

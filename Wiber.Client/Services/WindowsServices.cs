@@ -34,6 +34,8 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
 
     internal override string? MissingPrivileges => Environment.IsPrivilegedProcess ? null : NotElevated;
 
+    private protected override string MarkerFolder => MemberMarker.WindowsFolder;
+
     public override string Describe(NodeConfig node) => $"rem {DescribeCopy(ProgramsOf(node))}\n" + string.Concat(
         ListCommands(node, isNew: true).Append([Control, .. RestartsOf(node)]).Select(command => $"{CommandLineOf(command)}\n"));
 
@@ -82,6 +84,7 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
 
         RequirePrivileges();
         await StopAsync(node, cancellationToken).ConfigureAwait(false);
+        MarkerOf(node).Delete();
         string[] programs = [ProgramsOf(node), ReleasedProgramsOf(node)];
         await ServiceTool.SucceedAsync(Control, ["delete", NameOf(node)], cancellationToken).ConfigureAwait(false);
         Array.ForEach(programs, StagedProgram.Delete);

@@ -69,7 +69,14 @@ internal sealed record NodeContext(
     public required VersionGate VersionGate { get; init; }
 
     /// <summary>Whether this node is a usable copy.</summary>
-    public HealthVerdict Health => Loop.Status.JudgeHealth(Self, Applier.AppliedIndex, Archiver.Status.LacksRange);
+    public HealthVerdict Health => Loop.Status.JudgeHealth(Self, Applier.AppliedIndex, Archiver.Status.LacksRange) switch
+    {
+        HealthVerdict.Joining when Loop.Status.Leader is null && IsDataMissing() => HealthVerdict.DataMissing,
+        var verdict => verdict,
+    };
+
+    /// <inheritdoc cref="MarkerJob.IsDataMissing"/>
+    public required Func<bool> IsDataMissing { get; init; }
 
     /// <inheritdoc cref="Storage.DiskDelay"/>
     public required DiskDelay DiskDelay { get; init; }

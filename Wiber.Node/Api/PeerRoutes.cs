@@ -22,7 +22,7 @@ internal static class PeerRoutes
         KafkaPort? kafka)
     {
         var identity = new IdentityEndpoint(
-            node.Cluster, node.Self, node.Addresses, node.Loop, node.Peers, node.RestoredTo);
+            node.Cluster, node.Self, node.Addresses, node.Loop, node.Peers, node.RestoredTo, node.IsDataMissing);
         var join = new JoinEndpoint(node, changes);
         var time = new PeerTimeEndpoint(node.Self, node.Clocks);
         var producerIds = new ProducerIdsEndpoint(node.ProducerIds);

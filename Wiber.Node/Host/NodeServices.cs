@@ -1,4 +1,5 @@
 using Wiber.Client.Configuration;
+using Wiber.Client.Services;
 using Wiber.Node.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
@@ -184,6 +185,8 @@ internal sealed class NodeServices : IAsyncDisposable
         var tokenPeers = new TokenPeers(self, Loop, addresses, PeerClient);
         var tokenLoader = new TokenLoader(broker, Loop, new ReadGate(Loop, leadership, Applier, stopping), tokenPeers, settings);
         var versionSignal = new JobSignal();
+        var marker = new MarkerJob(MemberMarker.FromEnvironment(node.DataDirectory), self, () => Loop.Status, _logger);
+        _jobs.Add([marker]);
         Context = new NodeContext(
             cluster,
             node,
@@ -206,6 +209,7 @@ internal sealed class NodeServices : IAsyncDisposable
         {
             RestoredTo = state.RestoredTo,
             IsDiskFull = () => room.IsFull,
+            IsDataMissing = marker.IsDataMissing,
             Disk = diskWatch,
             Archiver = _archiving.Archiver,
             Usage = usage,
@@ -284,7 +288,7 @@ internal sealed class NodeServices : IAsyncDisposable
             _logger,
             schedule => admission.Quotas.IsFull(schedule.Topic) || ScheduleOwner.HasLostAccess(Context, schedule));
         _jobs.Add([deliveryJob], delaySignal);
-        _founder = new Founder(cluster, self, state.RestoredTo, Loop, Peers, PeerClient, retirement, _logger);
+        _founder = new Founder(cluster, self, state.RestoredTo, Loop, Peers, PeerClient, retirement, marker.IsDataMissing, _logger);
         _jobs.Add([_founder], _founder.Signal);
         _jobs.Add([Clocks], Clocks.Signal);
     }

@@ -1,5 +1,6 @@
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
+using Wiber.Client.Services;
 using Wiber.Client.Text;
 using Wiber.Node;
 using Wiber.Node.Host;
@@ -34,6 +35,12 @@ if (!NodeCommandLine.TryParse(args, out NodeCommandLine? commandLine, out string
 {
     Console.Error.WriteLine(problem);
     return ExitCode.Usage;
+}
+
+if (commandLine.IsService)
+{
+    // sc.exe cannot set variables for a service.
+    Environment.SetEnvironmentVariable(MemberMarker.Variable, MemberMarker.WindowsFolder);
 }
 
 return OperatingSystem.IsWindows() && commandLine.IsService

@@ -46,11 +46,12 @@ internal sealed class Founder : IJob, IAsyncDisposable
         PeerNetwork network,
         PeerClient peers,
         Retirement retirement,
+        Func<bool> isDataMissing,
         ILogger logger)
     {
         _cluster = cluster;
         _self = self;
-        _rule = new FoundingRule(cluster, self, isRestored: restoredTo > LogIndex.Zero);
+        _rule = new FoundingRule(cluster, self, isRestored: restoredTo > LogIndex.Zero) { IsDataMissing = isDataMissing };
         _loop = loop;
         _network = network;
         _peers = peers;

@@ -16,6 +16,9 @@ namespace Wiber.Node.Jobs;
 /// <param name="isRestored">This node's log was restored from a backup: a new cluster is founded with it, or none.</param>
 internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRestored = false)
 {
+    /// <inheritdoc cref="MarkerJob.IsDataMissing"/>
+    public Func<bool> IsDataMissing { private get; init; } = () => false;
+
     /// <param name="own">The membership that this node has in its log, and where.</param>
     /// <param name="answers">Who answered where cluster.toml names another node, by that node's name.</param>
     /// <param name="isOwnCommitted">Whether this node knows that its membership is committed.</param>
@@ -46,7 +49,7 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
         }
 
         return own.Membership.Find(self) is not null ? FoundingStep.Settled.Instance
-            : own.Membership.IsUnknown ? DecideFounding(answers)
+            : own.Membership.IsUnknown ? WaitForMissingData(known) ?? DecideFounding(answers)
             : NotMember();
     }
 
@@ -80,6 +83,15 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
             ? new FoundingStep.Join(leader)
             : new FoundingStep.Wait($"{self} lost its data and will rejoin the cluster when the other nodes have elected a leader");
     }
+
+    /// <summary>The data may be on a disk that is not mounted yet. A restore is the operator's decision to replace it.</summary>
+    private FoundingStep.Wait? WaitForMissingData(PeerIdentity[] known) =>
+        !known.Any(each => each.IsRestored)
+        && (IsDataMissing() ? self.Value : Array.Find(known, each => each.IsDataMissing)?.Node) is { } id
+            ? new FoundingStep.Wait(
+                $"{id} has been a member, but its data folder is empty, so it can only rejoin a running cluster; mount its disk and "
+                + "restart it, or run `wiber up` on its host to allow a new, empty cluster")
+            : null;
 
     private FoundingStep DecideFounding(IReadOnlyDictionary<string, PeerIdentity> answers)
     {

@@ -7,7 +7,8 @@ namespace Wiber.Node.Peers;
 
 /// <summary><c>GET /raft/v1/identity</c>: who this node is and what it knows. Answered from memory, to whoever asks.</summary>
 internal sealed class IdentityEndpoint(
-    ClusterConfig cluster, NodeId self, NodeAddresses addresses, ReplicaLoop loop, PeerNetwork peers, LogIndex restoredTo)
+    ClusterConfig cluster, NodeId self, NodeAddresses addresses, ReplicaLoop loop, PeerNetwork peers, LogIndex restoredTo,
+    Func<bool> isDataMissing)
 {
     public Task HandleAsync(HttpContext context) => context.Response.WriteAsJsonAsync(
         Describe(), PeerJsonContext.Default.PeerIdentity, cancellationToken: context.RequestAborted);
@@ -28,6 +29,7 @@ internal sealed class IdentityEndpoint(
             MembershipIndex = status.MembershipIndex.Value,
             IsMembershipCommitted = status.IsMembershipCommitted,
             IsRestored = restoredTo > LogIndex.Zero && members.IsUnknown,
+            IsDataMissing = isDataMissing(),
             Members = [.. members.Members.Select(member => MemberDocument.Of(member, addresses))],
             IsLeader = status.Role == Role.Leader,
             LeaderPeerUrl = LeaderPeerUrl(status),

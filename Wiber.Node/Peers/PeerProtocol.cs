@@ -103,6 +103,9 @@ internal sealed record PeerIdentity
     /// </summary>
     public bool IsRestored { get; init; }
 
+    /// <summary>Whether it is a service that has been a member and has an empty data folder, which prevents a bootstrap.</summary>
+    public bool IsDataMissing { get; init; }
+
     /// <summary>The members; none if the node does not know them.</summary>
     public required IReadOnlyList<ClusterMember> Members { get; init; }
 

@@ -26,6 +26,9 @@ internal enum HealthVerdict
     /// <summary>The node has not applied the <see cref="CatchUpTarget"/>.</summary>
     CatchingUp,
 
+    /// <summary>A service that has been a member has an empty data folder, and no leader has contacted it.</summary>
+    DataMissing,
+
     /// <summary>The node is new, has lost its disk or was reverted, and the leader has yet to admit or promote it.</summary>
     Joining,
 }
@@ -57,6 +60,7 @@ internal static class HealthRules
         HealthVerdict.AwaitsSnapshot => ("rebuilding", "is installing a snapshot from the leader"),
         HealthVerdict.LacksArchive => ("rebuilding", "lacks archived messages and is fetching them from other nodes"),
         HealthVerdict.CatchingUp => ("catching_up", "is catching up"),
+        HealthVerdict.DataMissing => ("data_missing", "has been a member, but its data folder is empty; check that its disk is mounted"),
         HealthVerdict.Joining => ("joining", "has not finished joining the cluster"),
         _ => throw new ArgumentOutOfRangeException(nameof(verdict)),
     };

@@ -89,6 +89,50 @@ public sealed class ConsoleTests : IAsyncLifetime
         await RequireReadyAsync(nodes[0]);
     }
 
+    [UnixFact]
+    public async Task Nodes_with_markers_rejoin_and_restore_but_bootstrap_no_empty_cluster()
+    {
+        string markers = Directory.CreateDirectory(Path.Combine(_folder, "markers")).FullName;
+        string data = Path.Combine(_folder, "data");
+        string backup = Path.Combine(_folder, "backup");
+        await StartAsync("n1", "n2", "n3");
+        await SucceedAsync(null, "send", "t", "old");
+        await SucceedAsync(null, "backup", backup);
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(Directory.GetFiles(markers).Length == 3), "the markers");
+
+        await SucceedAsync(null, "stop", "n1");
+        Directory.Delete(Path.Combine(data, "n1"), recursive: true);
+        await StartAsync("n1");
+        await WaitForDoctorAsync("can tolerate 1");
+
+        await SucceedAsync(null, "down");
+        Directory.Delete(data, recursive: true);
+        await SucceedAsync(null, "restore", backup);
+        await StartAsync("n1", "n2", "n3");
+        await WaitForDoctorAsync("can tolerate 1");
+
+        await SucceedAsync(null, "down");
+        Directory.Delete(data, recursive: true);
+        await StartAsync("n1", "n2", "n3");
+        await WaitForDoctorAsync("its data folder is empty");
+        foreach (string id in (string[])["n1", "n2", "n3"])
+        {
+            string log = NodeFiles.ConsoleLog(Path.Combine(data, "n1"));
+            await TestCluster.WaitUntilAsync(
+                async () => (await File.ReadAllTextAsync(log)).Contains($"{id} has been a member", StringComparison.Ordinal),
+                $"n1 to wait for {id}");
+            File.Delete(Assert.Single(Directory.GetFiles(markers, $"{id}-*")));
+        }
+
+        await WaitForDoctorAsync("can tolerate 1");
+
+        Task StartAsync(params string[] ids) => Task.WhenAll(ids.Select(id => ProgramRun.OfAsync(
+            "env",
+            [$"WIBER_MARKER_DIR={markers}", ProgramRun.Locate("Wiber.Tui", "wiber"), "start", id, "--config", ConfigPath],
+            null,
+            Patience)));
+    }
+
     [Fact]
     public async Task A_cluster_is_started_used_broken_and_stopped()
     {

@@ -54,6 +54,31 @@ public sealed class ManagedNodeTests(SingleNode ready) : IClassFixture<SingleNod
     }
 
     [LinuxFact]
+    public async Task The_marker_is_deleted_only_by_an_uninstall_or_by_starting_the_cluster_without_its_data()
+    {
+        using var system = new FakeSystem();
+        using var node = new FakeNode(FakeNode.Runs);
+        await StartAsync(node);
+        SystemdServices services = Define(node.Config, system.UserPlace);
+        NodeProcessOptions options = node.Options with { Services = services };
+        MemberMarker marker = services.MarkerOf(node.Process.Node);
+        await File.WriteAllTextAsync(NodeFiles.Identity(node.DataDirectory), "member");
+        marker.Save();
+
+        await new ClusterControl(node.Config, options).StartAsync(default);
+        await File.WriteAllTextAsync(NodeFiles.Identity(node.DataDirectory), "new folder");
+        await new NodeProcess(node.Config, node.Process.Node, options).StartAsync();
+        Assert.True(marker.Exists);
+
+        await new ClusterControl(node.Config, options).StartAsync(default);
+        Assert.False(marker.Exists);
+
+        marker.Save();
+        await services.UninstallAsync(node.Process.Node, default);
+        Assert.False(marker.Exists);
+    }
+
+    [LinuxFact]
     public async Task A_failed_unit_and_a_crash_loop_are_failures()
     {
         using var system = new FakeSystem();

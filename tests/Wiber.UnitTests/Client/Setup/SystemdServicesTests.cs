@@ -37,6 +37,7 @@ public sealed class SystemdServicesTests
         Assert.Contains("\nWantedBy=default.target\n", unit, StringComparison.Ordinal);
         Assert.DoesNotContain("User=", unit, StringComparison.Ordinal);
         Assert.DoesNotContain("ProtectSystem", unit, StringComparison.Ordinal);
+        Assert.Contains($"\nEnvironment=\"WIBER_MARKER_DIR={escaped}/programs-markers\"\n", unit, StringComparison.Ordinal);
         Assert.Equal("active", await services.FindStateAsync(node, default));
 
         Assert.True(await services.UninstallAsync(node, default));
@@ -105,6 +106,7 @@ public sealed class SystemdServicesTests
                 .Select(file => Convert.ToString((int)File.GetUnixFileMode($"{folder}/{file}"), 8)));
         string unit = await File.ReadAllTextAsync($"{root}/etc/systemd/system/wiber@n1.service");
         Assert.Contains($" --data-root {root}/var/lib/wiber/shop\nReadWritePaths=\"-{folder}/tls\"\n", unit, StringComparison.Ordinal);
+        Assert.Contains($"\nRequiresMountsFor=\"{node.DataDirectory}\"\n", unit, StringComparison.Ordinal);
 
         // Without the option, a second installation must neither move the data nor start a process beside the service.
         Assert.Equal(node, await InstallAsync(request with { AsService = false }));
