@@ -41,6 +41,99 @@ public sealed class ConsoleTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_command_that_doctor_shows_accepts_the_loss_of_a_block_without_an_intact_copy()
+    {
+        await SucceedAsync(null, "up");
+        await SucceedAsync("a\nb\nc\n", "send", "t");
+        await SucceedAsync(null, "reclaim");
+        await SucceedAsync(null, "send", "t", "survivor");
+        await SucceedAsync(null, "down");
+        foreach (string path in Directory.GetFiles(_folder, "*.archive", SearchOption.AllDirectories))
+        {
+            byte[] content = await File.ReadAllBytesAsync(path);
+            content[0] ^= 1;
+            await File.WriteAllBytesAsync(path, content);
+        }
+
+        await SucceedAsync(null, "up");
+        await WaitForDoctorAsync("wiber reclaim --accept-loss t/0:0-2");
+        Assert.Equal(2, (await RunAsync(null, "reclaim", "--accept-loss", "t/0:0-3")).ExitCode);
+        await SucceedAsync(null, "stop", "n3");
+        Assert.Equal(2, (await RunAsync(null, "reclaim", "--accept-loss", "t/0:0-2")).ExitCode);
+        await SucceedAsync(null, "up");
+        await WaitForDoctorAsync("wiber reclaim --accept-loss t/0:0-2");
+
+        await SucceedAsync(null, "reclaim", "--accept-loss", "t/0:0-2");
+
+        await SucceedAsync(null, "backup", _folder);
+        Assert.Equal(["\"survivor\""], Lines(await SucceedAsync(null, "history", "t", "--json")).Select(Payload));
+    }
+
+    [Fact]
+    public async Task A_start_waits_for_readiness_unless_a_majority_is_down()
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        IReadOnlyList<NodeConfig> nodes = ClusterConfig.Load(ConfigPath).Nodes;
+        Task<string> RequireReadyAsync(NodeConfig node) => http.GetStringAsync(new Uri(node.ClientUri, "/readyz"));
+
+        await SucceedAsync(null, "up");
+        await Task.WhenAll(nodes.Select(RequireReadyAsync));
+        await SucceedAsync(null, "down");
+
+        (int exitCode, _, string errors) = await RunAsync(null, "start", "n1");
+        Assert.Equal(0, exitCode);
+        Assert.Contains("n1 has started, but is not ready", errors, StringComparison.Ordinal);
+        await SucceedAsync(null, "start", "n2");
+        await RequireReadyAsync(nodes[1]);
+        await SucceedAsync(null, "restart", "n1");
+        await RequireReadyAsync(nodes[0]);
+    }
+
+    [UnixFact]
+    public async Task Nodes_with_markers_rejoin_and_restore_but_bootstrap_no_empty_cluster()
+    {
+        string markers = Directory.CreateDirectory(Path.Combine(_folder, "markers")).FullName;
+        string data = Path.Combine(_folder, "data");
+        string backup = Path.Combine(_folder, "backup");
+        await StartAsync("n1", "n2", "n3");
+        await SucceedAsync(null, "send", "t", "old");
+        await SucceedAsync(null, "backup", backup);
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(Directory.GetFiles(markers).Length == 3), "the markers");
+
+        await SucceedAsync(null, "stop", "n1");
+        Directory.Delete(Path.Combine(data, "n1"), recursive: true);
+        await StartAsync("n1");
+        await WaitForDoctorAsync("can tolerate 1");
+
+        await SucceedAsync(null, "down");
+        Directory.Delete(data, recursive: true);
+        await SucceedAsync(null, "restore", backup);
+        await StartAsync("n1", "n2", "n3");
+        await WaitForDoctorAsync("can tolerate 1");
+
+        await SucceedAsync(null, "down");
+        Directory.Delete(data, recursive: true);
+        await StartAsync("n1", "n2", "n3");
+        await WaitForDoctorAsync("its data folder is empty");
+        foreach (string id in (string[])["n1", "n2", "n3"])
+        {
+            string log = NodeFiles.ConsoleLog(Path.Combine(data, "n1"));
+            await TestCluster.WaitUntilAsync(
+                async () => (await File.ReadAllTextAsync(log)).Contains($"{id} has been a member", StringComparison.Ordinal),
+                $"n1 to wait for {id}");
+            File.Delete(Assert.Single(Directory.GetFiles(markers, $"{id}-*")));
+        }
+
+        await WaitForDoctorAsync("can tolerate 1");
+
+        Task StartAsync(params string[] ids) => Task.WhenAll(ids.Select(id => ProgramRun.OfAsync(
+            "env",
+            [$"WIBER_MARKER_DIR={markers}", ProgramRun.Locate("Wiber.Tui", "wiber"), "start", id, "--config", ConfigPath],
+            null,
+            Patience)));
+    }
+
+    [Fact]
     public async Task A_cluster_is_started_used_broken_and_stopped()
     {
         using JsonDocument up = JsonDocument.Parse(await SucceedAsync(null, "up", "--json"));
@@ -253,6 +346,9 @@ public sealed class ConsoleTests : IAsyncLifetime
         using JsonDocument document = JsonDocument.Parse(json);
         return document.RootElement.GetProperty(name).ToString();
     }
+
+    private Task WaitForDoctorAsync(string text) => TestCluster.WaitUntilAsync(
+        async () => (await RunAsync(null, "doctor", "--json")).Output.Contains(text, StringComparison.Ordinal), text);
 
     private async Task<string> SucceedAsync(string? input, params string[] arguments)
     {
