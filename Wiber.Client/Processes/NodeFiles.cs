@@ -9,6 +9,12 @@ namespace Wiber.Client.Processes;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeFiles
 {
+    /// <summary>
+    /// Followed by a log index, it names the empty file with which an operator accepts the loss of all later entries. A node that
+    /// waits with that index deletes the file.
+    /// </summary>
+    internal const string AcceptedLossPrefix = "accept-loss-";
+
     /// <summary>Returns the path of the pid file. See <see cref="NodePidFile"/>.</summary>
     public static string PidFile(string dataDirectory) => Path.Combine(dataDirectory, "node.pid");
 
@@ -52,6 +58,12 @@ public static class NodeFiles
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeLock : IDisposable
 {
+    /// <summary>ERROR_SHARING_VIOLATION, or EWOULDBLOCK.</summary>
+    private static readonly int HeldError = OperatingSystem.IsWindows() ? unchecked((int)0x80070020) : OperatingSystem.IsLinux() ? 11 : 35;
+
+    /// <summary>ERROR_WRITE_PROTECT, or EROFS.</summary>
+    private static readonly int ReadOnlyError = OperatingSystem.IsWindows() ? unchecked((int)0x80070013) : 30;
+
     private readonly FileStream _file;
 
     private NodeLock(FileStream file) => _file = file;
@@ -60,7 +72,7 @@ public sealed class NodeLock : IDisposable
     /// <returns>The lock, or null if another process holds it.</returns>
     /// <exception cref="DirectoryNotFoundException">The directory does not exist.</exception>
     /// <exception cref="UnauthorizedAccessException">The caller lacks permission to write the file.</exception>
-    /// <exception cref="IOException">The disk is full.</exception>
+    /// <exception cref="IOException">The disk is full, read-only or failing.</exception>
     public static NodeLock? TryAcquire(string dataDirectory)
     {
         try
@@ -68,10 +80,14 @@ public sealed class NodeLock : IDisposable
             return new NodeLock(new FileStream(
                 NodeFiles.LockFile(dataDirectory), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
         }
-        catch (IOException error) when (error.GetType() == typeof(IOException) && !DiskErrors.IsFull(error.HResult))
+        catch (IOException error) when (error.HResult == HeldError)
         {
-            // A sharing violation is a plain IOException; missing directories and the like have types of their own.
             return null;
+        }
+        catch (IOException error) when (error.HResult == ReadOnlyError)
+        {
+            throw new IOException(
+                $"the data folder {dataDirectory} is on a read-only file system; check the disk, and mount it for writing", error.HResult);
         }
     }
 
@@ -83,7 +99,8 @@ public sealed class NodeLock : IDisposable
             using NodeLock? taken = TryAcquire(dataDirectory);
             return taken is null;
         }
-        catch (UnauthorizedAccessException)
+        catch (Exception error)
+            when (error is UnauthorizedAccessException || (error.GetType() == typeof(IOException) && !DiskErrors.IsFull(error.HResult)))
         {
             return true;
         }

@@ -50,6 +50,9 @@ internal sealed record NodeContext(
     /// <summary>Tracks the free space of the voters' disks.</summary>
     public required DiskWatch Disk { get; init; }
 
+    /// <summary>The data folder.</summary>
+    public required OwnedDisk Folder { get; init; }
+
     /// <summary>Reports the state of the archive.</summary>
     public required Archiver Archiver { get; init; }
 

@@ -54,6 +54,9 @@ internal sealed class LogFile : IAsyncDisposable
     /// <summary>Whether the copy goes to the <see cref="Journal"/>, and has a priority on each line.</summary>
     public bool CopiesToJournal { get; init; }
 
+    /// <summary>A rotation replaces files by name, so the folder must still be the node's.</summary>
+    public Func<bool> MayRotate { private get; init; } = () => true;
+
     public void Write(string line, LogLevel level = LogLevel.Information) => _lines.Writer.TryWrite((line, level));
 
     /// <summary>Writes what is still queued and closes the file.</summary>
@@ -132,7 +135,7 @@ internal sealed class LogFile : IAsyncDisposable
         long? length = null;
         try
         {
-            if (_file?.Length > FileBytesMax)
+            if (_file?.Length > FileBytesMax && MayRotate())
             {
                 await _file.DisposeAsync();
                 _file = null;

@@ -42,6 +42,7 @@ internal sealed class NodeHost : INodeLifetime
     private IPAddress[] _listenAddresses = [];
     private bool _wasUp;
     private Exception? _corruption;
+    private OwnedDisk _disk = null!;
 
     private NodeHost(NodeCommandLine commandLine, Action? onUp, CancellationToken stop)
     {
@@ -177,13 +178,14 @@ internal sealed class NodeHost : INodeLifetime
 
     private async Task<int> RunAsync()
     {
-        _ = new PhysicalDisk(_node.DataDirectory);
+        var physical = new PhysicalDisk(_node.DataDirectory);
         using NodeLock folder = await TakeFolderAsync();
         if (_commandLine.IsOffline)
         {
             return await WorkOfflineAsync();
         }
 
+        using OwnedDisk disk = _disk = OwnedDisk.Claim(physical, RandomNumber.Next());
         NodePidFile self = NodePidFile.OfThisProcess(_node.Id, _cluster.Name) with
         {
             DataDirectory = _node.DataDirectory,
@@ -198,13 +200,17 @@ internal sealed class NodeHost : INodeLifetime
                 _commandLine.LogFormat ?? _cluster.Log.Format)
             {
                 CopiesToJournal = Journal.IsStandardOutput,
+                MayRotate = disk.TryVerify,
             };
             using var loggers = new LoggerFactory([new LogFileProvider(file)], CreateLogFilter());
             return await ServeAsync(self, loggers);
         }
         finally
         {
-            NodePidFile.Delete(_node.DataDirectory);
+            if (disk.TryVerify())
+            {
+                NodePidFile.Delete(_node.DataDirectory);
+            }
         }
     }
 
@@ -365,6 +371,7 @@ internal sealed class NodeHost : INodeLifetime
             _cluster,
             _node,
             settings,
+            _disk,
             security,
             CreateClockSource(),
             _cluster.Nodes.Count > 1 ? RebuildAllowedAtMs : long.MaxValue,

@@ -67,7 +67,7 @@ internal sealed class NodeServices : IAsyncDisposable
         ClusterConfig cluster,
         NodeConfig node,
         LiveSettings settings,
-        PhysicalDisk disk,
+        OwnedDisk disk,
         SpaceLedger space,
         LogStore log,
         ArchiveStore archive,
@@ -116,7 +116,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Claim = () => _founder!.Claim,
         };
         PeerClient = new PeerClient(self, address, isolation, Peers.Connector, security.PeerSecret) { Claim = Peers.Claim };
-        var retirement = new Retirement(Path.Combine(node.DataDirectory, StorageLayout.Retired));
+        var retirement = new Retirement(disk);
         var output = new NodeOutput(log, _snapshots, Applier, Peers, _roles, _logger, onFatal);
         var synchronized = new SynchronizedClock(clockSource, new DriftLimit(cluster.Clock.DriftPpmMax));
         HybridClock clock = Recovery.CreateClock(log, synchronized.Read);
@@ -207,6 +207,7 @@ internal sealed class NodeServices : IAsyncDisposable
             RestoredTo = state.RestoredTo,
             IsDiskFull = () => room.IsFull,
             Disk = diskWatch,
+            Folder = disk,
             Archiver = _archiving.Archiver,
             Usage = usage,
             Stall = stall,
@@ -307,6 +308,7 @@ internal sealed class NodeServices : IAsyncDisposable
         ClusterConfig cluster,
         NodeConfig node,
         LiveSettings settings,
+        OwnedDisk disk,
         NodeSecurity security,
         IClockSource clockSource,
         long rebuildAllowedAtMs,
@@ -314,7 +316,6 @@ internal sealed class NodeServices : IAsyncDisposable
         Action<Exception> onFatal,
         CancellationToken stopping)
     {
-        var disk = new PhysicalDisk(node.DataDirectory);
         var space = new SpaceLedger(() => Volume.Measure(node.DataDirectory), () => settings.Log.ReserveBytes, disk)
         {
             MeasureNeighbors = () => FindNeighbors(node, settings.Nodes).Select(Volume.Measure),
@@ -324,12 +325,13 @@ internal sealed class NodeServices : IAsyncDisposable
         SqliteBrokerStore? store = null;
         try
         {
-            archive = ArchiveStore.Open(disk, space, onlyCopyThrough: cluster.Nodes.Count == 1 ? log.PreviousIndex : null);
+            archive = ArchiveStore.Open(disk, space, log.PreviousIndex);
             store = SqliteBrokerStore.Open(
                 Path.Combine(node.DataDirectory, StorageLayout.Broker),
                 new BrokerStoreIdentity(cluster.Name, node.Id),
                 log.LastIndex,
-                loggers.CreateLogger(node.Id));
+                loggers.CreateLogger(node.Id),
+                disk.Verify);
             return new NodeServices(
                 cluster, node, settings, disk, space, log, archive, store, security, clockSource, rebuildAllowedAtMs,
                 loggers, onFatal, stopping);

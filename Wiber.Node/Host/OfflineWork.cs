@@ -49,7 +49,7 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
     {
         var disk = new PhysicalDisk(node.DataDirectory);
         using LogStore log = LogStore.Open(disk, Recovery.LogOptionsOf(cluster, node, 0));
-        using ArchiveStore archive = ArchiveStore.Open(disk, onlyCopyThrough: log.PreviousIndex);
+        using ArchiveStore archive = ArchiveStore.Open(disk, logStart: log.PreviousIndex);
         var identity = new BrokerStoreIdentity(cluster.Name, node.Id);
         using SqliteBrokerStore store = SqliteBrokerStore.Open(
             Path.Combine(node.DataDirectory, StorageLayout.Broker), identity, log.LastIndex, loggers.CreateLogger(node.Id));

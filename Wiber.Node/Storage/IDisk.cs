@@ -128,5 +128,11 @@ internal class StorageException : Exception
     /// <summary>Whether a file is corrupt or missing that only the other nodes can repair.</summary>
     public bool IsCorruption { get; private init; }
 
+    /// <summary>Whether a read failed. The data may be intact, so read it again before you treat it as corrupt.</summary>
+    public bool IsUnreadable { get; private init; }
+
     public static StorageException Corrupt(string message, Exception? inner = null) => new(message, inner!) { IsCorruption = true };
+
+    public static StorageException Unreadable(string message, Exception? inner = null) =>
+        new(message, inner!) { IsCorruption = true, IsUnreadable = true };
 }

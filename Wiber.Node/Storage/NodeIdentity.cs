@@ -50,6 +50,19 @@ internal sealed record NodeIdentity(string ClusterName, string NodeName, uint Gr
         return found;
     }
 
+    public static bool IsValid(byte[] content)
+    {
+        try
+        {
+            _ = Parse(StorageLayout.Identity, content);
+            return true;
+        }
+        catch (StorageException)
+        {
+            return false;
+        }
+    }
+
     public void Create(IDisk disk)
     {
         string lines = $"cluster={ClusterName}\nnode={NodeName}\ngroup={Text(Group)}\ndisk={Text(Disk)}\n";

@@ -236,11 +236,11 @@ internal sealed class PhysicalDiskFile : IDiskFile
 
             return total;
         }
-        catch (IOException e)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw PhysicalErrors.IsMediumError(e)
-                ? StorageException.Corrupt($"{_path}: cannot read byte {position}: {e.Message}", e)
-                : PhysicalErrors.OfAccess(_path, e);
+            throw PhysicalErrors.IsAccessError(e)
+                ? PhysicalErrors.OfAccess(_path, e)
+                : StorageException.Unreadable($"{_path}: cannot read byte {position}: {e.Message}", e);
         }
     }
 
@@ -316,14 +316,6 @@ internal static class PhysicalErrors
     private static readonly uint[] AccessErrors = OperatingSystem.IsWindows()
         ? [0x80070004, 0x80070020, 0x80070021, 0x800704C8]
         : [OperatingSystem.IsLinux() ? 11u : 35u, 16, 21, 23, 24];
-
-    /// <summary>On Windows: a CRC error, a missing sector, a device error and a corrupt file. Elsewhere: EIO, EBADMSG and EUCLEAN.</summary>
-    private static readonly uint[] MediumErrors = OperatingSystem.IsWindows() ? [0x80070017, 0x8007001B, 0x8007045D, 0x80070570]
-        : OperatingSystem.IsLinux() ? [5, 74, 117]
-        : [5];
-
-    /// <summary>Whether the stored bytes are unreadable, as opposed to a lack of memory or a lost connection.</summary>
-    public static bool IsMediumError(IOException e) => MediumErrors.Contains(unchecked((uint)e.HResult));
 
     /// <summary>Whether an operation was denied and had no effect. After any other error, the device may be failing.</summary>
     public static bool IsAccessError(Exception e) =>

@@ -17,6 +17,7 @@ internal static class StorageLayout
     public const string Ages = "ages";
     public const string CommitMark = "committed";
     public const string Retired = "retired";
+    public const string Owner = "owner";
 
     /// <summary>The broker's lookups, an SQLite file.</summary>
     public const string Broker = "broker.db";

@@ -146,7 +146,7 @@ public sealed class ArchiveTests : IDisposable
             await cluster.Client.PublishAsync(Expiring, [filler, filler, filler]);
         }
 
-        string[] segments = [.. nodes.SelectMany(node => Directory.GetFiles(Path.Combine(cluster.Address(node).DataDirectory, "log")))];
+        string[] segments = [.. nodes.SelectMany(node => Directory.GetFiles(Path.Combine(cluster.Address(node).DataDirectory, "log"), "*.log"))];
         await TestCluster.WaitUntilAsync(
             async () =>
             {

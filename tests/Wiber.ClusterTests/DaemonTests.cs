@@ -164,7 +164,7 @@ public sealed class DaemonTests : IDisposable
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
         await cluster.Client.PublishAsync("t", OutgoingMessage.Text("the body that will be damaged"));
-        string segment = Assert.Single(Directory.GetFiles(Path.Combine(cluster.Address("n1").DataDirectory, "log")));
+        string segment = Assert.Single(Directory.GetFiles(Path.Combine(cluster.Address("n1").DataDirectory, "log"), "*.log"));
         Flip(segment, "the body that will be damaged"u8);
 
         using var http = new HttpClient();

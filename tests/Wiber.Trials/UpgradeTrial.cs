@@ -82,7 +82,7 @@ internal static class UpgradeTrial
 
         await cluster.Client.DeleteTopicAsync(topic);
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(cluster.NodeIds.All(id => Directory.GetFiles(LogFolderOf(id)).Length <= 2)), "the log to be trimmed");
+            () => Task.FromResult(cluster.NodeIds.All(id => Directory.GetFiles(LogFolderOf(id), "*.log").Length <= 2)), "the log to be trimmed");
 
         string LogFolderOf(string id) => Path.Combine(cluster.Address(id).DataDirectory, "log");
     }

@@ -96,7 +96,7 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
             node.Self, taken.First, taken.Last, context.Connection.RemoteIpAddress);
         var writer = new BackupWriter((bytes, token) => PacedBody.WriteAsync(context.Response, bytes, token));
         await writer.WriteAsync(content, ended.Token);
-        if (content.Manifest.Lost is null or [])
+        if (content.Manifest.Lost is null or [] && node.Folder.TryVerify())
         {
             LastBackup.Record(folder, logger);
         }

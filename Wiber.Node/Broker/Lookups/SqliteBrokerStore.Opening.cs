@@ -1,6 +1,7 @@
 using Microsoft.Data.Sqlite;
 using Wiber.Node.Broker.Lookups.Checksums;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage;
 
 namespace Wiber.Node.Broker.Lookups;
 
@@ -8,19 +9,22 @@ namespace Wiber.Node.Broker.Lookups;
 internal sealed partial class SqliteBrokerStore
 {
     /// <summary>
-    /// Opens the file. Creates an empty one if it is missing, corrupt, too old, or from another cluster or node. The caller must
+    /// Opens the file. Creates an empty one if it is missing, corrupt or too old. The caller must
     /// then replay the log, or install a snapshot if the log no longer has the entries.
     /// </summary>
     /// <param name="path">The file, whose folder must exist. Its copies are created in the folder <c>snapshot</c> beside it.</param>
     /// <param name="identity">The owner of the state.</param>
     /// <param name="lastLogIndex">The end of this node's log.</param>
     /// <param name="logger">Receives a warning if the file is rebuilt.</param>
+    /// <param name="verifyFolder">Called before files are changed by name. See <see cref="OwnedDisk.Verify()"/>.</param>
+    /// <exception cref="ForeignFolderException">The file belongs to another cluster or node.</exception>
     /// <exception cref="BrokerStoreException">The file can be neither used nor replaced, or it is ahead of the log.</exception>
-    public static SqliteBrokerStore Open(string path, BrokerStoreIdentity identity, LogIndex lastLogIndex, ILogger logger)
+    public static SqliteBrokerStore Open(
+        string path, BrokerStoreIdentity identity, LogIndex lastLogIndex, ILogger logger, Action? verifyFolder = null)
     {
         try
         {
-            var files = new SqliteFiles(path);
+            var files = new SqliteFiles(path, verifyFolder);
             files.DeleteLeftovers();
             if (File.Exists(path))
             {
@@ -38,7 +42,7 @@ internal sealed partial class SqliteBrokerStore
 
             return new SqliteBrokerStore(files, identity);
         }
-        catch (Exception exception) when (IsFailure(exception))
+        catch (Exception exception) when (IsFailure(exception) && exception is not (ForeignFolderException or FileAccessException))
         {
             throw IsFull(exception)
                 ? new BrokerStoreFullException($"{path}: no space left on the disk", exception)

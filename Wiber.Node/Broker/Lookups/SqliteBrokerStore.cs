@@ -174,6 +174,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         lock (_copyGate)
         {
             // A copy opens the files by name.
+            Guard(_files.VerifyFolder);
             Scrub(bytes: 0);
             try
             {
@@ -213,6 +214,12 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
             {
                 SqliteSession? session = _session;
                 _session = null;
+                if (_files.FindFolderProblem() is not null)
+                {
+                    Guard(() => session?.Abandon());
+                    return;
+                }
+
                 Guard(() => session?.Dispose());
                 if (session is not null && (_isCorrupt || session.Verifier.IsCorrupt))
                 {
@@ -289,6 +296,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
                 DurableFile.Sync(file.SafeFileHandle);
             }
 
+            _files.VerifyFolder();
             SqliteAdoption.Adopt(_files.Next, _identity.Cluster, header.Applied, _identity);
         }
         catch
@@ -300,6 +308,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
 
     private void ReplaceFile()
     {
+        _files.VerifyFolder();
         SqliteSession old = Session;
         _initialState = null;
         _session = null;
@@ -310,6 +319,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         }
         finally
         {
+            _files.VerifyFolder();
             _session = new SqliteSession(_files.Main, _identity);
         }
     }
@@ -357,6 +367,12 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
 
     private BrokerStoreException Failure(Exception exception)
     {
+        // In another folder, the files look corrupt or missing.
+        if (_files.FindFolderProblem() is ForeignFolderException foreign)
+        {
+            return new BrokerStoreException(foreign.Message, foreign);
+        }
+
         if (exception is SqliteException { SqliteErrorCode: raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB })
         {
             var corruption = new BrokerStoreException($"the state store {_files.Main} is corrupt, and is moved to {_files.Unusable}", exception)
@@ -375,8 +391,8 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
                 + "the node rebuilds it at the next start.",
                 exception)
             {
-                IsFileUnavailable =
-                    exception is IOException or UnauthorizedAccessException or SqliteException { SqliteErrorCode: raw.SQLITE_CANTOPEN },
+                IsFileUnavailable = exception is IOException or UnauthorizedAccessException or FileAccessException
+                    or SqliteException { SqliteErrorCode: raw.SQLITE_CANTOPEN },
             };
     }
 

@@ -12,7 +12,8 @@ namespace Wiber.Node.Broker.Lookups;
 
 /// <summary>The names of the files that belong to a store's file, and what happens to them as a whole.</summary>
 /// <param name="path">The store's file.</param>
-internal sealed class SqliteFiles(string path)
+/// <param name="verifyFolder">See <see cref="OwnedDisk.Verify()"/>.</param>
+internal sealed class SqliteFiles(string path, Action? verifyFolder = null)
 {
     private const string MadePrefix = "made-";
     private const string MadeSuffix = ".db";
@@ -33,6 +34,23 @@ internal sealed class SqliteFiles(string path)
     public string Unusable { get; } = path + ".unusable";
 
     private string SnapshotFolder => Path.Combine(_folder.Root, "snapshot");
+
+    /// <inheritdoc cref="OwnedDisk.Verify()"/>
+    public void VerifyFolder() => verifyFolder?.Invoke();
+
+    /// <summary>Returns the reason why no file may be changed by name, or null.</summary>
+    public StorageException? FindFolderProblem()
+    {
+        try
+        {
+            VerifyFolder();
+            return null;
+        }
+        catch (StorageException exception)
+        {
+            return exception;
+        }
+    }
 
     /// <summary>Deletes what an earlier process left unfinished.</summary>
     public void DeleteLeftovers()
@@ -80,7 +98,10 @@ internal sealed class SqliteFiles(string path)
         lock (_obsolete)
         {
             _obsolete.Add(copy);
-            _obsolete.RemoveAll(TryDelete);
+            if (FindFolderProblem() is null)
+            {
+                _obsolete.RemoveAll(TryDelete);
+            }
         }
     }
 
@@ -90,6 +111,7 @@ internal sealed class SqliteFiles(string path)
     /// </summary>
     public void Replace()
     {
+        VerifyFolder();
         foreach (string companion in Companions)
         {
             SharedFile.Delete(Main + companion);
@@ -126,8 +148,9 @@ internal sealed class SqliteFiles(string path)
         }
     }
 
-    private static void Delete(string file)
+    private void Delete(string file)
     {
+        VerifyFolder();
         foreach (string each in (string[])[file, .. Companions.Select(companion => file + companion)])
         {
             SharedFile.Delete(each);
@@ -213,7 +236,9 @@ internal static class SqliteFileCheck
                 row.GetString(0), row.GetString(1), unchecked((ulong)row.GetInt64(2)), row.GetBoolean(3), row.GetString(4)))[0];
         if (cluster != identity.Cluster || node != identity.Node)
         {
-            return $"it belongs to node {node} of cluster {cluster}";
+            throw new ForeignFolderException(
+                $"{path} belongs to node {node} of cluster {cluster}, not to node {identity.Node} of cluster {identity.Cluster}; "
+                + "move the file away, and the node rebuilds its own at the next start");
         }
 
         if (applied > lastLogIndex.Value)

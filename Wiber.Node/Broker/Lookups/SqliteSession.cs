@@ -261,10 +261,7 @@ internal sealed class SqliteSession : IDisposable
     /// <summary>Marks the file as closed properly, if there is room, and lets go of it.</summary>
     public void Dispose()
     {
-        Views.Dispose();
-        _blocks.Dispose();
-        _lookup.Dispose();
-        _writer.Dispose();
+        CloseParts();
         using (Verifier)
         using (_connection)
         {
@@ -286,15 +283,31 @@ internal sealed class SqliteSession : IDisposable
     /// </summary>
     public void CloseAlone()
     {
-        Views.Dispose();
-        _blocks.Dispose();
-        _lookup.Dispose();
-        _writer.Dispose();
+        CloseParts();
         using (Verifier)
         using (_connection)
         {
             Invariant.Require(_connection.ExecuteScalar("PRAGMA journal_mode = DELETE") is "delete");
         }
+    }
+
+    /// <summary>Closes the file without using its name, which may belong to another folder's file by now.</summary>
+    public void Abandon()
+    {
+        CloseParts();
+        using (Verifier)
+        using (_connection)
+        {
+            WalBase.KeepOnClose(_connection);
+        }
+    }
+
+    private void CloseParts()
+    {
+        Views.Dispose();
+        _blocks.Dispose();
+        _lookup.Dispose();
+        _writer.Dispose();
     }
 
     private int MeasureCache()

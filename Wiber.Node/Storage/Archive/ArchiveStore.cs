@@ -14,7 +14,9 @@ internal sealed class ArchiveStore : IDisposable
     private readonly Lock _manifestGate = new();
     private readonly List<ArchivePin> _pins = [];
     private readonly List<ArchiveFile> _replaced = [];
+    private readonly List<ArchiveFile> _unlisted = [];
     private volatile ArchiveView _view;
+    private LogIndex _logStart;
     private ulong _lastId;
     private ArchiveManifest? _saved;
     private long _writtenBytes;
@@ -52,15 +54,17 @@ internal sealed class ArchiveStore : IDisposable
         }
     }
 
+    private bool IsComplete => _view.Through >= _logStart && _view.Files.All(file => file.Corruption is null);
+
     /// <summary>Opens the archive of a node's folder, and deletes the files that an interrupted change left behind.</summary>
     /// <param name="disk">The node's folder.</param>
     /// <param name="space">Grants the space for writes.</param>
-    /// <param name="onlyCopyThrough">
-    /// The start of the log, if no other node has the data. An archive that is incomplete up to there keeps its unlisted files,
-    /// because the manifest may be an older copy.
+    /// <param name="logStart">
+    /// The entry before the log. The archive keeps its unlisted files until it is complete up to there, because the manifest may be
+    /// an older copy, and no other node may have their messages.
     /// </param>
     /// <exception cref="StorageException">The manifest is corrupt or missing, or the disk failed.</exception>
-    public static ArchiveStore Open(IDisk disk, SpaceLedger? space = null, LogIndex? onlyCopyThrough = null)
+    public static ArchiveStore Open(IDisk disk, SpaceLedger? space = null, LogIndex logStart = default)
     {
         disk.CreateFolder(StorageLayout.ArchiveFolder);
         string[] found = [.. disk.List(StorageLayout.ArchiveFolder).Select(name => $"{StorageLayout.ArchiveFolder}/{name}")];
@@ -78,19 +82,24 @@ internal sealed class ArchiveStore : IDisposable
         // The process may have been killed between renaming the manifest and syncing the folder.
         disk.SyncFolder(StorageLayout.ArchiveFolder);
         ArchiveManifest manifest = ArchiveManifest.Read(disk);
-        string[] listed = [.. manifest.Files.Select(file => file.Path)];
-        if (onlyCopyThrough is { } through && (manifest.Through < through || listed.Except(dataFiles).Any()))
+        var store = new ArchiveStore(disk, manifest, space) { _logStart = logStart };
+        foreach (string path in dataFiles.Except(manifest.Files.Select(file => file.Path)))
         {
-            ulong lastId = dataFiles.Concat(listed).Select(ListedFile.IdOf).DefaultIfEmpty().Max();
-            return new ArchiveStore(disk, manifest, space) { _lastId = lastId };
+            if (store.IsComplete)
+            {
+                disk.Delete(path);
+                continue;
+            }
+
+            var file = new ListedFile(ListedFile.IdOf(path), LogIndex.Zero, LogIndex.Zero, 0);
+            if (file.Path == path)
+            {
+                store._unlisted.Add(ArchiveFile.Lost(disk, file, "the file is not listed"));
+                store._lastId = Math.Max(store._lastId, file.Id);
+            }
         }
 
-        foreach (string path in dataFiles.Except(listed))
-        {
-            disk.Delete(path);
-        }
-
-        return new ArchiveStore(disk, manifest, space);
+        return store;
     }
 
     /// <summary>Starts a file for the entries after one entry, up to and including another.</summary>
@@ -159,7 +168,10 @@ internal sealed class ArchiveStore : IDisposable
     /// <summary>Marks the files that were deleted for repair. For any thread.</summary>
     public void FindMissing()
     {
-        foreach (ArchiveFile file in _view.Files.Where(file => !_disk.Exists(file.Listed.Path)))
+        // One listing is cheaper than an operation for each file.
+        HashSet<string> found = _disk.Exists(ArchiveManifest.Path) ? [.. _disk.List(StorageLayout.ArchiveFolder)] : [];
+        foreach (ArchiveFile file in _view.Files
+            .Where(file => !found.Contains(Path.GetFileName(file.Listed.Path)) && !_disk.Exists(file.Listed.Path)))
         {
             file.MarkMissing();
         }
@@ -272,6 +284,11 @@ internal sealed class ArchiveStore : IDisposable
         {
             _replaced.AddRange(_view.Files.Except(next.Files));
             _view = next;
+            if (_unlisted.Count > 0 && IsComplete)
+            {
+                _replaced.AddRange(_unlisted);
+                _unlisted.Clear();
+            }
         }
 
         DeleteReplaced();

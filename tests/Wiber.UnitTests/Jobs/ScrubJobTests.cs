@@ -12,7 +12,7 @@ namespace Wiber.UnitTests.Jobs;
 /// <summary>Another program changes the files of an open log.</summary>
 public sealed class ScrubJobTests : IDisposable
 {
-    private readonly PhysicalDisk _disk = new(Directory.CreateTempSubdirectory("wiber-scrub-").FullName);
+    private readonly OwnedDisk _disk = OwnedDisk.Claim(new PhysicalDisk(Directory.CreateTempSubdirectory("wiber-scrub-").FullName), 1);
     private readonly LogBuilder _entries = new();
     private readonly LogStore _log;
     private readonly ArchiveStore _archive;
@@ -33,14 +33,15 @@ public sealed class ScrubJobTests : IDisposable
     {
         _archive.Dispose();
         _log.Dispose();
+        _disk.Dispose();
         Directory.Delete(_disk.Root, recursive: true);
     }
 
     [UnixFact("Windows locks open files")]
     public void Deleted_and_replaced_files_are_rewritten_and_receive_the_later_writes()
     {
-        Dictionary<string, byte[]> files =
-            Directory.GetFiles(_disk.Root, "*", SearchOption.AllDirectories).ToDictionary(path => path, File.ReadAllBytes);
+        Dictionary<string, byte[]> files = Directory.GetFiles(_disk.Root, "*", SearchOption.AllDirectories)
+            .Where(path => !path.EndsWith(StorageLayout.Owner, StringComparison.Ordinal)).ToDictionary(path => path, File.ReadAllBytes);
         foreach (bool replaces in (bool[])[false, true])
         {
             foreach (string path in files.Keys)

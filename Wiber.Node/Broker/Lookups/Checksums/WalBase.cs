@@ -14,6 +14,10 @@ internal static class WalBase
 
     public static bool HasWal(string path) => new FileInfo(path + "-wal") is { Exists: true, Length: > 0 };
 
+    /// <summary>SQLite otherwise checkpoints the write-ahead log when the last connection closes, and deletes it by name.</summary>
+    public static void KeepOnClose(SqliteConnection connection) =>
+        SqliteException.ThrowExceptionForRC(raw.sqlite3_db_config(connection.Handle, NoCheckpointOnClose, 1, out _), connection.Handle);
+
     /// <summary>Call it only when the database file contains every transaction.</summary>
     public static void Record(SqliteConnection connection)
     {
@@ -58,7 +62,7 @@ internal static class WalBase
             : null;
         if (problem is not null)
         {
-            SqliteException.ThrowExceptionForRC(raw.sqlite3_db_config(both.Handle, NoCheckpointOnClose, 1, out _), both.Handle);
+            KeepOnClose(both);
         }
 
         return problem;

@@ -7,6 +7,7 @@ using Wiber.Node.Api;
 using Wiber.Node.Host;
 using Wiber.Node.Jobs;
 using Wiber.Node.Peers;
+using Wiber.Node.Storage;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Api.OpenApi;
@@ -24,6 +25,7 @@ public class SingleNode : IAsyncLifetime
     private NodeServer? _server;
     private OpenApiDocument? _document;
     private Exception? _failure;
+    private OwnedDisk? _disk;
 
     /// <summary>Asks the node; leaves redirections and errors as they are.</summary>
     public HttpClient Http { get; } = new(new SocketsHttpHandler { AllowAutoRedirect = false });
@@ -124,6 +126,7 @@ public class SingleNode : IAsyncLifetime
         Directory.CreateDirectory(node.DataDirectory);
         NullLoggerFactory loggers = NullLoggerFactory.Instance;
         _security = NodeSecurity.Load(cluster, node, NullLogger.Instance);
+        _disk = OwnedDisk.Claim(new PhysicalDisk(node.DataDirectory), token: 1);
         _services = NodeServices.Open(
             cluster,
             node,
@@ -133,6 +136,7 @@ public class SingleNode : IAsyncLifetime
                 Security = cluster.Security,
                 Log = new LogOptions { ReserveBytes = ReserveBytes },
             }),
+            _disk,
             _security,
             new ShiftedClockSource(new SystemClockSource(), new ClockShift(ClockOffsetMs, DriftPpm: 0)),
             rebuildAllowedAtMs: 0,
@@ -160,6 +164,7 @@ public class SingleNode : IAsyncLifetime
             await _services.DisposeAsync();
         }
 
+        _disk?.Dispose();
         if (_security is not null)
         {
             await _security.DisposeAsync();

@@ -142,11 +142,17 @@ public sealed class ArchiveRepairTests
     [Fact]
     public void An_older_manifest_does_not_delete_the_only_copy_of_a_file()
     {
+        string path = FirstFile.Path;
         ArchiveManifest.Empty.Save(_node.Disk);
 
-        ArchiveStore.Open(_node.Disk, onlyCopyThrough: _node.Log.PreviousIndex).Dispose();
+        _node.Restart();
+        _node.Settle();
+        Assert.True(_node.Disk.Exists(path));
 
-        Assert.True(_node.Disk.Exists(FirstFile.Path));
+        _node.Peers.Add(_peer);
+        _node.Settle();
+        Assert.False(_node.Disk.Exists(path));
+        Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
     }
 
     [Fact]

@@ -76,7 +76,7 @@ internal sealed class ArchivingNode
         SpaceLedger? space = CapacityBytes is { } capacity
             ? new SpaceLedger(() => new Volume(capacity - Disk.UsedBytes, capacity), () => ReserveBytes, Disk) { BallastBytes = 32 * 1024 }
             : null;
-        Archive = ArchiveStore.Open(Disk, space);
+        Archive = ArchiveStore.Open(Disk, space, Log.PreviousIndex);
         Broker = new MessageBroker(Store, new StoreLogReader(Log, Archive));
         Checkpoint = new StateCheckpoint(Disk);
         Checkpoint.TryRestore(Broker, Log);

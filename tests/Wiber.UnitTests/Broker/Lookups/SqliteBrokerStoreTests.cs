@@ -174,13 +174,19 @@ public sealed class SqliteBrokerStoreTests : IDisposable
         abandoned.Dispose();
     }
 
-    [Fact]
-    public void A_file_of_another_node_is_made_anew() =>
-        AssertRebuilt(() => SqliteBrokerStore.Open(DatabasePath, new("wiber", "n2"), EndOfLog, NullLogger.Instance));
+    [Theory]
+    [InlineData("wiber", "n2")]
+    [InlineData("other", "n1")]
+    public void A_file_of_another_node_or_cluster_is_rejected_and_kept(string cluster, string node)
+    {
+        Fill();
+        byte[] content = File.ReadAllBytes(DatabasePath);
 
-    [Fact]
-    public void A_file_of_another_cluster_is_made_anew() =>
-        AssertRebuilt(() => SqliteBrokerStore.Open(DatabasePath, new("other", "n1"), EndOfLog, NullLogger.Instance));
+        Assert.Throws<Wiber.Node.Storage.ForeignFolderException>(
+            () => SqliteBrokerStore.Open(DatabasePath, new(cluster, node), EndOfLog, NullLogger.Instance));
+
+        Assert.Equal(content, File.ReadAllBytes(DatabasePath));
+    }
 
     [Fact]
     public void A_log_that_ends_before_what_was_applied_is_refused()
