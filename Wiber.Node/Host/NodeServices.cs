@@ -68,7 +68,7 @@ internal sealed class NodeServices : IAsyncDisposable
         ClusterConfig cluster,
         NodeConfig node,
         LiveSettings settings,
-        PhysicalDisk disk,
+        OwnedDisk disk,
         SpaceLedger space,
         LogStore log,
         ArchiveStore archive,
@@ -117,7 +117,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Claim = () => _founder!.Claim,
         };
         PeerClient = new PeerClient(self, address, isolation, Peers.Connector, security.PeerSecret) { Claim = Peers.Claim };
-        var retirement = new Retirement(Path.Combine(node.DataDirectory, StorageLayout.Retired));
+        var retirement = new Retirement(disk);
         var output = new NodeOutput(log, _snapshots, Applier, Peers, _roles, _logger, onFatal);
         var synchronized = new SynchronizedClock(clockSource, new DriftLimit(cluster.Clock.DriftPpmMax));
         HybridClock clock = Recovery.CreateClock(log, synchronized.Read);
@@ -211,6 +211,7 @@ internal sealed class NodeServices : IAsyncDisposable
             IsDiskFull = () => room.IsFull,
             IsDataMissing = marker.IsDataMissing,
             Disk = diskWatch,
+            Folder = disk,
             Archiver = _archiving.Archiver,
             Usage = usage,
             Stall = stall,
@@ -311,6 +312,7 @@ internal sealed class NodeServices : IAsyncDisposable
         ClusterConfig cluster,
         NodeConfig node,
         LiveSettings settings,
+        OwnedDisk disk,
         NodeSecurity security,
         IClockSource clockSource,
         long rebuildAllowedAtMs,
@@ -318,7 +320,6 @@ internal sealed class NodeServices : IAsyncDisposable
         Action<Exception> onFatal,
         CancellationToken stopping)
     {
-        var disk = new PhysicalDisk(node.DataDirectory);
         var space = new SpaceLedger(() => Volume.Measure(node.DataDirectory), () => settings.Log.ReserveBytes, disk)
         {
             MeasureNeighbors = () => FindNeighbors(node, settings.Nodes).Select(Volume.Measure),
@@ -328,12 +329,13 @@ internal sealed class NodeServices : IAsyncDisposable
         SqliteBrokerStore? store = null;
         try
         {
-            archive = ArchiveStore.Open(disk, space, onlyCopyThrough: cluster.Nodes.Count == 1 ? log.PreviousIndex : null);
+            archive = ArchiveStore.Open(disk, space, log.PreviousIndex);
             store = SqliteBrokerStore.Open(
                 Path.Combine(node.DataDirectory, StorageLayout.Broker),
                 new BrokerStoreIdentity(cluster.Name, node.Id),
                 log.LastIndex,
-                loggers.CreateLogger(node.Id));
+                loggers.CreateLogger(node.Id),
+                disk.Verify);
             return new NodeServices(
                 cluster, node, settings, disk, space, log, archive, store, security, clockSource, rebuildAllowedAtMs,
                 loggers, onFatal, stopping);
