@@ -53,6 +53,7 @@ internal sealed class NodeServices : IAsyncDisposable
     private readonly ArchiveJob _archiving;
     private readonly PeerPoller _diskPoller;
     private readonly PeerPoller _digestPoller;
+    private readonly PeerPoller _founderPoller;
     private readonly SqliteBrokerStore _brokerStore;
     private readonly BrokerCheckpointer _checkpointer;
     private readonly StorageThread _storage;
@@ -116,7 +117,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Claim = () => _founder!.Claim,
         };
         PeerClient = new PeerClient(self, address, isolation, Peers.Connector, security.PeerSecret) { Claim = Peers.Claim };
-        var retirement = new Retirement(Path.Combine(node.DataDirectory, StorageLayout.Retired));
+        var retirement = new Retirement(disk);
         var output = new NodeOutput(log, _snapshots, Applier, Peers, _roles, _logger, onFatal);
         var synchronized = new SynchronizedClock(clockSource, new DriftLimit(cluster.Clock.DriftPpmMax));
         HybridClock clock = Recovery.CreateClock(log, synchronized.Read);
@@ -284,8 +285,19 @@ internal sealed class NodeServices : IAsyncDisposable
             _logger,
             schedule => admission.Quotas.IsFull(schedule.Topic) || ScheduleOwner.HasLostAccess(Context, schedule));
         _jobs.Add([deliveryJob], delaySignal);
-        _founder = new Founder(cluster, self, state.RestoredTo, Loop, Peers, PeerClient, retirement, _logger);
-        _jobs.Add([_founder], _founder.Signal);
+        _founderPoller = new PeerPoller(PeerClient, addresses, _jobs.Stopping);
+        var founderParts = new FounderParts(cluster, self, addresses, retirement)
+        {
+            Status = () => Loop.Status,
+            TryBring = Loop.TryBring,
+            Connect = Peers.Update,
+            IsConnected = Peers.IsConnected,
+            TakeFenced = Peers.TakeFenced,
+            Identify = _founderPoller.Identify,
+            Join = _founderPoller.Join,
+        };
+        _founder = new Founder(founderParts, new FoundingRule(cluster, self, isRestored: state.RestoredTo > LogIndex.Zero), _logger);
+        _jobs.Add([_founder], _founderPoller.Responded);
         _jobs.Add([Clocks], Clocks.Signal);
     }
 
@@ -366,7 +378,7 @@ internal sealed class NodeServices : IAsyncDisposable
         await Context.Stall.DisposeAsync();
         await _jobs.DisposeAsync();
         _ages.Save();
-        await _founder.DisposeAsync();
+        await _founderPoller.Completion;
         await _diskPoller.Completion;
         await _digestPoller.Completion;
         await Loop.DisposeAsync();

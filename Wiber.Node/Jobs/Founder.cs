@@ -1,5 +1,4 @@
-using System.Diagnostics;
-using System.Threading.Channels;
+using System.Collections.Concurrent;
 using Wiber.Client.Configuration;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -8,57 +7,29 @@ using Wiber.Node.Replica;
 namespace Wiber.Node.Jobs;
 
 /// <summary>
-/// Finds a node its place while it has none: asks the others who they are, and founds the cluster, asks to be taken in again, or
-/// waits, as <see cref="FoundingRule"/> says. A member that hears of no leader for long asks too: it may have been removed while
-/// it was away, and nobody else tells it.
+/// Polls the other nodes while this one is not a member, and then bootstraps, rejoins, retires or waits, as
+/// <see cref="FoundingRule"/> decides. A member without a leader polls too, because it may have been removed while it was down.
 /// </summary>
-internal sealed class Founder : IJob, IAsyncDisposable
+internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger logger) : IJob
 {
     private const int PollMsMin = 10;
     private const int PollMsMax = 1_000;
     private const int SettledPollMs = 500;
     private const int LeaderlessMsMax = 5_000;
+    private const int ConnectTimeoutMs = 1_000;
+    private const int ConnectPollMs = 5;
 
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan ConnectPoll = TimeSpan.FromMilliseconds(5);
+    private readonly NodeId _self = parts.Self;
+    private readonly ConcurrentQueue<(string Name, PeerIdentity? Identity)> _identities = new();
+    private readonly ConcurrentQueue<JoinResult> _joinResults = new();
 
-    private readonly CancellationTokenSource _stop = new();
-    private readonly ClusterConfig _cluster;
-    private readonly NodeId _self;
-    private readonly FoundingRule _rule;
-    private readonly ReplicaLoop _loop;
-    private readonly PeerNetwork _network;
-    private readonly PeerClient _peers;
-    private readonly Retirement _retirement;
-    private readonly ILogger _logger;
-    private readonly JobRequests _attempt = new();
-
+    // Continues the current attempt, given the time. Null between attempts.
+    private Action<long>? _step;
+    private long _attemptedMs;
+    private int _backoffMs;
     private string? _lastLine;
-    private bool _hasChanged;
     private volatile bool _isNameTaken;
     private long? _leaderSeenMs;
-
-    public Founder(
-        ClusterConfig cluster,
-        NodeId self,
-        LogIndex restoredTo,
-        ReplicaLoop loop,
-        PeerNetwork network,
-        PeerClient peers,
-        Retirement retirement,
-        ILogger logger)
-    {
-        _cluster = cluster;
-        _self = self;
-        _rule = new FoundingRule(cluster, self, isRestored: restoredTo > LogIndex.Zero);
-        _loop = loop;
-        _network = network;
-        _peers = peers;
-        _retirement = retirement;
-        _logger = logger;
-    }
-
-    public JobSignal Signal { get; } = new();
 
     public string Name => "bootstrap";
 
@@ -69,59 +40,45 @@ internal sealed class Founder : IJob, IAsyncDisposable
     {
         get
         {
-            ReplicaStatus status = _loop.Status;
+            ReplicaStatus status = parts.Status();
+            string cluster = parts.Cluster.Name;
             return _isNameTaken
-                ? new MembershipClaim(_cluster.Name, _self, status.MembershipIndex, WasAdmitted: true)
-                : MembershipClaim.Of(_cluster.Name, _self, new(status.MembershipIndex, status.Membership), status.IsMembershipCommitted);
+                ? new MembershipClaim(cluster, _self, status.MembershipIndex, WasAdmitted: true)
+                : MembershipClaim.Of(cluster, _self, new(status.MembershipIndex, status.Membership), status.IsMembershipCommitted);
         }
     }
 
     /// <summary>A leader stays connected only to members, so this outweighs the word of any other node.</summary>
-    private bool HasLeader => _loop.Status.Leader is { } leader && (leader == _self || _network.IsConnected(leader));
+    private bool HasLeader => parts.Status().Leader is { } leader && (leader == _self || parts.IsConnected(leader));
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         UpdateRetirement();
-        StartAttemptIfDue(nowMs);
+        if (_step is null && nowMs >= _attemptedMs + _backoffMs)
+        {
+            StartAttempt(nowMs);
+        }
+
+        // A response starts the next round early.
+        IntervalMs = SettledPollMs;
+        _step?.Invoke(nowMs);
+        if (_step is null)
+        {
+            IntervalMs = (int)Math.Max(PollMsMin, _attemptedMs + _backoffMs - nowMs);
+        }
 
         // Last, so that a marker file that cannot be written does not keep the node from rejoining.
-        _retirement.Store();
+        parts.Retirement.Store();
         return [];
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        await _stop.CancelAsync();
-        await _attempt.DrainAsync();
-        _stop.Dispose();
-    }
-
-    private void StartAttemptIfDue(long nowMs)
-    {
-        // The interval backs off until the decision changes.
-        bool hasChanged = Interlocked.Exchange(ref _hasChanged, false);
-        IntervalMs = hasChanged ? PollMsMin : Math.Clamp(IntervalMs * 3 / 2, PollMsMin, PollMsMax);
-        if (hasChanged || !_attempt.IsIdle())
-        {
-            return;
-        }
-
-        if (HasPlace(nowMs))
-        {
-            IntervalMs = SettledPollMs;
-            return;
-        }
-
-        _attempt.Start(AttemptAsync());
     }
 
     private void UpdateRetirement()
     {
-        bool isFenced = _network.TakeFenced();
+        bool isFenced = parts.TakeFenced();
         if (HasLeader)
         {
             _isNameTaken = false;
-            _retirement.End();
+            parts.Retirement.End();
         }
         else if (isFenced)
         {
@@ -131,63 +88,54 @@ internal sealed class Founder : IJob, IAsyncDisposable
 
     private void Retire()
     {
-        if (!HasLeader && !_retirement.IsRetired)
+        if (!HasLeader && !parts.Retirement.IsRetired)
         {
-            _retirement.Begin();
-            _logger.LogWarning("[{Node}] RETIRED: {Verdict}, and no longer serves clients", _self, HealthVerdict.Retired.Describe());
+            parts.Retirement.Begin();
+            logger.LogWarning("[{Node}] RETIRED: {Verdict}, and no longer serves clients", _self, HealthVerdict.Retired.Describe());
         }
     }
 
-    private async Task AttemptAsync()
+    private void StartAttempt(long nowMs)
     {
-        try
+        _attemptedMs = nowMs;
+        _leaderSeenMs = HasLeader ? nowMs : _leaderSeenMs ?? nowMs;
+        Membership membership = parts.Status().Membership;
+        if (!parts.Retirement.IsRetired && membership.Find(_self) is not null && nowMs - _leaderSeenMs < LeaderlessMsMax)
         {
-            await ActAsync(await AskAllAsync());
-        }
-        catch (ChannelClosedException)
-        {
-            // The node is stopping.
-        }
-    }
-
-    /// <summary>A member of a group that has had a leader not long ago.</summary>
-    private bool HasPlace(long nowMs)
-    {
-        ReplicaStatus status = _loop.Status;
-        if (HasLeader || _leaderSeenMs is null)
-        {
-            _leaderSeenMs = nowMs;
+            _backoffMs = SettledPollMs;
+            return;
         }
 
-        return !_retirement.IsRetired && status.Membership.Find(_self) is not null && nowMs - _leaderSeenMs < LeaderlessMsMax;
-    }
-
-    private async Task<Dictionary<string, PeerIdentity>> AskAllAsync()
-    {
-        IEnumerable<NodeConfig> others = _cluster.Nodes.Where(each => each.Id != _self.Value);
-        (string Id, PeerIdentity? Answer)[] answers = await Task.WhenAll(others.Select(AskAsync));
-        return answers.Where(pair => pair.Answer is not null).ToDictionary(pair => pair.Id, pair => pair.Answer!);
-    }
-
-    private async Task<(string Id, PeerIdentity? Answer)> AskAsync(NodeConfig node)
-    {
-        try
+        // The nodes of cluster.toml may all have been removed since this node started.
+        (string Name, Uri Address)[] peers =
+        [
+            .. membership.Members.Select(member => (Name: member.Id.Value, Address: parts.Addresses.PeerUri(member)))
+                .UnionBy(parts.Cluster.Nodes.Select(node => (Name: node.Id, Address: node.PeerUri)), peer => peer.Name)
+                .Where(peer => peer.Name != _self.Value),
+        ];
+        _backoffMs = Math.Clamp(_backoffMs * 3 / 2, PollMsMin, PollMsMax);
+        _step = atMs => AwaitIdentities(peers.Length, atMs);
+        foreach ((string name, Uri address) in peers)
         {
-            return (node.Id, await _peers.GetIdentityAsync(node.PeerUri, _stop.Token));
-        }
-        catch (PeerAnswerException)
-        {
-            // Who does not answer is waited for; the decision says so.
-            return (node.Id, null);
+            parts.Identify(address, identity => _identities.Enqueue((name, identity)));
         }
     }
 
-    private async Task ActAsync(Dictionary<string, PeerIdentity> answers)
+    private void AwaitIdentities(int count, long nowMs)
     {
-        ReplicaStatus status = _loop.Status;
-        FoundingStep step = _rule.Decide(
-            new PlacedMembership(status.MembershipIndex, status.Membership), answers, status.IsMembershipCommitted);
-        switch (step)
+        if (_identities.Count < count)
+        {
+            return;
+        }
+
+        // Sorted, so that the decision does not depend on the order of the responses.
+        Dictionary<string, PeerIdentity> identities = _identities.Where(each => each.Identity is not null)
+            .OrderBy(each => each.Name, StringComparer.Ordinal)
+            .ToDictionary(each => each.Name, each => each.Identity!);
+        _identities.Clear();
+        _step = null;
+        ReplicaStatus status = parts.Status();
+        switch (rule.Decide(new PlacedMembership(status.MembershipIndex, status.Membership), identities, status.IsMembershipCommitted))
         {
             case FoundingStep.Wait wait:
                 Log(wait.Reason);
@@ -197,63 +145,87 @@ internal sealed class Founder : IJob, IAsyncDisposable
                 Log(retire.Reason);
                 break;
             case FoundingStep.Found found:
-                await FoundAsync(found.Membership);
+                Log($"{_self} bootstraps cluster {parts.Cluster.Name} with {found.Membership}");
+                parts.Connect(found.Membership);
+                _step = atMs => AwaitConnections(found.Membership, isOverdue: atMs - nowMs >= ConnectTimeoutMs);
+                _step(nowMs);
                 break;
             case FoundingStep.Join join when !_isNameTaken:
-                await JoinAsync(join.Leader);
+                _step = _ => AwaitJoin();
+                parts.Join(join.Leader, new JoinRequest(parts.Cluster.Name, _self.Value, DiskText.Of(_self.Disk)), _joinResults.Enqueue);
                 break;
         }
     }
 
-    /// <summary>
-    /// The first election is over in an instant if the questions and answers find their way at once, so the connections come
-    /// first.
-    /// </summary>
-    private async Task FoundAsync(Membership membership)
+    /// <summary>Without connections, the first vote requests would be lost, and the election would have to be repeated.</summary>
+    private void AwaitConnections(Membership membership, bool isOverdue)
     {
-        Log($"{_self} bootstraps cluster {_cluster.Name} with {membership}");
-        _network.Update(membership);
-        long start = Stopwatch.GetTimestamp();
-        while (Stopwatch.GetElapsedTime(start) < ConnectPatience
-            && !membership.Voters.All(id => id == _self || _network.IsConnected(id)))
+        IntervalMs = ConnectPollMs;
+        if ((isOverdue || membership.Voters.All(id => id == _self || parts.IsConnected(id)))
+            && parts.TryBring(new ReplicaEvent.Founded(membership)))
         {
-            await Task.Delay(ConnectPoll, _stop.Token);
+            _step = null;
         }
-
-        await _loop.BringAsync(new ReplicaEvent.Founded(membership), _stop.Token);
     }
 
-    private async Task JoinAsync(Uri leader)
+    private void AwaitJoin()
     {
-        try
+        if (!_joinResults.TryDequeue(out JoinResult result))
         {
-            var request = new JoinRequest(_cluster.Name, _self.Value, DiskText.Of(_self.Disk));
-            if (await _peers.TryJoinAsync(leader, request, _stop.Token))
-            {
-                Log($"{_self} lost its data and is rejoining the cluster");
-                return;
-            }
+            return;
+        }
 
+        _step = null;
+        if (result.IsNameTaken)
+        {
             // A retry would evict the member during its next restart.
             _isNameTaken = true;
             Retire();
             Log($"another node is the member {_self}; to replace it, stop it, and restart this node with an empty data folder");
+            return;
         }
-        catch (PeerAnswerException exception)
-        {
-            Log($"{_self} lost its data and cannot rejoin the cluster yet: {exception.Message}");
-        }
+
+        Log(result.Failure is null
+            ? $"{_self} lost its data and is rejoining the cluster"
+            : $"{_self} lost its data and cannot rejoin the cluster yet: {result.Failure}");
     }
 
-    /// <summary>One line for each change, not for each try.</summary>
+    /// <summary>Logs a decision that has changed, and resets the backoff.</summary>
     private void Log(string line)
     {
         if (line != _lastLine)
         {
             _lastLine = line;
-            _hasChanged = true;
-            Signal.Set();
-            _logger.LogInformation("[{Node}] {Line}", _self, line);
+            _backoffMs = PollMsMin;
+            logger.LogInformation("[{Node}] {Line}", _self, line);
         }
     }
 }
+
+/// <summary>The dependencies of <see cref="Founder"/>. Each request's callback runs once, on any thread, and a round must follow.</summary>
+internal sealed record FounderParts(ClusterConfig Cluster, NodeId Self, NodeAddresses Addresses, Retirement Retirement)
+{
+    public required Func<ReplicaStatus> Status { get; init; }
+
+    /// <inheritdoc cref="ReplicaLoop.TryBring"/>
+    public required Func<ReplicaEvent, bool> TryBring { get; init; }
+
+    /// <inheritdoc cref="PeerNetwork.Update"/>
+    public required Action<Membership> Connect { get; init; }
+
+    public required Func<NodeId, bool> IsConnected { get; init; }
+
+    /// <inheritdoc cref="PeerNetwork.TakeFenced"/>
+    public required Func<bool> TakeFenced { get; init; }
+
+    /// <summary>Requests the identity of the node at an address. The result is null if the request fails.</summary>
+    public required Action<Uri, Action<PeerIdentity?>> Identify { get; init; }
+
+    /// <summary>Asks the leader at an address to replace this member's disk.</summary>
+    public required Action<Uri, JoinRequest, Action<JoinResult>> Join { get; init; }
+}
+
+/// <summary>The result of a request to rejoin.</summary>
+/// <param name="IsNameTaken">Whether the leader rejected it because another node is the member.</param>
+/// <param name="Failure">An error after which the request can be retried.</param>
+internal readonly record struct JoinResult(bool IsNameTaken = false, string? Failure = null);

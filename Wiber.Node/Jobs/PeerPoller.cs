@@ -21,13 +21,22 @@ internal sealed class PeerPoller(PeerClient client, NodeAddresses addresses, Can
     public void Poll(Member member, PeerDigestsRequest request, Action<PeerDigests?> onEnd) =>
         Track(PollAsync(() => client.GetDigestsAsync(addresses.PeerUri(member), member.Id, request, stopping), onEnd));
 
+    /// <inheritdoc cref="FounderParts.Identify"/>
+    public void Identify(Uri peer, Action<PeerIdentity?> onEnd) => Track(PollAsync(() => client.GetIdentityAsync(peer, stopping), onEnd));
+
+    /// <inheritdoc cref="FounderParts.Join"/>
+    public void Join(Uri leader, JoinRequest request, Action<JoinResult> onEnd) => Track(PollAsync(
+        async () => new JoinResult(IsNameTaken: !await client.TryJoinAsync(leader, request, stopping)),
+        onEnd,
+        failure => new JoinResult(Failure: failure)));
+
     private void Track(Task poll)
     {
         _polls.RemoveAll(each => each.IsCompleted);
         _polls.Add(poll);
     }
 
-    private async Task PollAsync<T>(Func<Task<T>> send, Action<T?> onEnd)
+    private async Task PollAsync<T>(Func<Task<T>> send, Action<T?> onEnd, Func<string, T>? fromFailure = null)
     {
         T? response = default;
         try
@@ -37,6 +46,7 @@ internal sealed class PeerPoller(PeerClient client, NodeAddresses addresses, Can
         catch (Exception exception) when (exception is PeerAnswerException || stopping.IsCancellationRequested)
         {
             // The job polls again.
+            response = fromFailure is null ? default : fromFailure(exception.Message);
         }
         finally
         {

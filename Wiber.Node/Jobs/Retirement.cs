@@ -1,3 +1,5 @@
+using Wiber.Node.Storage;
+
 namespace Wiber.Node.Jobs;
 
 /// <summary>
@@ -6,17 +8,17 @@ namespace Wiber.Node.Jobs;
 /// </summary>
 internal sealed class Retirement
 {
-    private readonly string _markerPath;
+    private readonly IDisk _disk;
 
     // Never disposed: sessions may still hold the token, and a source without a timer owns no resources.
     private volatile CancellationTokenSource _retired = new();
     private bool _isStored;
 
-    /// <param name="markerPath">An empty file that keeps the verdict across restarts, when no member may be reachable.</param>
-    public Retirement(string markerPath)
+    /// <param name="disk">The data folder. An empty file in it keeps the verdict across restarts, when no member may be reachable.</param>
+    public Retirement(IDisk disk)
     {
-        _markerPath = markerPath;
-        _isStored = File.Exists(markerPath);
+        _disk = disk;
+        _isStored = disk.Exists(StorageLayout.Retired);
         if (_isStored)
         {
             Begin();
@@ -44,12 +46,12 @@ internal sealed class Retirement
         bool isRetired = IsRetired;
         if (isRetired && !_isStored)
         {
-            using FileStream marker = File.Create(_markerPath);
-            marker.Flush(flushToDisk: true);
+            _disk.Create(StorageLayout.Retired, 0).Dispose();
+            _disk.SyncFolder("");
         }
-        else if (!isRetired && _isStored)
+        else if (!isRetired && _isStored && _disk.Exists(StorageLayout.Retired))
         {
-            File.Delete(_markerPath);
+            _disk.Delete(StorageLayout.Retired);
         }
 
         _isStored = isRetired;

@@ -10,15 +10,17 @@ internal sealed class IdentityEndpoint(
     ClusterConfig cluster, NodeId self, NodeAddresses addresses, ReplicaLoop loop, PeerNetwork peers, LogIndex restoredTo)
 {
     public Task HandleAsync(HttpContext context) => context.Response.WriteAsJsonAsync(
-        Describe(), PeerJsonContext.Default.PeerIdentity, cancellationToken: context.RequestAborted);
+        Describe(cluster, self, addresses, loop.Status, peers.Members, restoredTo),
+        PeerJsonContext.Default.PeerIdentity,
+        cancellationToken: context.RequestAborted);
 
-    private PeerIdentity Describe()
+    /// <summary>
+    /// Takes the members from the network, because the status can lag: a node that reports none must not have responded as a member.
+    /// </summary>
+    public static PeerIdentity Describe(
+        ClusterConfig cluster, NodeId self, NodeAddresses addresses, ReplicaStatus status, Membership members, LogIndex restoredTo)
     {
-        ReplicaStatus status = loop.Status;
-
-        // Not those of the status, which is a moment old: a node that says it knows none must not have answered anyone as a
-        // member.
-        Membership members = peers.Members;
+        Uri? leaderUrl = status.Leader is { } id && status.Membership.Find(id) is { } leader ? addresses.PeerUri(leader) : null;
         return new PeerIdentity
         {
             Cluster = cluster.Name,
@@ -30,12 +32,9 @@ internal sealed class IdentityEndpoint(
             IsRestored = restoredTo > LogIndex.Zero && members.IsUnknown,
             Members = [.. members.Members.Select(member => MemberDocument.Of(member, addresses))],
             IsLeader = status.Role == Role.Leader,
-            LeaderPeerUrl = LeaderPeerUrl(status),
+            LeaderPeerUrl = leaderUrl,
         };
     }
-
-    private Uri? LeaderPeerUrl(ReplicaStatus status) =>
-        status.Leader is { } id && status.Membership.Find(id) is { } leader ? addresses.PeerUri(leader) : null;
 }
 
 /// <summary>A member as the API shows it.</summary>

@@ -6,13 +6,15 @@ namespace Wiber.Node.Peers;
 internal sealed class PeerFence(
     NodeAddresses addresses, ulong ownDisk, ReplicaLoop loop, PeerNetwork network, IdentityEndpoint identity, RetiredPeers retired)
 {
+    /// <summary>The status can lag behind the network's members, which already include a node that was just added again.</summary>
+    public static bool Rejects(MembershipClaim claim, ReplicaStatus status, Membership members) =>
+        claim.IsRefutedBy(status) && members.Find(claim.Id) is null;
+
     public Task HandleAsync(HttpContext context, RequestDelegate next)
     {
         HttpRequest request = context.Request;
-
-        // The status can lag behind the network's membership, which already has a node that was just added again.
         if (MembershipClaim.Read(request.Headers) is not { } claim || claim.Cluster != addresses.Cluster
-            || !claim.IsRefutedBy(loop.Status) || network.Members.Find(claim.Id) is not null || IsStreamToOtherDisk(request))
+            || !Rejects(claim, loop.Status, network.Members) || IsStreamToOtherDisk(request))
         {
             return next(context);
         }

@@ -7,7 +7,7 @@ namespace Wiber.Simulation.Cluster;
 internal sealed partial class SimulatedNode
 {
     public bool IsHealthy => _replica!.Status is { KnowsCommitIndex: true } status
-        && status.JudgeHealth(Id, AppliedIndex, lacksArchive: false) == HealthVerdict.Ok;
+        && status.JudgeHealth(Id, AppliedIndex, _archiver!.Status.LacksRange) == HealthVerdict.Ok;
 
     public int HandoverOffers { get; private set; }
 
@@ -17,6 +17,7 @@ internal sealed partial class SimulatedNode
         IsDiskFull = () => IsWaitingForSpace
             || _brokerStore.IsFull
             || (_world.Mutant == Mutant.LeaderIgnoresOtherDisks && _world.Events.NowUs < _hungUntilUs),
+        IsRetired = () => IsRetired,
         IsDiverged = () => _world.Mutant != Mutant.DivergedLeaderStays && Digests.IsDiverged,
         IsDisputed = () => Digests.IsDisputed,
         OnHandover = (target, reason) =>

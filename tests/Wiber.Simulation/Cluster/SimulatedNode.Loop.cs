@@ -21,9 +21,6 @@ internal sealed partial class SimulatedNode
     /// <summary>The membership as of the last tick, as others are told of it.</summary>
     public Membership Membership { get; private set; } = Membership.Unknown;
 
-    /// <summary>Where that membership is in the log.</summary>
-    public LogIndex MembershipIndex { get; private set; }
-
     /// <summary>The leader as of the last tick.</summary>
     public NodeId? Leader { get; private set; }
 
@@ -107,7 +104,7 @@ internal sealed partial class SimulatedNode
                 next.Deliver(_replica!);
                 _timerWatch!.Ticked();
                 _quorumWatch!.Ticked();
-                (Membership, MembershipIndex, Leader) = (_core!.Membership, _core.MembershipIndex, _core.Leader);
+                (Membership, Leader, _tickStatus) = (_core!.Membership, _core.Leader, ReadStatus());
                 break;
             case ReplicaEvent.Received received:
                 Receive(received);

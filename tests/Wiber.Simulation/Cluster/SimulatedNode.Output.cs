@@ -48,6 +48,7 @@ internal sealed partial class SimulatedNode : IReplicaOutput
 
     void IReplicaOutput.MembersChanged(Membership membership)
     {
+        _networkMembers = membership;
         _world.Trace.Line(Name, $"members: {membership}");
         _world.Trace.Mix((ulong)membership.Members.Count);
     }

@@ -6,6 +6,7 @@ using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Clock;
 using Wiber.Node.Host;
+using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
@@ -86,9 +87,6 @@ internal sealed partial class SimulatedNode
     /// <summary>The cluster.toml that the process read when it started.</summary>
     public ClusterConfig? Config { get; private set; }
 
-    /// <summary>Called when the process is up.</summary>
-    public Action Started { get; set; } = () => { };
-
     /// <summary>Some nodes have a file system that reserves no space. Background work sometimes finds a file locked.</summary>
     private SimulatedDisk NewDisk() => new()
     {
@@ -129,7 +127,7 @@ internal sealed partial class SimulatedNode
         _disk.PowerLossAt = null;
         Config = config;
         TakeCopy();
-        Started();
+        StartFounder();
         return true;
     }
 
@@ -258,6 +256,7 @@ internal sealed partial class SimulatedNode
         _checker.Restored(Id, _broker);
         CheckDigest();
         OpenDigests();
+        _retirement = new Retirement(_disk);
         Check.That(
             _broker.AppliedIndex >= _store.PreviousIndex || Record.AwaitsState,
             $"{Name}: its log begins behind {_store.PreviousIndex}, but its broker's state is that of {_broker.AppliedIndex}");

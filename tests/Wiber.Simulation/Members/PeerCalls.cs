@@ -1,4 +1,3 @@
-using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Cluster;
 using Wiber.Simulation.Network;
@@ -9,22 +8,6 @@ namespace Wiber.Simulation.Members;
 internal sealed class PeerCalls(World world, SimulatedNetwork network, IReadOnlyList<SimulatedNode> nodes)
 {
     private const int TravelUsMax = 20_000;
-
-    /// <summary>Who a node is and what it knows, as its identity endpoint tells.</summary>
-    public static PeerIdentity Identify(SimulatedNode node)
-    {
-        var addresses = new Wiber.Node.Peers.NodeAddresses(node.Config!);
-        return new PeerIdentity
-        {
-            Cluster = NodeProfile.ClusterName,
-            Node = node.Name,
-            Disk = DiskText.Of(node.Id.Disk),
-            Configured = [.. node.Config!.Nodes.Select(each => each.Id)],
-            MembershipIndex = node.MembershipIndex.Value,
-            Members = [.. node.Membership.Members.Select(member => MemberDocument.Of(member, addresses))],
-            LeaderPeerUrl = node.Leader is { } id && node.Membership.Find(id) is { } leader ? addresses.PeerUri(leader) : null,
-        };
-    }
 
     /// <summary>Has a node answer a question of another one, both at the time when it reaches them.</summary>
     public void Ask<T>(SimulatedNode from, int to, Func<SimulatedNode, T> answer, Action<T> onAnswer)

@@ -242,6 +242,12 @@ public enum Mutant
     /// <summary>A run of a schedule plans the occurrence after the next.</summary>
     ScheduleSkipsOccurrence,
 
+    /// <summary>Members neither fence a removed node nor report that its removal is committed.</summary>
+    RemovalNotReported,
+
+    /// <summary>A retired node ignores its leader after it was added again.</summary>
+    RetirementNeverEnds,
+
     /// <summary>Checkpoints omit owners and quotas.</summary>
     OwnersNotStored,
 

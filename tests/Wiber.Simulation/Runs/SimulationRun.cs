@@ -96,7 +96,7 @@ public sealed class SimulationRun
         for (int number = 0; number < machines; number++)
         {
             var node = new SimulatedNode(_world, _checker, new NodeProfile(number, random, raft, retention), _network);
-            node.Started = new SimulatedFounder(_world, node, calls).Start;
+            node.Calls = calls;
             node.Connect = peer => calls.Connect(node, peer);
             node.IsConnected = peer => calls.IsConnected(node, peer);
             node.CapacityBytes = load.FillsDisks ? random.Next(2, 5) * 100_000 : null;
@@ -221,6 +221,12 @@ public sealed class SimulationRun
                 && _scheduler is not { IsIdle: false }
                 && (members = FindMembersAtRest()) is not null,
             "all members at rest");
+
+        WaitFor(
+            () => (members = FindMembersAtRest()) is not null
+                && _nodes.Except(members).All(node => node.IsUp && (node.IsRetired || !node.CanLearnRemovalFrom(members))),
+            "every former member retires");
+        _world.Tally.Add("former members retired", _nodes.Count(node => node.IsRetired));
 
         // An election hides a leader that ignores a revert, so the last revert comes when no fault causes one.
         if (_faults.RevertFollower(members!))
@@ -386,6 +392,7 @@ public sealed class SimulationRun
         ? $"{node.Name} {node.Core.Role} term {node.Core.CurrentTerm} log {node.Core.PreviousIndex} to {node.Core.LastIndex}, "
             + $"commit {node.Core.CommitIndex} applied {node.AppliedIndex}, members {node.Core.Membership}"
             + $", {CountSessions(node)} sessions"
+            + (node.IsRetired ? ", retired" : "")
             + (node.Digests.IsConfirmed ? "" : ", digest not confirmed")
             + (node.IsArchiveAtRest ? "" : ", archive not at rest")
             + (node.IsWaitingForSpace ? $", waiting for space with {node.DescribeDisk()}" : "")

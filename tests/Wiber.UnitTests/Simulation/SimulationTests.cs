@@ -115,6 +115,14 @@ public sealed class SimulationTests
         i => SimulationRun.Run(new SimulationOptions(firstSeed + (7 * i), Ticks: 1_000, Nodes: 3, mutant)).Failure?
             .Contains(failure, StringComparison.Ordinal) == true);
 
+    [Theory]
+    [InlineData(Mutant.RemovalNotReported, 1, "every former member retires")]
+    [InlineData(Mutant.RetirementNeverEnds, 1, ", retired")]
+    public void A_bug_in_retirement_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
+        Enumerable.Range(firstSeed, 100),
+        seed => SimulationRun.Run(new SimulationOptions(seed, Ticks, Nodes: 3, mutant)).Failure?
+            .Contains(failure, StringComparison.Ordinal) == true);
+
     /// <summary>Every third seed has transactions.</summary>
     [Theory]
     [InlineData(Mutant.AbortsNotStored, 1)]
