@@ -54,6 +54,7 @@ internal sealed class NodeServices : IAsyncDisposable
     private readonly ArchiveJob _archiving;
     private readonly PeerPoller _diskPoller;
     private readonly PeerPoller _digestPoller;
+    private readonly PeerPoller _founderPoller;
     private readonly SqliteBrokerStore _brokerStore;
     private readonly BrokerCheckpointer _checkpointer;
     private readonly StorageThread _storage;
@@ -289,8 +290,20 @@ internal sealed class NodeServices : IAsyncDisposable
             _logger,
             schedule => admission.Quotas.IsFull(schedule.Topic) || ScheduleOwner.HasLostAccess(Context, schedule));
         _jobs.Add([deliveryJob], delaySignal);
-        _founder = new Founder(cluster, self, state.RestoredTo, Loop, Peers, PeerClient, retirement, marker.IsDataMissing, _logger);
-        _jobs.Add([_founder], _founder.Signal);
+        _founderPoller = new PeerPoller(PeerClient, addresses, _jobs.Stopping);
+        var founderParts = new FounderParts(cluster, self, addresses, retirement)
+        {
+            Status = () => Loop.Status,
+            TryBring = Loop.TryBring,
+            Connect = Peers.Update,
+            IsConnected = Peers.IsConnected,
+            TakeFenced = Peers.TakeFenced,
+            Identify = _founderPoller.Identify,
+            Join = _founderPoller.Join,
+        };
+        var founding = new FoundingRule(cluster, self, isRestored: state.RestoredTo > LogIndex.Zero) { IsDataMissing = marker.IsDataMissing };
+        _founder = new Founder(founderParts, founding, _logger);
+        _jobs.Add([_founder], _founderPoller.Responded);
         _jobs.Add([Clocks], Clocks.Signal);
     }
 
@@ -372,7 +385,7 @@ internal sealed class NodeServices : IAsyncDisposable
         await Context.Stall.DisposeAsync();
         await _jobs.DisposeAsync();
         _ages.Save();
-        await _founder.DisposeAsync();
+        await _founderPoller.Completion;
         await _diskPoller.Completion;
         await _digestPoller.Completion;
         await Loop.DisposeAsync();

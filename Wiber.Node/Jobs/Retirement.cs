@@ -14,7 +14,7 @@ internal sealed class Retirement
     private volatile CancellationTokenSource _retired = new();
     private bool _isStored;
 
-    /// <param name="disk">An empty file there keeps the verdict across restarts, when no member may be reachable.</param>
+    /// <param name="disk">The data folder. An empty file in it keeps the verdict across restarts, when no member may be reachable.</param>
     public Retirement(IDisk disk)
     {
         _disk = disk;
@@ -49,7 +49,7 @@ internal sealed class Retirement
             _disk.Create(StorageLayout.Retired, 0).Dispose();
             _disk.SyncFolder("");
         }
-        else if (!isRetired && _isStored)
+        else if (!isRetired && _isStored && _disk.Exists(StorageLayout.Retired))
         {
             _disk.Delete(StorageLayout.Retired);
         }
