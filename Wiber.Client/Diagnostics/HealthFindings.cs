@@ -35,6 +35,12 @@ internal static class HealthFindings
             string remedy = $"Its state differs from the majority's. If it does not rebuild by itself: {advice.ShowLog(node.Node)}";
             yield return ClusterFinding.Error("Node", node.Node, message, remedy);
         }
+        else if (verdict == "disk_unreliable")
+        {
+            const string Remedy = "The disk needed five repairs within 24 hours. Check or replace it, then delete the file "
+                + "corrupt/repairs in the node's data folder.";
+            yield return ClusterFinding.Warning("Node", node.Node, message, Remedy);
+        }
         else if (verdict is not ("ok" or "joining"))
         {
             // The remedy for a joining node depends on the membership, so NodeCheck reports it.

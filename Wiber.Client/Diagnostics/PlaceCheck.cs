@@ -83,7 +83,11 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, ICluster
     {
         string folder = Path.Combine(node.DataDirectory, "corrupt");
         string remedy = $"Check the disk, and delete {folder} once the node is healthy.";
-        return Directory.Exists(folder) ? ClusterFinding.Warning("Folder", node.Id, "the node has set corrupt data aside", remedy) : null;
+
+        // The count of repairs is not data, and deleting it would hide a failing disk.
+        bool hasData = Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder, "*", new EnumerationOptions())
+            .Any(entry => Path.GetFileNameWithoutExtension(entry) != "repairs");
+        return hasData ? ClusterFinding.Warning("Folder", node.Id, "the node has set corrupt data aside", remedy) : null;
     }
 
     private ClusterFinding CheckSpace(long free)

@@ -63,8 +63,9 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
             : $"Start the nodes that are down: {advice.StartCluster}";
         if (spare >= 0 && copies.Length < usable.Length && copies.Length <= majority)
         {
+            string quality = usable.Any(node => node.Health == "disk_unreliable") ? "healthy" : "have all messages";
             yield return ClusterFinding.Warning(
-                "Margin", cluster.Name, $"only {copies.Length} of {voters.Length} voters are up and have all messages", action);
+                "Margin", cluster.Name, $"only {copies.Length} of {voters.Length} voters are up and {quality}", action);
             yield break;
         }
 

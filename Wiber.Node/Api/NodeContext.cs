@@ -72,7 +72,14 @@ internal sealed record NodeContext(
     public required VersionGate VersionGate { get; init; }
 
     /// <summary>Whether this node is a usable copy.</summary>
-    public HealthVerdict Health => Loop.Status.JudgeHealth(Self, Applier.AppliedIndex, Archiver.Status.LacksRange);
+    public HealthVerdict Health => Loop.Status.JudgeHealth(Self, Applier.AppliedIndex, Archiver.Status.LacksRange) switch
+    {
+        HealthVerdict.Ok when Repairs.IsUnreliable => HealthVerdict.DiskUnreliable,
+        var verdict => verdict,
+    };
+
+    /// <inheritdoc cref="RepairHistory"/>
+    public required RepairHistory Repairs { get; init; }
 
     /// <inheritdoc cref="Storage.DiskDelay"/>
     public required DiskDelay DiskDelay { get; init; }
@@ -116,10 +123,15 @@ internal sealed record NodeContext(
             .Concat(Peers.Members.Members.Select(member => member.Id.Value))
             .Where(id => id != Self.Value));
 
+    /// <summary>Whether a voter does not count as margin, even if it replicates.</summary>
+    public bool IsUnreliable(NodeId voter) =>
+        voter == Self ? Repairs.IsUnreliable : Digests.IsPeerDiverged(voter) || Disk.IsUnreliable(voter);
+
     /// <summary>Stops the node if what went wrong shows damage in it or on its disk, whatever protocol it shows in.</summary>
     public void StopIfDamaged(Exception exception)
     {
-        if (exception is InvariantException or StorageException or BrokerStoreException)
+        if (exception is InvariantException or (StorageException and not FileAccessException)
+            or BrokerStoreException { IsFileUnavailable: false })
         {
             OnFatal(exception);
         }

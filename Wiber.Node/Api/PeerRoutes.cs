@@ -59,7 +59,11 @@ internal static class PeerRoutes
             ("POST", PeerProtocol.TimePath) => time.HandleAsync(context),
             ("GET", PeerProtocol.IdentityPath) => identity.HandleAsync(context),
             ("GET", PeerProtocol.DiskPath) => context.Response.WriteAsJsonAsync(
-                node.Disk.Report() with { IsArchiveIncomplete = !node.Archiver.Status.IsComplete || node.Digests.IsInDoubt },
+                node.Disk.Report() with
+                {
+                    IsArchiveIncomplete = !node.Archiver.Status.IsComplete || node.Digests.IsInDoubt,
+                    IsUnreliable = node.IsUnreliable(node.Self),
+                },
                 PeerJsonContext.Default.PeerDisk,
                 cancellationToken: context.RequestAborted),
             ("POST", PeerProtocol.JoinPath) => join.HandleAsync(context),

@@ -103,6 +103,12 @@ internal sealed class NodeServices : IAsyncDisposable
         }
 
         PersistentState state = Recovery.TakeState(log, broker, restoredTo);
+        var repairs = new RepairHistory(disk, () => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        if (store.IsNew && log.LastIndex > LogIndex.Zero)
+        {
+            repairs.Record();
+        }
+
         _checkpointer = new BrokerCheckpointer(broker, _brokerStore, onDiskFull: room.Note);
         _snapshots = new SnapshotSource(reader, _brokerStore, () => unchecked((ulong)Random.Shared.NextInt64()));
         var installer = new SnapshotInstaller(log, broker, room.Note, _logger, stopping);
@@ -126,7 +132,7 @@ internal sealed class NodeServices : IAsyncDisposable
         var digestParts = new DigestParts(self, broker)
         {
             Status = () => Loop!.Status,
-            IsComplete = () => Context!.Health == HealthVerdict.Ok && Context.Archiver.Status.IsComplete,
+            IsComplete = () => Context!.Health.IsReady() && Context.Archiver.Status.IsComplete,
             IsConnected = Peers.IsConnected,
             Poll = (voter, request, onEnd) => _digestPoller!.Poll(voter, request, onEnd),
             RebuildAllowedAtMs = rebuildAllowedAtMs,
@@ -156,7 +162,7 @@ internal sealed class NodeServices : IAsyncDisposable
         output.Attach(Loop, _storage);
         _jobs = new JobRunner(Loop.TryPropose, _logger, onFatal);
         _archiving = new ArchiveJob(
-            new ArchiverParts(broker, _brokerStore, log, archive, checkpoint, _logger),
+            new ArchiverParts(broker, _brokerStore, log, archive, checkpoint, _logger) { OnRepaired = repairs.Record },
             Loop,
             new ArchivePeers(self, Loop, Peers, addresses, PeerClient, _logger),
             _jobs.Stopping);
@@ -208,6 +214,7 @@ internal sealed class NodeServices : IAsyncDisposable
             IsDiskFull = () => room.IsFull,
             Disk = diskWatch,
             Folder = disk,
+            Repairs = repairs,
             Archiver = _archiving.Archiver,
             Usage = usage,
             Stall = stall,
@@ -231,7 +238,7 @@ internal sealed class NodeServices : IAsyncDisposable
         Context.Metrics.Add(
         [
             .. ProcessMetrics.Of(node.Id, cluster.Name),
-            .. RaftMetrics.Of(Loop, Applier, Peers, digests.IsPeerDiverged),
+            .. RaftMetrics.Of(Loop, Applier, Peers, Context.IsUnreliable),
             .. StorageMetrics.Of(log, _storage, Context.IsDiskFull),
             .. DiskMetrics.Of(space, budget, node.DataDirectory),
             .. UsageMetrics.Of(Context.Usage, Context.Archiver, broker),
@@ -263,7 +270,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add([new KeyIndexJob(retention)]);
         _jobs.AddOnDedicatedThread(_archiving, _archiving.Signal);
         _jobs.AddOnDedicatedThread(new StateShrinkJob(_brokerStore), new JobSignal());
-        var scrub = new ScrubJob(disk, log, archive, store.Scrub, _logger)
+        var scrub = new ScrubJob(disk, log, archive, store.Scrub, repairs, _logger)
         {
             IsNeeded = () => Loop.Status.Membership.Voters is { Count: > 1 } voters
                 && voters.Count(voter => voter != self && Peers.IsConnected(voter)) <= voters.Count / 2,
@@ -331,7 +338,8 @@ internal sealed class NodeServices : IAsyncDisposable
                 new BrokerStoreIdentity(cluster.Name, node.Id),
                 log.LastIndex,
                 loggers.CreateLogger(node.Id),
-                disk.Verify);
+                disk.Verify,
+                () => StateCheckpoint.CanRebuildState(disk, log));
             return new NodeServices(
                 cluster, node, settings, disk, space, log, archive, store, security, clockSource, rebuildAllowedAtMs,
                 loggers, onFatal, stopping);
@@ -339,8 +347,11 @@ internal sealed class NodeServices : IAsyncDisposable
         catch
         {
             archive?.Dispose();
-            log.Dispose();
-            store?.Dispose();
+            using (log)
+            {
+                store?.Dispose();
+            }
+
             throw;
         }
     }

@@ -12,6 +12,9 @@ internal sealed class DiskQuorum(PeerDisk own, IReadOnlyList<VoterDisk> others, 
 {
     private readonly long _logBytes = others.Select(voter => voter.Disk?.LogBytes ?? 0).Append(own.LogBytes).Max();
 
+    /// <inheritdoc cref="PeerDisk.IsUnreliable"/>
+    public bool IsUnreliable(NodeId peer) => others.Any(voter => voter.Id == peer && voter.Disk is { IsUnreliable: true });
+
     /// <summary>Whether producers must stop when this node has no headroom.</summary>
     public bool LimitsProducers => !own.IsExhausted
         && (!own.CanFallBehind || others.Count(voter => HasSpace(voter, 0) && !voter.IsFarBehind(_logBytes)) < majority);

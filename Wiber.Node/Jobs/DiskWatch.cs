@@ -73,6 +73,9 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
     /// <inheritdoc cref="DiskQuorum.MayHoldLog"/>
     public bool MayHoldLog(NodeId follower) => _quorum?.MayHoldLog(follower) != false;
 
+    /// <inheritdoc cref="PeerDisk.IsUnreliable"/>
+    public bool IsUnreliable(NodeId peer) => _quorum?.IsUnreliable(peer) == true;
+
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         Update(nowMs);

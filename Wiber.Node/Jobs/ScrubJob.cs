@@ -8,7 +8,8 @@ namespace Wiber.Node.Jobs;
 /// Finds files that were corrupted or deleted while the node runs, and rewrites those whose content the node still has. Other
 /// corruption ends the job, and the host rebuilds the node. The archiver verifies its blocks and the checkpoint itself.
 /// </summary>
-internal sealed class ScrubJob(OwnedDisk disk, LogStore log, ArchiveStore archive, Action<int> scrubState, ILogger logger) : IJob
+internal sealed class ScrubJob(
+    OwnedDisk disk, LogStore log, ArchiveStore archive, Action<int> scrubState, RepairHistory repairs, ILogger logger) : IJob
 {
     /// <summary>The average rate for each kind of file. It is low enough to run all the time.</summary>
     public const int BytesPerSecond = 256 * 1024;
@@ -28,6 +29,7 @@ internal sealed class ScrubJob(OwnedDisk disk, LogStore log, ArchiveStore archiv
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         disk.Verify();
+        repairs.Refresh();
 
         // The log is first: if its folder is gone, nothing else is worth rewriting.
         Exception? failure = ScrubLog();

@@ -41,4 +41,7 @@ internal sealed record PeerDisk
 
     /// <summary>Whether a part of the node's archive is missing or known to be corrupt, or its state is in doubt.</summary>
     public bool IsArchiveIncomplete { get; init; }
+
+    /// <summary>Whether the node does not count as margin, even if it replicates.</summary>
+    public bool IsUnreliable { get; init; }
 }

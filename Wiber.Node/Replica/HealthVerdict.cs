@@ -28,9 +28,12 @@ internal enum HealthVerdict
 
     /// <summary>The node is new, has lost its disk or was reverted, and the leader has yet to admit or promote it.</summary>
     Joining,
+
+    /// <summary>The disk keeps needing repairs. The node serves as usual, but does not count as margin.</summary>
+    DiskUnreliable,
 }
 
-/// <summary>The name and the consequences of each verdict. Only <see cref="HealthVerdict.Ok"/> is ready and counts as margin.</summary>
+/// <summary>The name and the consequences of each verdict. Only <see cref="HealthVerdict.Ok"/> counts as margin.</summary>
 internal static class HealthRules
 {
     /// <summary>The name in the status and the metrics.</summary>
@@ -38,6 +41,8 @@ internal static class HealthRules
 
     /// <summary>The detail of a <c>not_ready</c> error.</summary>
     public static string Describe(this HealthVerdict verdict) => $"this node {Find(verdict).Text}";
+
+    public static bool IsReady(this HealthVerdict verdict) => verdict is HealthVerdict.Ok or HealthVerdict.DiskUnreliable;
 
     /// <summary>A node that cannot write would depose the leader without replacing it.</summary>
     public static bool AcceptsLeadership(this HealthVerdict verdict) =>
@@ -58,6 +63,7 @@ internal static class HealthRules
         HealthVerdict.LacksArchive => ("rebuilding", "lacks archived messages and is fetching them from other nodes"),
         HealthVerdict.CatchingUp => ("catching_up", "is catching up"),
         HealthVerdict.Joining => ("joining", "has not finished joining the cluster"),
+        HealthVerdict.DiskUnreliable => ("disk_unreliable", "has a disk that keeps needing repairs"),
         _ => throw new ArgumentOutOfRangeException(nameof(verdict)),
     };
 }

@@ -104,7 +104,7 @@ internal interface IDiskFullError
 }
 
 /// <summary>
-/// A file could not be created, opened, renamed or deleted, for example because a virus scanner has locked it. No stored data has
+/// A file could not be created, opened, read, renamed or deleted, for example because a virus scanner has locked it. No stored data has
 /// changed, so the operation can be retried.
 /// </summary>
 internal sealed class FileAccessException(string message, Exception? inner = null)

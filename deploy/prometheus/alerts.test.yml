@@ -67,6 +67,17 @@ tests:
           - {labels: '{alertname="WiberNodeUnhealthy", instance="a"}', value: 1}
           - {labels: '{alertname="WiberBackgroundJobFailing", instance="b"}', value: 1}
 
+  - name: a disk keeps needing repairs
+    input_series:
+      - {series: 'wiber_health{job="wiber", instance="a", verdict="ok"}', values: 0x9}
+      - {series: 'wiber_health{job="wiber", instance="a", verdict="disk_unreliable"}', values: 1x9}
+    alert_rule_test:
+      - alertname: WiberNodeUnhealthy
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: wiber, instance: a}
+            exp_annotations: {summary: "Node a is unhealthy: disk_unreliable. Check or replace its disk. Run `wiber doctor`."}
+
   - name: a disk fills up
     interval: 1m
     input_series:

@@ -41,7 +41,8 @@ groups:
           # The reason is not a label of the alert, because a new reason would restart its timer.
           summary: >-
             Node {{ $labels.instance }} is unhealthy:
-            {{ range printf "wiber_health{job=%q, instance=%q} == 1" $labels.job $labels.instance | query }}{{ .Labels.verdict }}{{ end }}.
+            {{ range printf "wiber_health{job=%q, instance=%q} == 1" $labels.job $labels.instance | query }}{{ .Labels.verdict }}
+            {{- if eq .Labels.verdict "disk_unreliable" }}. Check or replace its disk{{ end }}{{ end }}.
             Run `wiber doctor`.
 
       - alert: WiberBackgroundJobFailing

@@ -19,7 +19,7 @@ internal sealed class HealthEndpoints(NodeContext node)
 
     private string? FindProblem(ReplicaStatus status, HealthVerdict health) => status switch
     {
-        _ when health != HealthVerdict.Ok => $"{health.Describe()}; run `wiber doctor` if this persists",
+        _ when !health.IsReady() => $"{health.Describe()}; run `wiber doctor` if this persists",
         { Leader: null } => "this node knows no leader; check that a majority of the nodes is running and reachable",
 
         // A follower that receives heartbeats but cannot reply is of no use to the cluster.

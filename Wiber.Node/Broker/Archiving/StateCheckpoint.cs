@@ -16,6 +16,7 @@ internal sealed class StateCheckpoint
     private const int CopyBytes = 256 * 1024;
 
     private readonly IDisk _disk;
+    private readonly StorageException? _headerError;
 
     /// <summary>Reads the header of the checkpoint. One whose header is corrupt counts as missing.</summary>
     public StateCheckpoint(IDisk disk)
@@ -38,6 +39,10 @@ internal sealed class StateCheckpoint
         {
             Applied = LogIndex.Zero;
         }
+        catch (StorageException exception) when (exception.IsUnreadable)
+        {
+            _headerError = exception;
+        }
     }
 
     /// <summary>The checkpoint is the state after this entry; 0 if there is none.</summary>
@@ -45,6 +50,26 @@ internal sealed class StateCheckpoint
 
     /// <summary>The size of the last checkpoint.</summary>
     public long Bytes { get; private set; }
+
+    /// <summary>Reads everything that a rebuild of the state store needs, and returns whether it is intact. For any thread.</summary>
+    public static bool CanRebuildState(IDisk disk, LogStore log)
+    {
+        try
+        {
+            LogIndex last = log.LastIndex;
+            LogIndex read = log.PreviousIndex == LogIndex.Zero ? LogIndex.Zero : ReadAll(disk);
+            while (read < last && read >= log.PreviousIndex && log.Read(read.Next, last, CopyBytes) is [.., var entry])
+            {
+                read = entry.Index;
+            }
+
+            return read == last;
+        }
+        catch (Exception exception) when (exception is InvalidSnapshotException or StorageException)
+        {
+            return false;
+        }
+    }
 
     /// <summary>Replaces the checkpoint with the state that was last written to the store.</summary>
     /// <exception cref="DiskFullException">The disk is full; the previous checkpoint remains.</exception>
@@ -64,19 +89,28 @@ internal sealed class StateCheckpoint
             DeleteFile(TemporaryPath);
             throw;
         }
+        catch (BrokerStoreException exception) when (exception.IsFileUnavailable)
+        {
+            DeleteFile(TemporaryPath);
+            throw new FileAccessException(exception.Message, exception);
+        }
 
         _disk.SyncFolder("");
         (Applied, Bytes) = (state.Applied.Index, SnapshotHeader.Bytes + state.Length);
     }
 
+    /// <summary>Makes a new checkpoint due. The file stays until that one replaces it.</summary>
+    public void Invalidate() => Applied = LogIndex.Zero;
+
     public void Delete()
     {
         // A corrupt checkpoint must not count, even if it cannot be deleted.
-        Applied = LogIndex.Zero;
+        Invalidate();
         DeleteFile(StorageLayout.Checkpoint);
     }
 
     /// <summary>Verifies the whole checkpoint; returns whether it was corrupt, missing or an older copy.</summary>
+    /// <exception cref="StorageException">A read failed; the file is kept.</exception>
     public bool DeleteIfCorrupt()
     {
         if (_disk.Exists(StorageLayout.Checkpoint) ? IsIntact() : Applied == LogIndex.Zero)
@@ -92,8 +126,14 @@ internal sealed class StateCheckpoint
     /// Installs the checkpoint if the broker's state is older than the start of the log, and the log continues the checkpoint.
     /// </summary>
     /// <returns>Whether it was installed. If it is corrupt, it is deleted, and the state must come from another node.</returns>
+    /// <exception cref="StorageException">The checkpoint is needed, but a read failed; the file is kept.</exception>
     public bool TryRestore(MessageBroker broker, LogStore log)
     {
+        if (broker.AppliedIndex < log.PreviousIndex && _headerError is not null)
+        {
+            throw _headerError;
+        }
+
         if (broker.AppliedIndex >= log.PreviousIndex || Applied < log.PreviousIndex || Applied > log.LastIndex)
         {
             return false;
@@ -109,18 +149,28 @@ internal sealed class StateCheckpoint
             Delete();
             return false;
         }
+        catch (BrokerStoreException exception) when (exception.InnerException is StorageException { IsUnreadable: true } cause)
+        {
+            throw cause;
+        }
+    }
+
+    private static LogIndex ReadAll(IDisk disk)
+    {
+        using var stream = new DiskFileStream(disk.Open(StorageLayout.Checkpoint));
+        SnapshotHeader header = SnapshotHeader.Read(stream);
+        header.CopyContent(stream, Stream.Null);
+        return header.Applied.Index;
     }
 
     private bool IsIntact()
     {
         try
         {
-            using var stream = new DiskFileStream(_disk.Open(StorageLayout.Checkpoint));
-            SnapshotHeader header = SnapshotHeader.Read(stream);
-            header.CopyContent(stream, Stream.Null);
-            return header.Applied.Index >= Applied;
+            return ReadAll(_disk) >= Applied;
         }
-        catch (Exception exception) when (exception is InvalidSnapshotException or StorageException { IsCorruption: true })
+        catch (Exception exception)
+            when (exception is InvalidSnapshotException or StorageException { IsCorruption: true, IsUnreadable: false })
         {
             return false;
         }

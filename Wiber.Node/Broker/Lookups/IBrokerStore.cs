@@ -109,7 +109,7 @@ internal class BrokerStoreException(string message, Exception? innerException = 
     /// <summary>Whether a file could not be accessed, which does not imply that the store is corrupt.</summary>
     public bool IsFileUnavailable { get; init; }
 
-    /// <summary>Whether the store is corrupt, so that a restart rebuilds it.</summary>
+    /// <summary>Whether the store is corrupt or unreadable, so that a restart rebuilds or reopens it.</summary>
     public bool IsCorrupt { get; init; }
 }
 

@@ -17,18 +17,27 @@ internal sealed partial class SqliteBrokerStore
     /// <param name="lastLogIndex">The end of this node's log.</param>
     /// <param name="logger">Receives a warning if the file is rebuilt.</param>
     /// <param name="verifyFolder">Called before files are changed by name. See <see cref="OwnedDisk.Verify()"/>.</param>
+    /// <param name="canRebuild">Whether the state can be rebuilt from this node's other files, so that an unreadable file may go.</param>
+    /// <exception cref="StorageException">The file is unreadable, and stays in place.</exception>
     /// <exception cref="ForeignFolderException">The file belongs to another cluster or node.</exception>
     /// <exception cref="BrokerStoreException">The file can be neither used nor replaced, or it is ahead of the log.</exception>
     public static SqliteBrokerStore Open(
-        string path, BrokerStoreIdentity identity, LogIndex lastLogIndex, ILogger logger, Action? verifyFolder = null)
+        string path,
+        BrokerStoreIdentity identity,
+        LogIndex lastLogIndex,
+        ILogger logger,
+        Action? verifyFolder = null,
+        Func<bool>? canRebuild = null)
     {
+        canRebuild ??= () => false;
         try
         {
             var files = new SqliteFiles(path, verifyFolder);
             files.DeleteLeftovers();
+            files.DeleteIfEmpty();
             if (File.Exists(path))
             {
-                if (TryOpenExisting(files, identity, lastLogIndex, logger) is { } existing)
+                if (TryOpenExisting(files, identity, lastLogIndex, logger, canRebuild) is { } existing)
                 {
                     return existing;
                 }
@@ -40,7 +49,11 @@ internal sealed partial class SqliteBrokerStore
                 }
             }
 
-            return new SqliteBrokerStore(files, identity);
+            return new SqliteBrokerStore(files, identity, canRebuild) { IsNew = true };
+        }
+        catch (SqliteException exception) when (SqliteFileCheck.IsReadError(exception))
+        {
+            throw StorageException.Unreadable($"cannot read {path}: {exception.Message}", exception);
         }
         catch (Exception exception) when (IsFailure(exception) && exception is not (ForeignFolderException or FileAccessException))
         {
@@ -50,7 +63,8 @@ internal sealed partial class SqliteBrokerStore
         }
     }
 
-    private static SqliteBrokerStore? TryOpenExisting(SqliteFiles files, BrokerStoreIdentity identity, LogIndex lastLogIndex, ILogger logger)
+    private static SqliteBrokerStore? TryOpenExisting(
+        SqliteFiles files, BrokerStoreIdentity identity, LogIndex lastLogIndex, ILogger logger, Func<bool> canRebuild)
     {
         SqliteBrokerStore? store = null;
         try
@@ -67,13 +81,18 @@ internal sealed partial class SqliteBrokerStore
                 return null;
             }
 
-            store = new SqliteBrokerStore(files, identity);
+            store = new SqliteBrokerStore(files, identity, canRebuild);
             store._initialState = store.Session.Load();
             return store;
         }
-        catch (SqliteException exception) when (SqliteFileCheck.IsDamage(exception))
+        catch (SqliteException exception) when (SqliteFileCheck.IsDamage(exception) || SqliteFileCheck.IsReadError(exception))
         {
             store?.Dispose();
+            if (SqliteFileCheck.IsReadError(exception) && !canRebuild())
+            {
+                throw;
+            }
+
             LogRebuild(logger, files.Main, exception.Message, files.Unusable);
             return null;
         }

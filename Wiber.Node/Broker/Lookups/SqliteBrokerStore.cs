@@ -25,6 +25,8 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
 
     private readonly SqliteFiles _files;
     private readonly BrokerStoreIdentity _identity;
+    private readonly Func<bool> _canRebuild;
+    private readonly ReadRetries _scrubReads = new();
 
     // Whoever copies the file must not have it replaced under him. Taken before the other one.
     private readonly Lock _copyGate = new();
@@ -33,16 +35,21 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     private readonly Lock _writeGate = new();
     private volatile SqliteSession? _session;
     private volatile bool _isCorrupt;
+    private volatile bool _isUnreadable;
 
     // Open loads the state to verify its pages. It is kept for the first Load, unless the file changes before that.
     private BrokerState? _initialState;
 
-    private SqliteBrokerStore(SqliteFiles files, BrokerStoreIdentity identity)
+    private SqliteBrokerStore(SqliteFiles files, BrokerStoreIdentity identity, Func<bool> canRebuild)
     {
+        _canRebuild = canRebuild;
         _files = files;
         _identity = identity;
         _session = new SqliteSession(files.Main, identity);
     }
+
+    /// <summary>Whether <see cref="Open"/> found no usable file, and created an empty one.</summary>
+    public bool IsNew { get; private init; }
 
     public SpaceLedger Space { private get; set; } = SpaceLedger.Unlimited;
 
@@ -155,11 +162,15 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
 
     /// <summary>Verifies the next part of the files.</summary>
     /// <exception cref="BrokerStoreException">The store is corrupt.</exception>
+    /// <exception cref="FileAccessException">A page cannot be read; the next call retries.</exception>
     public void Scrub(int bytes)
     {
-        lock (_writeGate)
+        _scrubReads.Record(Use(session => session.Verifier.Scrub(bytes)));
+        if (_scrubReads.IsFailing)
         {
-            Guard(() => Session.Verifier.Scrub(bytes));
+            throw _scrubReads.AreExhausted && _canRebuild()
+                ? Failure(SqliteFileCheck.ReadError("a page stays unreadable"))
+                : new FileAccessException($"cannot read a page of {_files.Main}; check the disk");
         }
     }
 
@@ -175,7 +186,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         {
             // A copy opens the files by name.
             Guard(_files.VerifyFolder);
-            Scrub(bytes: 0);
+            Use(session => session.Verifier.Scrub(bytes: 0));
             try
             {
                 using IDisposable? reservation = Space.TryReserve(SpacePurpose.Rewrite, CopyBytes);
@@ -205,7 +216,10 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         }
     }
 
-    /// <summary>Closes the file. A corrupt one is set aside, so that the next start rebuilds it.</summary>
+    /// <summary>
+    /// Closes the file. A corrupt one is set aside, so that the next start rebuilds it. An unreadable one may be intact, so it is
+    /// set aside only if its replacement is certain.
+    /// </summary>
     public void Dispose()
     {
         lock (_copyGate)
@@ -221,7 +235,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
                 }
 
                 Guard(() => session?.Dispose());
-                if (session is not null && (_isCorrupt || session.Verifier.IsCorrupt))
+                if (session is not null && (_isCorrupt || session.Verifier.IsCorrupt || (_isUnreadable && _canRebuild())))
                 {
                     Guard(_files.SetAside);
                 }
@@ -382,6 +396,17 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
             _isCorrupt = true;
             OnCorruption?.Invoke(corruption);
             return corruption;
+        }
+
+        if (SqliteFileCheck.IsReadError(exception))
+        {
+            var failure = new BrokerStoreException($"cannot read the state store {_files.Main}: {exception.Message}", exception)
+            {
+                IsCorrupt = true,
+            };
+            _isUnreadable = true;
+            OnCorruption?.Invoke(failure);
+            return failure;
         }
 
         return IsFull(exception)

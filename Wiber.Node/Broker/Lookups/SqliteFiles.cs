@@ -83,6 +83,15 @@ internal sealed class SqliteFiles(string path, Action? verifyFolder = null)
         }
     }
 
+    /// <summary>A file that a failed start has left empty must not replace the one that was set aside.</summary>
+    public void DeleteIfEmpty()
+    {
+        if (new FileInfo(Main) is { Exists: true, Length: 0 } && !WalBase.HasWal(Main))
+        {
+            Delete(Main);
+        }
+    }
+
     public void DeleteNext() => Delete(Next);
 
     /// <summary>A name for a copy of the store's file, unused so far.</summary>
@@ -210,8 +219,16 @@ internal static class SqliteFileCheck
     public static long? ReadVersion(SqliteConnection connection) =>
         connection.ExecuteScalar("SELECT format_version FROM meta") as long?;
 
-    public static bool IsWhole(SqliteConnection connection) =>
-        connection.ExecuteScalar("PRAGMA quick_check(1)") is "ok";
+    public static bool IsReadError(Exception exception) => exception is SqliteException { SqliteExtendedErrorCode: raw.SQLITE_IOERR_READ };
+
+    public static SqliteException ReadError(string message) => new(message, raw.SQLITE_IOERR, raw.SQLITE_IOERR_READ);
+
+    public static bool IsWhole(SqliteConnection connection)
+    {
+        long failedReads = ChecksumVfs.FailedReads;
+        bool isWhole = connection.ExecuteScalar("PRAGMA quick_check(1)") is "ok";
+        return ChecksumVfs.FailedReads == failedReads ? isWhole : throw ReadError("a page cannot be read");
+    }
 
     private static string? FindProblem(
         SqliteConnection connection, string path, BrokerStoreIdentity identity, LogIndex lastLogIndex)
@@ -349,7 +366,7 @@ internal sealed class SqliteBrokerSnapshot : ISqliteSnapshot
         }
         catch (IOException exception)
         {
-            throw new BrokerStoreException($"{_path}: {exception.Message}", exception);
+            throw new BrokerStoreException($"{_path}: {exception.Message}", exception) { IsFileUnavailable = true };
         }
     }
 

@@ -270,7 +270,8 @@ internal sealed class SqliteSession : IDisposable
                 Verifier.CheckFiles();
                 _connection.Execute("UPDATE meta SET clean = 1");
             }
-            catch (SqliteException exception) when (exception.SqliteErrorCode is raw.SQLITE_FULL or raw.SQLITE_CORRUPT)
+            catch (SqliteException exception)
+                when (exception.SqliteErrorCode is raw.SQLITE_FULL or raw.SQLITE_CORRUPT || SqliteFileCheck.IsReadError(exception))
             {
                 // The flag only saves a check of the whole file after the next reboot.
             }

@@ -88,9 +88,16 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
     /// <summary>A free page can be past the end of the file.</summary>
     private static void Fill(SafeFileHandle file, Span<byte> buffer, long position)
     {
-        for (int read; !buffer.IsEmpty && (read = RandomAccess.Read(file, buffer, position)) > 0; position += read)
+        try
         {
-            buffer = buffer[read..];
+            for (int read; !buffer.IsEmpty && (read = RandomAccess.Read(file, buffer, position)) > 0; position += read)
+            {
+                buffer = buffer[read..];
+            }
+        }
+        catch (IOException exception)
+        {
+            throw SqliteFileCheck.ReadError(exception.Message);
         }
 
         buffer.Clear();
@@ -171,9 +178,9 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
                 {
                     Fill(owner._views.Contains(this) ? owner._file! : throw owner.Ended(), buffer, offset);
                 }
-                catch (IOException exception)
+                catch (SqliteException exception)
                 {
-                    throw new BrokerStoreException($"{owner._path}: {exception.Message}", exception);
+                    throw new BrokerStoreException($"{owner._path}: {exception.Message}", exception) { IsFileUnavailable = true };
                 }
 
                 for (int done = 0, count; done < buffer.Length; done += count)

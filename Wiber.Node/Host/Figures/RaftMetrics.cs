@@ -11,10 +11,10 @@ internal static class RaftMetrics
 {
     private const string PeerLabel = "peer";
 
-    public static IEnumerable<Metric> Of(ReplicaLoop loop, Applier applier, PeerNetwork peers, Func<NodeId, bool> isDiverged) =>
-        [.. Roles(loop, isDiverged), .. Log(loop, applier), .. Queues(loop, peers), .. Loop(loop)];
+    public static IEnumerable<Metric> Of(ReplicaLoop loop, Applier applier, PeerNetwork peers, Func<NodeId, bool> isUnreliable) =>
+        [.. Roles(loop, isUnreliable), .. Log(loop, applier), .. Queues(loop, peers), .. Loop(loop)];
 
-    private static IEnumerable<Metric> Roles(ReplicaLoop loop, Func<NodeId, bool> isDiverged)
+    private static IEnumerable<Metric> Roles(ReplicaLoop loop, Func<NodeId, bool> isUnreliable)
     {
         ReplicaCounters counters = loop.ReplicaCounters;
         return
@@ -53,16 +53,16 @@ internal static class RaftMetrics
                 "wiber.raft.failure_tolerance",
                 MetricUnit.Count,
                 "On the leader: how many more voters can fail before the cluster loses its majority.",
-                () => FailureTolerance(loop.Status, isDiverged)),
+                () => FailureTolerance(loop.Status, isUnreliable)),
         ];
     }
 
-    private static MetricSample[] FailureTolerance(ReplicaStatus status, Func<NodeId, bool> isDiverged)
+    private static MetricSample[] FailureTolerance(ReplicaStatus status, Func<NodeId, bool> isUnreliable)
     {
         IReadOnlyList<NodeId> voters = status.Membership.Voters;
-        int active = voters.Count(id => id == status.Leader
+        int active = voters.Where(id => !isUnreliable(id)).Count(id => id == status.Leader
             ? status.ReplicaHealth == HealthVerdict.Ok
-            : !isDiverged(id) && status.Followers.Any(
+            : status.Followers.Any(
                 each => each.Id == id && each is { IsActive: true, SnapshotBytesSent: null } && each.Match >= status.CatchUpIndex));
         return status.Role == Role.Leader ? [new MetricSample(Math.Max(0, active - Quorum.Size(voters.Count)))] : [];
     }

@@ -18,6 +18,11 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
     private readonly Backoff _repairBackoff = new(parts.Options.BackoffMs);
     private readonly Backoff _staleBackoff = new(parts.Options.BackoffMs);
     private readonly Queue<ArchiveFile> _unverified = new();
+    private readonly ReadRetries _fileReads = new();
+    private readonly ReadRetries _checkpointReads = new();
+    private long _rereadAtMs = long.MinValue;
+    private long _checkpointRereadAtMs;
+    private bool _isIncidentRecorded;
     private LogIndex _refetchedThrough;
     private SpaceOutlook _outlook = new(SpaceShortage.None);
     private long _refetchAtMs = long.MinValue;
@@ -86,7 +91,10 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
     /// <summary>Replaces one corrupt or lost file; returns whether it did.</summary>
     public bool Repair(long nowMs)
     {
-        ArchiveFile[] corrupt = [.. parts.Archive.View.Files.Where(file => file.Corruption is not null)];
+        ReadAgain(nowMs);
+        ArchiveFile[] corrupt =
+            [.. parts.Archive.View.Files.Where(file => file.IsUnreadable ? _fileReads.AreExhausted : file.Corruption is not null)];
+        _isIncidentRecorded &= corrupt.Length > 0;
         if (corrupt.Length == 0 || !_repairBackoff.IsDue(nowMs))
         {
             return false;
@@ -104,6 +112,13 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
         if (isRepaired)
         {
             parts.Logger.LogInformation("ARCHIVE -> repaired {File}", file.FullName);
+
+            // Fetching many lost files can take minutes.
+            if (!_isIncidentRecorded)
+            {
+                parts.OnRepaired();
+                _isIncidentRecorded = true;
+            }
         }
 
         return isRepaired;
@@ -120,10 +135,11 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
             view.Files.ToList().ForEach(_unverified.Enqueue);
 
             // Last, so that a locked checkpoint fails only this round.
-            if (parts.Checkpoint.DeleteIfCorrupt())
-            {
-                parts.Logger.LogWarning("ARCHIVE -> the checkpoint of the state store is corrupt or missing; writing a new one");
-            }
+            ScrubCheckpoint(nowMs);
+        }
+        else if (_checkpointReads is { IsFailing: true, AreExhausted: false } && nowMs >= _checkpointRereadAtMs)
+        {
+            ScrubCheckpoint(nowMs);
         }
 
         for (long bytes = 0; _unverified.TryPeek(out ArchiveFile? file);)
@@ -146,6 +162,54 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
 
             _unverified.Dequeue();
             _nextSlot = 0;
+        }
+    }
+
+    private void ReadAgain(long nowMs)
+    {
+        if (nowMs < _rereadAtMs)
+        {
+            return;
+        }
+
+        _rereadAtMs = nowMs + ReadRetries.IntervalMs;
+        ArchiveFile[] failed = [.. parts.Archive.View.Files.Where(file => file.IsUnreadable && !parts.Archive.TryReadAgain(file))];
+        if (failed.Length > 0 && !_fileReads.IsFailing)
+        {
+            parts.Logger.LogWarning("ARCHIVE -> {Error}; retrying", failed[0].Corruption);
+        }
+
+        _fileReads.Record(isRead: failed.Length == 0);
+    }
+
+    private void ScrubCheckpoint(long nowMs)
+    {
+        _checkpointRereadAtMs = nowMs + ReadRetries.IntervalMs;
+        try
+        {
+            if (parts.Checkpoint.DeleteIfCorrupt())
+            {
+                parts.Logger.LogWarning("ARCHIVE -> the checkpoint of the state store is corrupt or missing; writing a new one");
+                parts.OnRepaired();
+            }
+
+            _checkpointReads.Record(isRead: true);
+        }
+        catch (StorageException exception) when (exception.IsUnreadable)
+        {
+            bool wasExhausted = _checkpointReads.AreExhausted;
+            _checkpointReads.Record(isRead: false);
+            if (_checkpointReads.AreExhausted)
+            {
+                parts.Logger.LogWarning("ARCHIVE -> {Error}; writing a new checkpoint", exception.Message);
+                parts.Checkpoint.Invalidate();
+
+                // A long outage counts once.
+                if (!wasExhausted)
+                {
+                    parts.OnRepaired();
+                }
+            }
         }
     }
 

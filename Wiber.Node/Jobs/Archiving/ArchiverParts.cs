@@ -17,6 +17,9 @@ internal sealed record ArchiverParts(
     /// <summary>Called between blocks. It may sleep, or throw <see cref="OperationCanceledException"/>.</summary>
     public Action Pace { get; init; } = () => { };
 
+    /// <summary>Called once for each incident that needed a repair of archive files or the checkpoint.</summary>
+    public Action OnRepaired { get; init; } = () => { };
+
     public ArchiveOptions Options { get; init; } = new();
 
     public SpaceLedger Space => Archive.Space;

@@ -26,6 +26,7 @@ internal sealed class ArchiveFile : IDisposable
     // One more than there are blocks, so that the size of any run of blocks is a difference.
     private readonly long[] _positions;
     private volatile string? _corruption;
+    private volatile ReadError? _readError;
 
     private ArchiveFile(IDisk disk, ListedFile listed, IDiskFile? file, ArchiveBlock[] blocks)
     {
@@ -46,11 +47,14 @@ internal sealed class ArchiveFile : IDisposable
 
     public ReadOnlySpan<ArchiveBlock> Blocks => _blocks;
 
-    /// <summary>The file is missing or its index is corrupt, so it is unknown which partitions it held.</summary>
+    /// <summary>The file is missing or its index is corrupt or unreadable, so it is unknown which partitions it held.</summary>
     public bool IsLost => _file is null;
 
-    /// <summary>The first corruption that was found; null if there is none.</summary>
-    public string? Corruption => _corruption;
+    /// <summary>The first corruption that was found, or else the read error; null if there is neither.</summary>
+    public string? Corruption => _corruption ?? _readError?.Message;
+
+    /// <summary>Whether the only problem is a failed read, which may succeed later.</summary>
+    public bool IsUnreadable => _corruption is null && _readError is not null;
 
     private static ReadOnlySpan<byte> Magic => "WBRARCH1"u8;
 
@@ -63,14 +67,15 @@ internal sealed class ArchiveFile : IDisposable
         }
 
         IDiskFile file = disk.Open(listed.Path);
-        ArchiveFile? opened = ReadIndex(file, listed) is { } blocks ? new ArchiveFile(disk, listed, file, blocks) : null;
+        ArchiveFile? opened =
+            ReadIndex(file, listed, out ReadError? error) is { } blocks ? new ArchiveFile(disk, listed, file, blocks) : null;
         if (opened is not null && opened._positions[^1] + IndexBytes(opened._blocks.Length) == listed.Bytes)
         {
             return opened;
         }
 
         file.Dispose();
-        return Lost(disk, listed, "the index is corrupt");
+        return error is null ? Lost(disk, listed, "the index is corrupt") : new ArchiveFile(disk, listed, null, []) { _readError = error };
     }
 
     /// <summary>The size of everything after the blocks.</summary>
@@ -155,24 +160,40 @@ internal sealed class ArchiveFile : IDisposable
     /// <summary>Checks the index on disk, which is otherwise read only at startup, and sets <see cref="Corruption"/>.</summary>
     public void VerifyIndex(IDiskFile? reopened = null)
     {
-        if (_file is not null && ReadIndex(reopened ?? _file, Listed) is null)
+        if (_file is not null && ReadIndex(reopened ?? _file, Listed, out ReadError? error) is null)
         {
-            _corruption ??= $"{FullName}: the index is corrupt";
+            if (error is null)
+            {
+                _corruption ??= $"{FullName}: the index is corrupt";
+            }
+
+            _readError ??= error;
         }
+    }
+
+    /// <summary>Repeats the read that failed, with both handles, and clears the error if it succeeds.</summary>
+    public bool TryReadAgain(IDiskFile? reopened)
+    {
+        ReadError error = _readError!;
+        byte[] buffer = new byte[error.Bytes];
+        bool isRead = TryFill(_file!, buffer, error.Position, out _) && TryFill(reopened ?? _file!, buffer, error.Position, out _);
+        _readError = isRead ? null : error;
+        return isRead;
     }
 
     /// <summary>Sets <see cref="Corruption"/>. The open file remains readable, so the repair needs no other node.</summary>
     public void MarkMissing() => _corruption ??= $"{FullName}: the file is missing";
 
     /// <summary>Reads bytes of the file without checking them, and returns their number.</summary>
-    public int Read(Span<byte> buffer, long position) => _file!.Read(buffer, position);
+    /// <exception cref="ArchiveCorruptException">The read failed.</exception>
+    public int Read(Span<byte> buffer, long position) => Read(_file!, buffer, position);
 
     /// <exception cref="ArchiveCorruptException">The file <see cref="IsLost"/>.</exception>
     public void ThrowIfLost()
     {
         if (IsLost)
         {
-            throw new ArchiveCorruptException(_corruption!);
+            throw new ArchiveCorruptException(Corruption!);
         }
     }
 
@@ -185,10 +206,11 @@ internal sealed class ArchiveFile : IDisposable
         return lost;
     }
 
-    private static ArchiveBlock[]? ReadIndex(IDiskFile file, ListedFile listed)
+    private static ArchiveBlock[]? ReadIndex(IDiskFile file, ListedFile listed, out ReadError? error)
     {
+        error = null;
         Span<byte> footer = stackalloc byte[FooterBytes];
-        if (listed.Bytes < FooterBytes || !TryFill(file, footer, listed.Bytes - FooterBytes))
+        if (listed.Bytes < FooterBytes || !TryFill(file, footer, listed.Bytes - FooterBytes, out error))
         {
             return null;
         }
@@ -208,7 +230,7 @@ internal sealed class ArchiveFile : IDisposable
         {
             int start = slot % BlocksPerIndexRead * ArchiveBlock.Bytes;
             int bytes = Math.Min(count - slot, BlocksPerIndexRead) * ArchiveBlock.Bytes;
-            isValid = (start > 0 || TryFill(file, index.AsSpan(0, bytes), listed.Bytes - IndexBytes(count - slot)))
+            isValid = (start > 0 || TryFill(file, index.AsSpan(0, bytes), listed.Bytes - IndexBytes(count - slot), out error))
                 && ArchiveBlock.TryRead(index.AsSpan(start), out blocks[slot])
                 && (slot == 0 || blocks[slot].Follows(blocks[slot - 1]));
         }
@@ -216,23 +238,38 @@ internal sealed class ArchiveFile : IDisposable
         return isValid ? blocks : null;
     }
 
-    /// <summary>An unreadable sector counts as corruption, which another node can repair, and does not stop the node.</summary>
-    private static bool TryFill(IDiskFile file, Span<byte> buffer, long position)
+    private static bool TryFill(IDiskFile file, Span<byte> buffer, long position, out ReadError? error)
     {
         try
         {
+            error = null;
             return file.Read(buffer, position) == buffer.Length;
         }
-        catch (StorageException)
+        catch (StorageException exception)
         {
+            error = new ReadError(exception.Message, position, buffer.Length);
             return false;
+        }
+    }
+
+    /// <summary>A read error does not stop the node, which reads again later or fetches the messages from another node.</summary>
+    private int Read(IDiskFile file, Span<byte> buffer, long position)
+    {
+        try
+        {
+            return file.Read(buffer, position);
+        }
+        catch (StorageException exception)
+        {
+            _readError ??= new ReadError(exception.Message, position, buffer.Length);
+            throw new ArchiveCorruptException(exception.Message);
         }
     }
 
     private Span<byte> ReadStored(int slot, Span<byte> buffer, IDiskFile? reopened = null)
     {
         Span<byte> stored = buffer[.._blocks[slot].StoredBytes];
-        Require(TryFill(reopened ?? _file!, stored, _positions[slot]), slot, "cannot be read");
+        Require(Read(reopened ?? _file!, stored, _positions[slot]) == stored.Length, slot, "cannot be read");
         Require(Crc32C.Compute(stored) == _blocks[slot].Checksum, slot, "has a wrong checksum");
         return stored;
     }
@@ -248,6 +285,8 @@ internal sealed class ArchiveFile : IDisposable
             throw new ArchiveCorruptException(message);
         }
     }
+
+    private sealed record ReadError(string Message, long Position, int Bytes);
 }
 
 /// <summary>

@@ -31,16 +31,26 @@ internal sealed record ArchiveManifest(LogIndex Through, IReadOnlyList<ListedFil
 
     private static ReadOnlySpan<byte> Magic => "WBRARCM1"u8;
 
-    /// <exception cref="StorageException">Both copies are corrupt, or the format version is not supported.</exception>
+    /// <exception cref="StorageException">Both copies are corrupt or unreadable, or the format version is not supported.</exception>
     public static ArchiveManifest Read(IDisk disk)
     {
         using IDiskFile file = disk.Open(Path);
-        byte[] content = new byte[Math.Min(file.Length, BytesMax)];
-        file.Read(content, 0);
-        string name = $"{disk.Root}/{Path}";
-        return Parse(name, content.AsSpan(0, content.Length / 2))
-            ?? Parse(name, content.AsSpan(content.Length / 2))
-            ?? throw Unusable(disk, "is corrupt");
+        byte[] copy = new byte[Math.Min(file.Length, BytesMax) / 2];
+        StorageException? readError = null;
+        return ReadCopy(0) ?? ReadCopy(copy.Length) ?? throw readError ?? Unusable(disk, "is corrupt");
+
+        ArchiveManifest? ReadCopy(long position)
+        {
+            try
+            {
+                return Parse($"{disk.Root}/{Path}", copy.AsSpan(0, file.Read(copy, position)));
+            }
+            catch (StorageException exception) when (exception.IsUnreadable)
+            {
+                readError = exception;
+                return null;
+            }
+        }
     }
 
     /// <summary>The size of a manifest that lists a number of files.</summary>

@@ -12,6 +12,7 @@ internal sealed class ArchiveStore : IDisposable
     private readonly IDisk _disk;
     private readonly Lock _gate = new();
     private readonly Lock _manifestGate = new();
+    private readonly ReadRetries _manifestReads = new();
     private readonly List<ArchivePin> _pins = [];
     private readonly List<ArchiveFile> _replaced = [];
     private readonly List<ArchiveFile> _unlisted = [];
@@ -149,20 +150,48 @@ internal sealed class ArchiveStore : IDisposable
     }
 
     /// <summary>Rewrites the manifest if it differs from the saved one; returns whether it did. For any thread.</summary>
+    /// <exception cref="FileAccessException">The manifest is locked, or cannot be read now.</exception>
     public bool RepairManifest()
     {
         lock (_manifestGate)
         {
-            if (_saved is null || SmallFile.Matches(_disk, ArchiveManifest.Path, _saved.Encode()))
+            bool? isIntact = _saved is null ? true : CheckManifest(_saved);
+            if (isIntact == true)
             {
                 return false;
             }
 
-            _disk.CreateFolder(StorageLayout.ArchiveFolder);
-            _disk.SyncFolder("");
-            _saved.Save(_disk);
-            return true;
+            if (isIntact == false || _manifestReads.AreExhausted)
+            {
+                _disk.CreateFolder(StorageLayout.ArchiveFolder);
+                _disk.SyncFolder("");
+                _saved!.Save(_disk);
+
+                // If a new file is unreadable too, the cause is an outage, and nothing was repaired.
+                isIntact = CheckManifest(_saved);
+            }
+
+            return isIntact is not null ? true : throw new FileAccessException($"cannot read {_disk.Root}/{ArchiveManifest.Path}");
         }
+    }
+
+    /// <summary>Returns whether a file that <see cref="ArchiveFile.IsUnreadable"/> can be read again.</summary>
+    public bool TryReadAgain(ArchiveFile file)
+    {
+        if (!file.IsLost)
+        {
+            using IDiskFile? reopened = TryReopen(file);
+            return file.TryReadAgain(reopened);
+        }
+
+        ArchiveFile opened = ArchiveFile.Open(_disk, file.Listed);
+        if (opened.IsUnreadable)
+        {
+            return false;
+        }
+
+        Switch(_view with { Files = [.. _view.Files.Select(each => each == file ? opened : each)] });
+        return true;
     }
 
     /// <summary>Marks the files that were deleted for repair. For any thread.</summary>
@@ -254,6 +283,26 @@ internal sealed class ArchiveStore : IDisposable
         }
     }
 
+    /// <summary>Returns whether the file has the expected content, or null after a read error.</summary>
+    private bool? CheckManifest(ArchiveManifest expected)
+    {
+        bool? isIntact;
+        try
+        {
+            using IDiskFile file = _disk.Open(ArchiveManifest.Path);
+            byte[] content = expected.Encode();
+            Span<byte> found = new byte[content.Length + 1];
+            isIntact = found[..file.Read(found, 0)].SequenceEqual(content);
+        }
+        catch (StorageException exception) when (exception.IsCorruption)
+        {
+            isIntact = exception.IsUnreadable ? null : false;
+        }
+
+        _manifestReads.Record(isRead: isIntact is not null);
+        return isIntact;
+    }
+
     private void Save(ArchiveView view) => Space.WriteMetadata(view.ToManifest(), manifest =>
     {
         lock (_manifestGate)
@@ -282,7 +331,7 @@ internal sealed class ArchiveStore : IDisposable
     {
         lock (_gate)
         {
-            _replaced.AddRange(_view.Files.Except(next.Files));
+            _replaced.AddRange(_view.Files.ExceptBy(next.Files.Select(file => file.Listed.Id), file => file.Listed.Id));
             _view = next;
             if (_unlisted.Count > 0 && IsComplete)
             {

@@ -146,6 +146,10 @@ internal sealed class ArchiveWriter(
                 pace();
             }
         }
+        catch (ArchiveCorruptException exception) when (file.IsUnreadable)
+        {
+            throw new FileAccessException($"cannot verify a newly written file: {exception.Message}");
+        }
         catch (ArchiveCorruptException exception)
         {
             throw new StorageException(

@@ -131,7 +131,7 @@ internal sealed class CorruptedCluster(TestCluster cluster, Workload workload) :
             bool serves = await workload.TryVerifyAsync(_clients[Victim]);
             NodeStatus[] statuses = await cluster.GetStatusesAsync();
             if (serves && statuses.Length == _clients.Count && statuses.All(status =>
-                status is { Health: "ok", Role: "leader" or "follower", Storage.IsComplete: true }
+                status is { Health: "ok" or "disk_unreliable", Role: "leader" or "follower", Storage.IsComplete: true }
                 && status.Members!.All(member => member.Role == "voter")))
             {
                 return true;

@@ -25,6 +25,7 @@ internal sealed class DiskEvents(Hosts hosts, EnduranceCluster cluster, ClientFl
         await member.Process.KillAsync();
         string file = new DirectoryInfo(Path.Combine(member.DataDirectory, "archive")).GetFiles("*.archive")
             .MaxBy(each => each.Length)!.FullName;
+        ResetRepairCount(member);
         FlipBit(file, 10);
         await faults.RepairAsync(member, () => File.Exists(file) ? $"{member.Id} has not replaced the corrupt file {file}" : null);
     }
@@ -34,6 +35,7 @@ internal sealed class DiskEvents(Hosts hosts, EnduranceCluster cluster, ClientFl
     {
         string file = Path.Combine(member.DataDirectory, "broker.db"), aside = $"{file}.unusable";
         await member.Process.StopAsync();
+        ResetRepairCount(member);
         FlipBit(file, 2_000);
         await faults.RepairAsync(member, () => File.Exists(aside) ? null : $"{member.Id} has not set {file} aside");
         File.Delete(aside);
@@ -50,7 +52,7 @@ internal sealed class DiskEvents(Hosts hosts, EnduranceCluster cluster, ClientFl
             hosts.Network.CutOneWay(member.Host, other.Host);
         }
 
-        Task repair = faults.RepairAsync(member, () => Directory.Exists(aside) ? null : $"{member.Id} has not set its log aside");
+        Task repair = faults.RepairAsync(member, () => Directory.Exists($"{aside}/log") ? null : $"{member.Id} has not set its log aside");
         await faults.HoldAsync(TimeSpan.Zero, Symptom.Corrupt, member);
         hosts.Network.Heal();
         await repair;
@@ -119,6 +121,15 @@ internal sealed class DiskEvents(Hosts hosts, EnduranceCluster cluster, ClientFl
         if (free > above)
         {
             member.FillDisk();
+        }
+    }
+
+    /// <summary>A long run would otherwise end with disks that count as unreliable.</summary>
+    private static void ResetRepairCount(Member member)
+    {
+        if (new FileInfo(Path.Combine(member.DataDirectory, "corrupt", "repairs")) is { Exists: true } count)
+        {
+            count.Delete();
         }
     }
 

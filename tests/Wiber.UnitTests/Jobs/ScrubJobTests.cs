@@ -26,7 +26,8 @@ public sealed class ScrubJobTests : IDisposable
         _archive = ArchiveStore.Open(_disk);
         _archive.Update([], default);
         RestoredMark.Create(_disk, new LogIndex(1));
-        _job = new ScrubJob(_disk, _log, _archive, _ => { }, NullLogger.Instance) { IsNeeded = () => _isNeeded };
+        var repairs = new RepairHistory(_disk, () => 0);
+        _job = new ScrubJob(_disk, _log, _archive, _ => { }, repairs, NullLogger.Instance) { IsNeeded = () => _isNeeded };
     }
 
     public void Dispose()

@@ -32,6 +32,7 @@ public sealed class ClusterCheckTests
     [InlineData("diverged", "diverged", FindingSeverity.Error)]
     [InlineData("disk_full", "disk full", FindingSeverity.Error)]
     [InlineData("catching_up", "catching up", FindingSeverity.Warning)]
+    [InlineData("disk_unreliable", "disk unreliable", FindingSeverity.Warning)]
     [InlineData("retired", "retired", FindingSeverity.Warning)]
     [InlineData("later_reason", "later reason", FindingSeverity.Warning)]
     public void An_unhealthy_node_is_reported_and_does_not_count_as_margin(string health, string reason, FindingSeverity severity)

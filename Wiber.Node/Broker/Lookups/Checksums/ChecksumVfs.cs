@@ -23,8 +23,8 @@ internal static unsafe partial class ChecksumVfs
     private const int ReserveBytesControl = 38;
     private const int SubpageReadCapability = 0x8000;
 
-    /// <summary>SQLITE_IOERR_CORRUPTFS, which SQLite returns for EIO.</summary>
-    private const int UnreadableSector = raw.SQLITE_IOERR | (33 << 8);
+    /// <summary>The backoff doubles from 10 ms to this, so a read is retried for about 2.5 s.</summary>
+    private const int BackoffMsMax = 1_280;
 
     // Counted in pointers from the start of sqlite3_io_methods.
     private const int ReadSlot = 2;
@@ -33,6 +33,10 @@ internal static unsafe partial class ChecksumVfs
     private const int CapabilitiesSlot = 12;
 
     private static Vfs* s_default;
+
+    /// <summary>The number of reads that have failed on this thread. SQLite's integrity checks report them as corruption.</summary>
+    [field: ThreadStatic]
+    public static long FailedReads { get; private set; }
 
     /// <summary>Call it once. SQLite uses the memory until the process exits.</summary>
     public static void Register()
@@ -71,7 +75,8 @@ internal static unsafe partial class ChecksumVfs
     }
 
     /// <summary>Reads a page with SQLite's own descriptor, because closing another one would drop the process's POSIX locks.</summary>
-    public static bool Verify(SqliteConnection connection, bool isWal, long position, bool mayBeBlank)
+    /// <returns>Whether the page is intact; null after a read error.</returns>
+    public static bool? Verify(SqliteConnection connection, bool isWal, long position, bool mayBeBlank)
     {
         FileState** file = FindFile(connection, isWal ? JournalControl : FileControl);
         byte* buffer = stackalloc byte[PageChecksum.PageBytes];
@@ -79,7 +84,7 @@ internal static unsafe partial class ChecksumVfs
         int result = Transfer(ReadSlot, file, buffer, page.Length, position);
         return result == raw.SQLITE_OK
             ? (mayBeBlank && !page.ContainsAnyExcept((byte)0)) || IsIntact(*file, page, position, isShort: false)
-            : result is not (raw.SQLITE_IOERR_SHORT_READ or UnreadableSector);
+            : IsReadError(result) ? null : false;
     }
 
     private static FileState** FindFile(SqliteConnection connection, int control)
@@ -119,14 +124,26 @@ internal static unsafe partial class ChecksumVfs
     private static int Read(FileState** file, byte* buffer, int count, long position)
     {
         int result = Transfer(ReadSlot, file, buffer, count, position);
+        for (int backoffMs = 10; IsReadError(result); backoffMs *= 2)
+        {
+            if (backoffMs > BackoffMsMax)
+            {
+                // SQLite would turn its own code for EIO into SQLITE_CORRUPT.
+                FailedReads++;
+                return raw.SQLITE_IOERR_READ;
+            }
+
+            Thread.Sleep(backoffMs);
+            result = Transfer(ReadSlot, file, buffer, count, position);
+        }
+
         var bytes = new ReadOnlySpan<byte>(buffer, count);
         if (result == raw.SQLITE_OK && position == 0 && count == PageChecksum.FileHeaderBytes)
         {
             (*file)->HasChecksums = PageChecksum.IsEnabledIn(bytes);
         }
 
-        bool isPage = count > PageChecksum.FileHeaderBytes && result is raw.SQLITE_OK or raw.SQLITE_IOERR_SHORT_READ;
-        if (result == UnreadableSector || (isPage && !IsIntact(*file, bytes, position, isShort: result != raw.SQLITE_OK)))
+        if (count > PageChecksum.FileHeaderBytes && !IsIntact(*file, bytes, position, isShort: result != raw.SQLITE_OK))
         {
             StateVerifier.Find((*file)->Database->Verifier)?.ReportCorruption();
             return raw.SQLITE_CORRUPT;
@@ -134,6 +151,8 @@ internal static unsafe partial class ChecksumVfs
 
         return result;
     }
+
+    private static bool IsReadError(int result) => result is not (raw.SQLITE_OK or raw.SQLITE_IOERR_SHORT_READ);
 
     private static bool IsIntact(FileState* file, ReadOnlySpan<byte> page, long position, bool isShort)
     {

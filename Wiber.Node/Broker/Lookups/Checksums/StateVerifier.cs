@@ -63,15 +63,14 @@ internal sealed class StateVerifier : IDisposable
 
     /// <summary>Checks that the files were not deleted, truncated or replaced.</summary>
     /// <exception cref="SqliteException">The store is corrupt.</exception>
-    public void CheckFiles() => Require(AreAtPaths() && Enumerable.Range(0, LeadingPages).All(index => IsIntact(Pages, index)));
+    public void CheckFiles() => Require(AreAtPaths() && Enumerable.Range(0, LeadingPages).All(index => IsIntact(Pages, index) != false));
 
-    /// <summary>Verifies the next part of each file.</summary>
+    /// <summary>Verifies the next part of each file. Returns false after a read error; the next call reads that page again.</summary>
     /// <exception cref="SqliteException">The store is corrupt.</exception>
-    public void Scrub(int bytes)
+    public bool Scrub(int bytes)
     {
         CheckFiles();
-        _nextPage = Scrub(Pages, _nextPage, bytes);
-        _nextFrame = Scrub(Frames, _nextFrame, bytes);
+        return Scrub(Pages, ref _nextPage, bytes) & Scrub(Frames, ref _nextFrame, bytes);
     }
 
     public void Dispose() => Open.TryRemove(_id, out _);
@@ -95,22 +94,28 @@ internal sealed class StateVerifier : IDisposable
         static bool HasLength(string path, KnownPages pages) => new FileInfo(path).Length >= pages.Bytes;
     }
 
-    private int Scrub(KnownPages pages, int next, int bytes)
+    private bool Scrub(KnownPages pages, ref int next, int bytes)
     {
         for (int end = Math.Min(pages.Count, next + (bytes / PageChecksum.PageBytes)); next < end; next++)
         {
-            Require(IsIntact(pages, next));
+            if (IsIntact(pages, next) is not { } isIntact)
+            {
+                return false;
+            }
+
+            Require(isIntact);
         }
 
-        return next < pages.Count ? next : 0;
+        next = next < pages.Count ? next : 0;
+        return true;
     }
 
-    private bool IsIntact(KnownPages pages, int index)
+    private bool? IsIntact(KnownPages pages, int index)
     {
         long position = pages.PositionOf(index);
-        return !pages.IsDefined(index)
-            || position == PageChecksum.LockPagePosition
-            || ChecksumVfs.Verify(_writer, isWal: pages == Frames, position, mayBeBlank: _hadFreePages && pages.IsUnread(index));
+        return !pages.IsDefined(index) || position == PageChecksum.LockPagePosition
+            ? true
+            : ChecksumVfs.Verify(_writer, isWal: pages == Frames, position, mayBeBlank: _hadFreePages && pages.IsUnread(index));
     }
 
     private void Require(bool isIntact)

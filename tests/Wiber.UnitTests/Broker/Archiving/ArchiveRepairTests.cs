@@ -1,4 +1,5 @@
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
@@ -72,6 +73,85 @@ public sealed class ArchiveRepairTests
 
         Assert.InRange(_node.FetchedBytes, 1, fileBytes / 2);
         Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void Minutes_of_read_errors_change_no_archive_file(bool restarts, bool hasPeer)
+    {
+        string[] paths = [.. _node.Paths.Order()];
+        _node.IsUnreadable = path => path.EndsWith(ListedFile.Suffix, StringComparison.Ordinal);
+        _node.Peers.AddRange(hasPeer ? [_peer] : []);
+        if (restarts)
+        {
+            _node.Restart();
+        }
+
+        ExhaustRetries();
+        Assert.False(_node.Archiver.Status.IsComplete);
+        _node.IsUnreadable = _ => false;
+        _node.Settle();
+
+        Assert.Equal((true, 0), (_node.Archiver.Status.IsComplete, _node.Repairs));
+        Assert.Equal(paths, _node.Paths.Order());
+        Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
+    }
+
+    [Fact]
+    public void Files_that_stay_unreadable_are_fetched_and_count_as_one_repair()
+    {
+        _node.IsUnreadable = _node.Archive.View.Files.Select(file => file.Listed.Path).ToHashSet().Contains;
+        _node.Peers.Add(_peer);
+        _node.Settle();
+        Assert.Equal(0, _node.FetchedBytes);
+
+        ExhaustRetries();
+
+        Assert.Equal(1, _node.Repairs);
+        Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
+    }
+
+    [Fact]
+    public void An_unreadable_checkpoint_is_kept_until_a_new_one_replaces_it()
+    {
+        _node.IsUnreadable = path => path == StorageLayout.Checkpoint;
+        _node.Settle();
+        Assert.Equal(0, _node.Repairs);
+        ExhaustRetries();
+        Assert.Equal(1, _node.Repairs);
+        _node.Restart();
+
+        Assert.True(Assert.Throws<StorageException>(() => _node.Restart(losesState: true)).IsUnreadable);
+
+        _node.IsUnreadable = _ => false;
+        _node.Restart();
+        Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
+    }
+
+    [Fact]
+    public void An_unreadable_manifest_is_rewritten_after_the_retries()
+    {
+        int writes = _node.Disk.FileWrites;
+        _node.IsUnreadable = _ => _node.Disk.FileWrites == writes;
+        for (int read = 1; read < ReadRetries.FailuresMax; read++)
+        {
+            Assert.Throws<FileAccessException>(() => _node.Archive.RepairManifest());
+        }
+
+        Assert.True(_node.Archive.RepairManifest());
+    }
+
+    [Fact]
+    public void The_state_can_be_rebuilt_only_from_an_intact_checkpoint_and_a_readable_log()
+    {
+        Assert.All([_node, _peer], node => Assert.True(StateCheckpoint.CanRebuildState(node.Disk, node.Log)));
+
+        _node.Disk.Flip(StorageLayout.Checkpoint, _node.Checkpoint.Bytes - 1, 1);
+        _peer.Disk.OnRead = () => throw StorageException.Unreadable("EIO");
+
+        Assert.All([_node, _peer], node => Assert.False(StateCheckpoint.CanRebuildState(node.Disk, node.Log)));
     }
 
     [Fact]
@@ -225,6 +305,14 @@ public sealed class ArchiveRepairTests
 
     private static int CountMessages(ArchivingNode node) =>
         node.Archive.View.Files.SelectMany(file => file.Blocks.ToArray()).Sum(block => block.MessageCount);
+
+    private void ExhaustRetries()
+    {
+        for (int minute = 0; minute < ReadRetries.FailuresMax; minute++)
+        {
+            Assert.True(Record.Exception(_node.Settle) is null or FileAccessException);
+        }
+    }
 
     private void Corrupt(string part)
     {

@@ -61,6 +61,11 @@ internal sealed class ArchivingNode
     /// <summary>The bytes that this node has fetched from others.</summary>
     public long FetchedBytes { get; private set; }
 
+    public int Repairs { get; private set; }
+
+    /// <summary>Decides by its path whether a read of the archive or the checkpoint fails.</summary>
+    public Func<string, bool> IsUnreadable { get; set; } = _ => false;
+
     /// <summary>The size of the log and the archive.</summary>
     public long MessageBytes => Paths.Sum(path => (long)Disk.ReadAll(path).Length);
 
@@ -76,9 +81,10 @@ internal sealed class ArchivingNode
         SpaceLedger? space = CapacityBytes is { } capacity
             ? new SpaceLedger(() => new Volume(capacity - Disk.UsedBytes, capacity), () => ReserveBytes, Disk) { BallastBytes = 32 * 1024 }
             : null;
-        Archive = ArchiveStore.Open(Disk, space, Log.PreviousIndex);
+        var failing = new FailingReadsDisk(Disk, path => IsUnreadable(path));
+        Archive = ArchiveStore.Open(failing, space, Log.PreviousIndex);
         Broker = new MessageBroker(Store, new StoreLogReader(Log, Archive));
-        Checkpoint = new StateCheckpoint(Disk);
+        Checkpoint = new StateCheckpoint(failing);
         Checkpoint.TryRestore(Broker, Log);
         while (Broker.AppliedIndex < Log.LastIndex)
         {
@@ -87,7 +93,7 @@ internal sealed class ArchivingNode
 
         var parts = new ArchiverParts(Broker, Store, Log, Archive, Checkpoint, NullLogger.Instance);
         Disk.CapacityBytes = CapacityBytes ?? Disk.CapacityBytes;
-        Archiver = new Archiver(parts with { Fetch = Fetch, Pace = () => Pace(), Options = _options });
+        Archiver = new Archiver(parts with { Fetch = Fetch, Pace = () => Pace(), Options = _options, OnRepaired = () => Repairs++ });
     }
 
     /// <summary>Loses power, and starts again.</summary>

@@ -1,0 +1,32 @@
+using System.Net;
+using Wiber.Node.Replica;
+using Wiber.Node.Storage;
+using Wiber.Testing;
+using Wiber.UnitTests.Api.OpenApi;
+
+namespace Wiber.UnitTests.Api;
+
+/// <summary>How a node reports its repairs.</summary>
+public sealed class RecoveryHealthTests(SingleNode node) : IClassFixture<SingleNode>
+{
+    [Fact]
+    public async Task A_node_with_an_unreliable_disk_stays_ready_and_is_not_margin_until_the_count_is_deleted()
+    {
+        string path = Path.Combine(node.Context.Node.DataDirectory, RepairHistory.Path);
+        DirectoryInfo folder = Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        await File.WriteAllLinesAsync(
+            path, Enumerable.Range(1, 5).Select(hours => $"{DateTimeOffset.UtcNow.AddHours(-hours).ToUnixTimeMilliseconds()}"));
+
+        await WaitForAsync(HealthVerdict.DiskUnreliable);
+
+        using HttpResponseMessage ready = await node.Http.GetAsync("/readyz");
+        Assert.Equal(HttpStatusCode.OK, ready.StatusCode);
+        Assert.Contains("wiber_health{verdict=\"disk_unreliable\"} 1", await node.Http.GetStringAsync("/metrics"));
+        Assert.True(node.Context.IsUnreliable(node.Context.Self));
+        folder.Delete(recursive: true);
+        await WaitForAsync(HealthVerdict.Ok);
+    }
+
+    private Task WaitForAsync(HealthVerdict verdict) =>
+        TestCluster.WaitUntilAsync(() => Task.FromResult(node.Context.Health == verdict), $"the verdict {verdict}");
+}
