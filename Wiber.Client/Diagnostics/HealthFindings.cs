@@ -44,6 +44,12 @@ internal static class HealthFindings
                 "Mount its disk and restart it. If the data is gone, the node rejoins when the others have a leader. To start an empty "
                     + $"cluster instead, run {advice.StartCluster} on each host; see docs/reference/system-services.md#empty-data-folders.");
         }
+        else if (verdict == "disk_unreliable")
+        {
+            const string Remedy = "The disk needed five repairs within 24 hours. Check or replace it, then delete the file "
+                + "corrupt/repairs in the node's data folder.";
+            yield return ClusterFinding.Warning("Node", node.Node, message, Remedy);
+        }
         else if (verdict is not ("ok" or "joining"))
         {
             // The remedy for a joining node depends on the membership, so NodeCheck reports it.
