@@ -1,3 +1,4 @@
+using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
 namespace Wiber.Node.Peers;

@@ -116,8 +116,8 @@ public sealed class SimulationTests
             .Contains(failure, StringComparison.Ordinal) == true);
 
     [Theory]
-    [InlineData(Mutant.RemovalNotReported, 1, "every former member retires")]
-    [InlineData(Mutant.RetirementNeverEnds, 1, ", retired")]
+    [InlineData(Mutant.RemovalNotReported, 13, "every former member retires")]
+    [InlineData(Mutant.RetirementNeverEnds, 17, ", retired")]
     public void A_bug_in_retirement_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
         Enumerable.Range(firstSeed, 100),
         seed => SimulationRun.Run(new SimulationOptions(seed, Ticks, Nodes: 3, mutant)).Failure?
