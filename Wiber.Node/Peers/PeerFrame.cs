@@ -29,8 +29,11 @@ internal static class MessageVersion
     /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.Schedules"/>.</summary>
     public const ushort Schedules = 6;
 
+    /// <summary>A node with this version reads the <see cref="TermHistory"/> in InstallSnapshot.</summary>
+    public const ushort Terms = 7;
+
     /// <summary>The newest that this build knows.</summary>
-    public const ushort Newest = Schedules;
+    public const ushort Newest = Terms;
 
     /// <summary>What two nodes use of which one knows this.</summary>
     public static ushort With(ushort other) => Math.Min(other, Newest);
@@ -87,6 +90,12 @@ internal static class PeerFrame
         /// <summary>Earlier releases ignore this flag. They read a rejection of index 0, which counts only as contact.</summary>
         Receipt = 32,
     }
+
+    /// <summary>Omits the fields that a peer with this version cannot read.</summary>
+    public static RaftMessage ForVersion(RaftMessage message, ushort version) =>
+        version < MessageVersion.Terms && message is InstallSnapshot snapshot
+            ? snapshot with { Base = snapshot.Base with { Terms = TermHistory.Empty } }
+            : message;
 
     public static int PayloadBytes(RaftMessage message)
     {
@@ -181,6 +190,7 @@ internal static class PeerFrame
                 WriteFields(target, FrameType.ReadIndexReply, FrameFlags.None, reply.RequestId, reply.Index.Value);
                 break;
             case InstallSnapshot snapshot:
+                BinaryPrimitives.WriteUInt32LittleEndian(target[12..], (uint)snapshot.Base.Terms.Ranges.Count);
                 WriteFields(
                     target,
                     FrameType.InstallSnapshot,
@@ -286,7 +296,8 @@ internal static class PeerFrame
             FrameType.TimeoutNow => new TimeoutNow(term),
             FrameType.ReadIndex => new ReadIndex(term, a),
             FrameType.ReadIndexReply => new ReadIndexReply(term, a, IndexOf(b)),
-            FrameType.InstallSnapshot => SnapshotPayload.Read(payload, term, a, IndexOf(b), TermOf(c), d),
+            FrameType.InstallSnapshot => SnapshotPayload.Read(
+                payload, term, a, IndexOf(b), TermOf(c), d, BinaryPrimitives.ReadUInt32LittleEndian(header[12..])),
             FrameType.InstallSnapshotReply => new InstallSnapshotReply(term, a, (long)InRange(b), IndexOf(c)),
             _ => throw new PeerFrameException($"unknown frame type {(byte)type}; "
                 + "check that the peer runs a compatible version of Wiber"),

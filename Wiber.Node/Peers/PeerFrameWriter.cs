@@ -105,7 +105,9 @@ internal sealed class PeerFrameWriter : IDisposable
             await WriteGatheredAsync();
         }
 
-        PeerFrame.WriteHeader(_buffer.AsSpan(_gathered), message, _hello.Group, PeerFrame.PayloadBytes(message), _version());
+        ushort version = _version();
+        message = PeerFrame.ForVersion(message, version);
+        PeerFrame.WriteHeader(_buffer.AsSpan(_gathered), message, _hello.Group, PeerFrame.PayloadBytes(message), version);
         _gathered += PeerFrame.HeaderBytes;
         foreach (ReadOnlyMemory<byte> part in PeerFrame.PayloadParts(message))
         {

@@ -8,8 +8,9 @@ namespace Wiber.Node.Peers;
 /// What follows the header of an InstallSnapshot frame. Little-endian:
 /// <code>
 ///  0 u64 offset       8 u64 link index   16 u64 link term   24 u32 link checksum   28 u32 membership bytes
-/// 32 u64 membership index   40 u32 CRC-32C of everything else   44 membership, then the data
+/// 32 u64 membership index   40 u32 CRC-32C of everything else   44 membership, term history, data
 /// </code>
+/// The frame header's entry count is the number of ranges in the term history.
 /// </summary>
 internal static class SnapshotPayload
 {
@@ -17,13 +18,13 @@ internal static class SnapshotPayload
     private const int ChecksumOffset = 40;
 
     public static int Bytes(InstallSnapshot message) =>
-        checked(FixedBytes + message.Base.Membership.Membership.Encode().Length + message.Chunk.Data.Length);
+        checked(FixedBytes + message.Base.Membership.Membership.Encode().Length + message.Base.Terms.Bytes + message.Chunk.Data.Length);
 
     /// <summary>The payload in front of the data, and the data itself, which is not copied.</summary>
     public static (ReadOnlyMemory<byte> Front, ReadOnlyMemory<byte> Data) Write(InstallSnapshot message)
     {
         byte[] membership = message.Base.Membership.Membership.Encode();
-        byte[] front = new byte[FixedBytes + membership.Length];
+        byte[] front = new byte[FixedBytes + membership.Length + message.Base.Terms.Bytes];
         LogLink link = message.Base.Link;
         BinaryPrimitives.WriteUInt64LittleEndian(front, (ulong)message.Chunk.Offset);
         BinaryPrimitives.WriteUInt64LittleEndian(front.AsSpan(8), link.Index.Value);
@@ -32,6 +33,7 @@ internal static class SnapshotPayload
         BinaryPrimitives.WriteUInt32LittleEndian(front.AsSpan(28), (uint)membership.Length);
         BinaryPrimitives.WriteUInt64LittleEndian(front.AsSpan(32), message.Base.Membership.Index.Value);
         membership.CopyTo(front.AsSpan(FixedBytes));
+        message.Base.Terms.Write(front.AsSpan(FixedBytes + membership.Length));
         BinaryPrimitives.WriteUInt32LittleEndian(front.AsSpan(ChecksumOffset), Checksum(front, message.Chunk.Data.Span));
         return (front, message.Chunk.Data);
     }
@@ -39,7 +41,7 @@ internal static class SnapshotPayload
     /// <summary>Reads the payload of a snapshot whose id, state and size were in the frame's header.</summary>
     /// <exception cref="PeerFrameException">It is damaged, or its parts do not fit together.</exception>
     public static InstallSnapshot Read(
-        ReadOnlyMemory<byte> payload, Term term, ulong snapshotId, LogIndex stateIndex, Term stateTerm, ulong totalBytes)
+        ReadOnlyMemory<byte> payload, Term term, ulong snapshotId, LogIndex stateIndex, Term stateTerm, ulong totalBytes, uint ranges)
     {
         ReadOnlySpan<byte> span = payload.Span;
         if (!IsWhole(span))
@@ -54,8 +56,11 @@ internal static class SnapshotPayload
             BinaryPrimitives.ReadUInt32LittleEndian(span[24..]));
         int membershipBytes = (int)BinaryPrimitives.ReadUInt32LittleEndian(span[28..]);
         var membershipIndex = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(span[32..]));
-        ReadOnlyMemory<byte> data = payload[(FixedBytes + membershipBytes)..];
+        ReadOnlyMemory<byte> rest = payload[(FixedBytes + membershipBytes)..];
+        TermHistory terms = TermHistory.Read(rest.Span[..(int)Math.Min(rest.Length, (long)ranges * TermHistory.RangeBytes)]);
+        ReadOnlyMemory<byte> data = rest[terms.Bytes..];
         if (!Membership.TryDecode(span.Slice(FixedBytes, membershipBytes), out Membership? membership)
+            || terms.Ranges.Count != ranges
             || snapshotId == 0
             || totalBytes > long.MaxValue
             || offset > totalBytes
@@ -70,7 +75,7 @@ internal static class SnapshotPayload
         return new InstallSnapshot(
             term,
             new SnapshotChunk(snapshotId, stateIndex, stateTerm, (long)totalBytes, (long)offset, data),
-            new LogReset(link, new PlacedMembership(membershipIndex, membership)));
+            new LogReset(link, new PlacedMembership(membershipIndex, membership)) { Terms = terms });
     }
 
     private static bool IsWhole(ReadOnlySpan<byte> payload)

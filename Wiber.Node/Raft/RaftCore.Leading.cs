@@ -63,6 +63,12 @@ public sealed partial class RaftCore
     /// <summary>Entries that <see cref="LoadRequest"/> asked for were read from disk.</summary>
     public void EntriesLoaded(NodeId peer, IReadOnlyList<LogEntry> entries)
     {
+        if (peer == Self && entries is [var first])
+        {
+            TruncateDivergentSuffix(first);
+            return;
+        }
+
         Progress? follower = FindFollower(peer);
         if (follower is null)
         {

@@ -28,6 +28,9 @@ public sealed partial class RaftCore
     /// </summary>
     internal LogIndex SupersededIndex { get; private set; }
 
+    /// <summary>Whether the entries after the commit index can never be committed, because others were committed instead.</summary>
+    private bool HasDivergentSuffix => _log.TermAt(CommitIndex.Next) is { } term && _log.RemovedTerms.Contradicts(CommitIndex.Next, term);
+
     private bool IsReceivedDurable => _unwrittenChunks.Count == 0 && _receivedSequence <= _persistedSequence;
 
     /// <summary>The snapshot on the disk is being taken over by the state machine: until that is done it must stay.</summary>
@@ -72,7 +75,10 @@ public sealed partial class RaftCore
                     CurrentTerm,
                     new SnapshotChunk(
                         piece.SnapshotId, piece.StateIndex, stateTerm, piece.TotalBytes, piece.Offset, piece.Data),
-                    new LogReset(_log.Previous, _memberships.At(PreviousIndex))));
+                    new LogReset(_log.Previous, _memberships.At(PreviousIndex))
+                    {
+                        Terms = piece.Offset == 0 ? _log.RemovedTerms : TermHistory.Empty,
+                    }));
         }
     }
 
@@ -149,6 +155,10 @@ public sealed partial class RaftCore
         {
             CommitIndex = LogIndex.Max(CommitIndex, link.Index);
         }
+        else
+        {
+            CommitMatchingPrefix(request.Base);
+        }
 
         if (hasLog && !IsStateMissing)
         {
@@ -168,11 +178,10 @@ public sealed partial class RaftCore
 
         if (!hasLog && !_options.HasMessagesThrough(link.Index))
         {
-            if (_log.LastTerm == link.Term && _log.LastIndex < link.Index)
+            if (HasDivergentSuffix)
             {
-                // One leader wrote both entries, so this log is a prefix of the committed one. A restarted node cannot learn that
-                // otherwise, and may have to free these entries before it can fetch.
-                CommitIndex = _log.LastIndex;
+                // The node may need that space for the fetch. Truncation needs the chain checksum, which is only on disk after a restart.
+                _loads.Add(new LoadRequest(Self, CommitIndex.Next, CommitIndex.Next, 0));
             }
 
             // The leader probes again after a timeout, by which time the node may have fetched the messages.
@@ -190,12 +199,39 @@ public sealed partial class RaftCore
                 IsStateMissing = false;
                 if (!hasLog)
                 {
-                    ResetLog(request.Base);
+                    ResetLog(request.Base with { Terms = _log.RemovedTerms });
                 }
             }
         }
 
         SendPromise(from, new InstallSnapshotReply(CurrentTerm, chunk.SnapshotId, nextOffset, LogIndex.Zero));
+    }
+
+    /// <summary>
+    /// A node frees only committed entries, and may have to free some before a snapshot and its messages fit. AppendEntries cannot
+    /// confirm the entries that the leader has deleted.
+    /// </summary>
+    private void CommitMatchingPrefix(LogReset leader)
+    {
+        _log.RemovedTerms = _log.RemovedTerms.With(leader.Terms.Ranges).With(leader.Link);
+        foreach (TermRange range in _log.RemovedTerms.Ranges)
+        {
+            // One leader wrote both this entry and the committed one, so the logs match up to here.
+            (LogIndex index, Term term) = _log.FindAgreement(range.Last, range.Term);
+            if (term == range.Term && index > CommitIndex && index < leader.Link.Index)
+            {
+                CommitIndex = index;
+            }
+        }
+    }
+
+    private void TruncateDivergentSuffix(LogEntry first)
+    {
+        // The log may have changed during the read.
+        if (Role == Role.Follower && HasDivergentSuffix && first.Index == CommitIndex.Next && _log.TermAt(first.Index) == first.Term)
+        {
+            TruncateLog(first.Index, first.Header.Chain);
+        }
     }
 
     /// <summary>

@@ -16,6 +16,7 @@ internal sealed class RaftLog
         Invariant.Require(state.Last.Index >= state.Previous.Index);
         Invariant.Require((state.Terms.Count == 0) == (state.Last == state.Previous));
         Previous = state.Previous;
+        RemovedTerms = state.RemovedTerms;
         LastChecksum = state.Last.Checksum;
         _terms = [.. state.Terms];
         _tail = new EntryTail(state.Last.Index.Next);
@@ -24,6 +25,9 @@ internal sealed class RaftLog
 
     /// <summary>The last entry that was removed; the log begins behind it.</summary>
     public LogLink Previous { get; private set; }
+
+    /// <summary>The terms of the entries that this node or one of its leaders has removed.</summary>
+    public TermHistory RemovedTerms { get; set; }
 
     public LogIndex PreviousIndex => Previous.Index;
 
@@ -135,6 +139,7 @@ internal sealed class RaftLog
     public void RemovePrefix(LogLink last)
     {
         Invariant.Require(TermAt(last.Index) == last.Term);
+        RemovedTerms = RemovedTerms.With(_terms, last.Index);
         Evict(last.Index);
         int gone = _terms.FindLastIndex(start => start.FirstIndex <= last.Index);
         if (gone >= 0)

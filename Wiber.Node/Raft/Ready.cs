@@ -60,7 +60,7 @@ public readonly record struct ConfirmedRead(ulong RequestId, LogIndex? Index);
 
 /// <summary>
 /// Entries that a follower needs and that are no longer in memory: read them and give them to <see
-/// cref="RaftCore.EntriesLoaded"/>.
+/// cref="RaftCore.EntriesLoaded"/>. A follower that reads its own log specifies itself as the peer.
 /// </summary>
 public readonly record struct LoadRequest(NodeId Peer, LogIndex From, LogIndex To, int BytesMax);
 
@@ -69,7 +69,11 @@ public readonly record struct LoadRequest(NodeId Peer, LogIndex From, LogIndex T
 /// </summary>
 /// <param name="Link">The entry in front of the new log.</param>
 /// <param name="Membership">The membership in force there.</param>
-public sealed record LogReset(LogLink Link, PlacedMembership Membership);
+public sealed record LogReset(LogLink Link, PlacedMembership Membership)
+{
+    /// <summary>The known terms of the entries up to <see cref="Link"/>. Only a snapshot's first chunk carries them.</summary>
+    internal TermHistory Terms { get; init; } = TermHistory.Empty;
+}
 
 /// <summary>A piece of a snapshot that comes from the leader, to be written to this node's disk.</summary>
 /// <param name="SnapshotId">Which snapshot: pieces of different ones never fit together.</param>

@@ -65,4 +65,7 @@ public sealed record PersistentState
 
     /// <summary>A snapshot that is being received, or that waits for the log to reach it.</summary>
     public ReceivedSnapshot? Snapshot { get; init; }
+
+    /// <summary>The known terms of the entries up to <see cref="Previous"/>.</summary>
+    internal TermHistory RemovedTerms { get; init; } = TermHistory.Empty;
 }

@@ -13,7 +13,7 @@ internal static class CorruptFolder
     private static readonly string[] Files =
     [
         StorageLayout.Members, StorageLayout.Restored, StorageLayout.Ages, StorageLayout.CommitMark, StorageLayout.Broker,
-        StorageLayout.Checkpoint,
+        StorageLayout.Checkpoint, StorageLayout.Terms,
     ];
 
     /// <summary>

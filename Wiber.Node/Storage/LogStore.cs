@@ -17,6 +17,7 @@ internal sealed partial class LogStore : IDisposable
     private readonly StoreFiles _files;
     private readonly LogWriter _log;
     private readonly CommitMark _commitMark;
+    private readonly TermsFile _terms;
     private readonly MembershipHistory _memberships;
     private readonly Lock _writer = new();
 
@@ -33,6 +34,7 @@ internal sealed partial class LogStore : IDisposable
         _files = files;
         _log = new LogWriter(disk, options, recovery);
         _commitMark = new CommitMark(disk, number);
+        _terms = new TermsFile(disk, number, Previous, recovery.Terms);
         _floor = PreviousIndex.Value;
         Counters = counters;
         TornBytes = recovery.TornBytes;
@@ -43,6 +45,7 @@ internal sealed partial class LogStore : IDisposable
             Previous = _log.View.Previous,
             Last = _log.Last,
             Terms = recovery.Terms,
+            RemovedTerms = _terms.History,
             Memberships = first is { } placed ? [placed, .. recovery.Memberships] : recovery.Memberships,
             Snapshot = files.Snapshot.State,
         };
@@ -351,6 +354,7 @@ internal sealed partial class LogStore : IDisposable
             {
                 // One by one: the file tells two beginnings of the log apart, not three.
                 _files.Members.Save(PreviousIndex, _memberships.At(oldest.Last));
+                _terms.RemovePrefix(oldest.Last);
                 _log.RemoveOldest();
             }
 
@@ -452,6 +456,7 @@ internal sealed partial class LogStore : IDisposable
             _files.Members.Save(PreviousIndex, reset.Membership);
         }
 
+        _terms.Follow(plan);
         _log.Apply(change);
         Follow(plan, change);
         _commitMark.Advance(_log.Last.Index, _memberships.Current.Membership);

@@ -14,6 +14,7 @@ internal static class StorageLayout
     public const string Vote = "vote";
     public const string Members = "members";
     public const string Restored = "restored";
+    public const string Terms = "terms";
     public const string Ages = "ages";
     public const string CommitMark = "committed";
     public const string Retired = "retired";

@@ -94,18 +94,5 @@ internal sealed partial class SimulatedNode
         {
             _space.MayFallBehind = false;
         }
-
-        // After a restart and an election, a leader that has deleted these entries cannot confirm them, so the node cannot free them.
-        bool isBlocked = Core.CommitIndex < _store!.LastIndex
-            && Core.Leader is { } id
-            && id != Id
-            && Connect(id)?._store!.Previous is { } start
-            && start.Index > Core.CommitIndex
-            && start.Term != Core.TermAt(LogIndex.Min(start.Index, Core.LastIndex));
-        if (_world.IsHealed && isBlocked && (IsWaitingForSpace || _space.Level >= SpaceLevel.Low))
-        {
-            _world.Tally.Add("disks enlarged for unconfirmed entries");
-            CapacityBytes += 10_000;
-        }
     }
 }

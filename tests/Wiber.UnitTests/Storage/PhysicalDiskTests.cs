@@ -35,7 +35,7 @@ public sealed class PhysicalDiskTests : IDisposable
         }
 
         Assert.Equal(
-            ["identity", "members", "vote"], Directory.GetFiles(root).Select(Path.GetFileName).Order(StringComparer.Ordinal));
+            ["identity", "members", "terms", "vote"], Directory.GetFiles(root).Select(Path.GetFileName).Order(StringComparer.Ordinal));
     }
 
     [Fact]

@@ -77,8 +77,8 @@ public sealed class ResetTests
             Truncate(40),
         ]);
 
-        // The header of the new segment and its entries.
-        Assert.Equal(2, _disk.FileWrites - writes);
+        // The term history, the header of the new segment, and its entries.
+        Assert.Equal(3, _disk.FileWrites - writes);
         AssertHolds(store, [_leader[31], _leader[32]]);
         Assert.Single(SegmentNames(_disk));
     }
