@@ -115,6 +115,9 @@ internal sealed record NodeContext(
     /// <summary>Lists and changes tokens.</summary>
     public TokenChanges TokenChanges => field ??= new TokenChanges(this);
 
+    /// <summary>Repairs the log, and supplies entries to other nodes.</summary>
+    public required Jobs.Recovery.RecoveryJob Recovery { get; init; }
+
     /// <summary>Proposes admitted entries to the log.</summary>
     public required LogProposer Proposer { get; init; }
 

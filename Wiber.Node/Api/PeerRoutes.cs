@@ -69,12 +69,30 @@ internal static class PeerRoutes
             ("POST", PeerProtocol.JoinPath) => join.HandleAsync(context),
             ("POST", PeerProtocol.ProducerIdsPath) => producerIds.HandleAsync(context),
             ("POST", PeerProtocol.ArchivePath) => archive.HandleAsync(context),
+            ("POST", PeerProtocol.LogPath) => PeerLogEndpoint.HandleAsync(context, node.Recovery.Report),
             ("POST", PeerProtocol.DigestsPath) => digests.HandleAsync(context),
             ("POST", PeerProtocol.KafkaPath) when kafka is not null => kafka.Forwarded.HandleAsync(context),
             ("POST", PeerClient.TokensPath) => tokens.HandleReportAsync(context),
             ("POST", PeerClient.TokenChangePath) => tokens.HandleChangeAsync(context),
             _ => RefuseClientAsync(context),
         });
+    }
+
+    /// <summary>The only route of a node whose files are closed. A web page cannot omit Origin from a POST.</summary>
+    public static RequestDelegate WhileRecovering(PeerGate? gate, Func<PeerLogRequest, PeerLog?> report)
+    {
+        return gate is null ? HandleAsync : context => gate.HandleAsync(context, HandleAsync);
+
+        Task HandleAsync(HttpContext context)
+        {
+            if (context.Request is { Method: "POST", Path.Value: PeerProtocol.LogPath, Headers.Origin.Count: 0 })
+            {
+                return PeerLogEndpoint.HandleAsync(context, report);
+            }
+
+            context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
+            return context.Response.WriteAsync("the node is recovering its data", context.RequestAborted);
+        }
     }
 
     /// <summary>Only browsers send Origin. Unlike the client port, this one has nothing for the pages of this machine either.</summary>

@@ -18,7 +18,7 @@ internal static class UnavailableServer
 
     /// <summary>Starts a server that rejects all but liveness checks. If the port is not available, it only logs that.</summary>
     public static async Task<IAsyncDisposable> StartAsync(
-        IEnumerable<IPAddress> addresses, int port, NodeTls? tls, string reason, ILogger logger)
+        IEnumerable<IPAddress> addresses, int port, NodeTls? tls, Func<string> reason, ILogger logger)
     {
         WebApplication server = Build(addresses, port, tls, reason);
         try
@@ -33,7 +33,7 @@ internal static class UnavailableServer
         return server;
     }
 
-    private static WebApplication Build(IEnumerable<IPAddress> addresses, int port, NodeTls? tls, string reason)
+    private static WebApplication Build(IEnumerable<IPAddress> addresses, int port, NodeTls? tls, Func<string> reason)
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options =>
@@ -59,7 +59,7 @@ internal static class UnavailableServer
 
             // On other paths, clients take not_ready for a feature that the cluster lacks.
             bool isAboutNode = context.Request.Path.Value is "/v1/status" or "/readyz";
-            Problem problem = Problem.NotReady(reason);
+            Problem problem = Problem.NotReady(reason());
             return context.Request.Path == "/healthz"
                 ? HealthEndpoints.HandleHealthAsync(context)
                 : ProblemWriter.WriteAsync(context, isAboutNode ? problem : problem with { Code = Client.Api.WiberErrorCodes.NoLeader });

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker;
 
@@ -16,9 +17,12 @@ internal sealed partial class MessageBroker
     /// The offset of the first message that a partition has received since the cluster was restored, or its end. A reader of the
     /// parent history skips no message if it continues at or before this offset.
     /// </summary>
-    public long FindRestoredEnd(string topic, int partition)
+    public long FindRestoredEnd(string topic, int partition) => FindOffsetAfter(topic, partition, History.RestoredTo);
+
+    /// <summary>The offset of a partition's first message after a log entry, or its end.</summary>
+    public long FindOffsetAfter(string topic, int partition, LogIndex index)
     {
-        long offset = _state.Topics.Find(topic)?.FindPartition(partition)?.FindFirstOffsetAfter(History.RestoredTo) ?? 0;
+        long offset = _state.Topics.Find(topic)?.FindPartition(partition)?.FindFirstOffsetAfter(index) ?? 0;
         var read = new TopicRead
         {
             Topic = topic,
@@ -29,7 +33,7 @@ internal sealed partial class MessageBroker
         while (true)
         {
             TopicReadResult page = Find(read, TopicCursor.At(partition, offset));
-            if (page.Messages.SkipWhile(message => message.Entry.Index <= History.RestoredTo).ToArray() is [var first, ..])
+            if (page.Messages.SkipWhile(message => message.Entry.Index <= index).ToArray() is [var first, ..])
             {
                 return first.Offset;
             }

@@ -83,9 +83,16 @@ internal sealed class NodeOutput(
         }
     }
 
-    private Task LoadAsync(LoadRequest request) => ReportAsync(
-        () => _loop!.BringAsync(
-            new ReplicaEvent.Loaded(request.Peer, store.Read(request.From, request.To, request.BytesMax))));
+    private Task LoadAsync(LoadRequest request) => ReportAsync(async () =>
+    {
+        IReadOnlyList<LogEntry>? entries = store.TryLoad(request);
+        if (entries is null)
+        {
+            await Task.Delay(LogStore.ReloadMs);
+        }
+
+        await _loop!.BringAsync(new ReplicaEvent.Loaded(request.Peer, entries ?? []));
+    });
 
     private async Task ReportAsync(Func<ValueTask> report)
     {
@@ -170,6 +177,14 @@ internal sealed class StoreLogReader(LogStore store, ArchiveStore archive) : ILo
     public SelectedEntries? Read(LogIndex from, LogIndex to, TagRange tags, int bytesMax, Func<int, byte[]>? allocate = null)
     {
         store.NoteReader();
-        return store.Read(from, to, tags, bytesMax, allocate);
+        try
+        {
+            return store.Read(from, to, tags, bytesMax, allocate);
+        }
+        catch (StorageException exception) when (exception.IsCorruption)
+        {
+            // The node keeps serving while it repairs the record, as it does for an archive block.
+            throw new ArchiveCorruptException(exception.Message, exception);
+        }
     }
 }

@@ -20,6 +20,7 @@ using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Jobs.Digests;
+using Wiber.Node.Jobs.Recovery;
 using Wiber.Node.Jobs.Retention;
 using Wiber.Node.Jobs.Salvaging;
 using Wiber.Node.Metrics;
@@ -49,8 +50,7 @@ internal sealed class NodeServices : IAsyncDisposable
         QueuedBytesMax = 512L * 1024 * 1024,
     };
 
-    private readonly LogStore _log;
-    private readonly ArchiveStore _archive;
+    private readonly NodeData<SqliteBrokerStore> _data;
     private readonly ArchiveJob _archiving;
     private readonly PeerPoller _diskPoller;
     private readonly PeerPoller _digestPoller;
@@ -71,9 +71,7 @@ internal sealed class NodeServices : IAsyncDisposable
         LiveSettings settings,
         OwnedDisk disk,
         SpaceLedger space,
-        LogStore log,
-        ArchiveStore archive,
-        SqliteBrokerStore store,
+        NodeData<SqliteBrokerStore> data,
         NodeSecurity security,
         IClockSource clockSource,
         long rebuildAllowedAtMs,
@@ -81,30 +79,21 @@ internal sealed class NodeServices : IAsyncDisposable
         Action<Exception> onFatal,
         CancellationToken stopping)
     {
+        (LogStore log, ArchiveStore archive, SqliteBrokerStore store) = (data.Log, data.Archive, data.Store);
+        (MessageBroker broker, StateCheckpoint checkpoint, PersistentState state) = (data.Broker, data.Checkpoint, data.State);
         var addresses = new NodeAddresses(cluster, () => settings.Nodes);
         var self = new NodeId(node.Id, log.Recovered.Disk);
         var member = new Member(self, MemberRole.Voter, node.Host, node.Port, node.PeerPort);
         NodeAddress address = addresses.Own(member);
         addresses.NoteFound(node.Id, address);
         _logger = loggers.CreateLogger(node.Id);
-        _log = log;
-        _archive = archive;
+        _data = data;
         _roles = new RoleLog(addresses, self, _logger);
         var room = new DiskRoom(_roles);
         var identity = new BrokerStoreIdentity(cluster.Name, node.Id);
         _brokerStore = store;
         _brokerStore.Space = space;
         _brokerStore.OnCorruption = onFatal;
-        var reader = new StoreLogReader(log, archive);
-        LogIndex restoredTo = RestoredMark.Read(disk);
-        var broker = new MessageBroker(_brokerStore, reader) { RestoredTo = restoredTo };
-        var checkpoint = new StateCheckpoint(disk);
-        if (checkpoint.TryRestore(broker, log))
-        {
-            _logger.LogWarning("restored the state store from the checkpoint at entry {Index}", broker.AppliedIndex);
-        }
-
-        PersistentState state = Recovery.TakeState(log, broker, restoredTo);
         var repairs = new RepairHistory(disk, () => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         if (store.IsNew && log.LastIndex > LogIndex.Zero)
         {
@@ -112,7 +101,7 @@ internal sealed class NodeServices : IAsyncDisposable
         }
 
         _checkpointer = new BrokerCheckpointer(broker, _brokerStore, onDiskFull: room.Note);
-        _snapshots = new SnapshotSource(reader, _brokerStore, () => unchecked((ulong)Random.Shared.NextInt64()));
+        _snapshots = new SnapshotSource(data.Reader, _brokerStore, () => unchecked((ulong)Random.Shared.NextInt64()));
         var installer = new SnapshotInstaller(log, broker, room.Note, _logger, stopping);
         Applier = new Applier(broker, log, installer.Install, onFatal);
         var isolation = new PeerIsolation();
@@ -140,8 +129,9 @@ internal sealed class NodeServices : IAsyncDisposable
             RebuildAllowedAtMs = rebuildAllowedAtMs,
         };
         var digests = new DigestJob(digestParts, _logger);
+        var votes = new VoteGuard(state, data.Uncertain, cluster.Raft.ElectionTimeoutMsMax);
         var replica = new Node.Replica.Replica(
-            CreateCore(cluster, self, state, clock, through => _archiving!.TryCover(through)),
+            CreateCore(cluster, self, state, clock, through => _archiving!.TryCover(through), () => votes.GetLimit(Loop!.Status.KnowsCommitIndex)),
             output,
             clock,
             CreateReplicaOptions(cluster.Raft) with
@@ -192,6 +182,12 @@ internal sealed class NodeServices : IAsyncDisposable
         var tokenPeers = new TokenPeers(self, Loop, addresses, PeerClient);
         var tokenLoader = new TokenLoader(broker, Loop, new ReadGate(Loop, leadership, Applier, stopping), tokenPeers, settings);
         var versionSignal = new JobSignal();
+        var recovery = new RecoveryJob(
+            new RecoveryParts(disk, data.Options, new LogPeers(addresses, PeerClient, _jobs.Stopping).Ask, repairs, _logger)
+            {
+                Contacts = () => Recovery.ContactsOf(settings.Nodes),
+            },
+            new ServingParts(self, log, broker, votes, _archiving.Archiver, digests, () => Loop.Status));
         var marker = new MarkerJob(MemberMarker.FromEnvironment(node.DataDirectory), self, () => Loop.Status, _logger);
         _jobs.Add([marker]);
         Context = new NodeContext(
@@ -227,6 +223,7 @@ internal sealed class NodeServices : IAsyncDisposable
             VersionGate = new VersionGate(() => VersionGate.IsRaising(broker, Loop, Peers), versionSignal),
             RetiredPeers = new RetiredPeers(_logger),
             Digests = digests,
+            Recovery = recovery,
             Jobs = _jobs,
             DiskDelay = _storage.Delay,
             FastestWriteMs = () => _storage.FastestWriteMs,
@@ -275,12 +272,10 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add([new KeyIndexJob(retention)]);
         _jobs.AddOnDedicatedThread(_archiving, _archiving.Signal);
         _jobs.AddOnDedicatedThread(new StateShrinkJob(_brokerStore), new JobSignal());
-        var scrub = new ScrubJob(disk, log, archive, store.Scrub, repairs, _logger)
-        {
-            IsNeeded = () => Loop.Status.Membership.Voters is { Count: > 1 } voters
-                && voters.Count(voter => voter != self && Peers.IsConnected(voter)) <= voters.Count / 2,
-        };
-        _jobs.AddOnDedicatedThread(scrub, new JobSignal());
+        var suspectSignal = new JobSignal();
+        log.OnSuspect = suspectSignal.Set;
+        _jobs.AddOnDedicatedThread(recovery, suspectSignal);
+        _jobs.AddOnDedicatedThread(new ScrubJob(disk, log, archive, store.Scrub, repairs, _logger), new JobSignal());
         var memoryTrim = new MemoryTrimJob(archive.View.Cache, TrimNativeMemory, MemoryTrimJob.CollectInBackground);
         _jobs.AddOnDedicatedThread(memoryTrim, new JobSignal());
         _jobs.Add([new PacedJob(Context.Usage, () => broker.PartitionCount)]);
@@ -340,44 +335,42 @@ internal sealed class NodeServices : IAsyncDisposable
         Action<Exception> onFatal,
         CancellationToken stopping)
     {
-        var space = new SpaceLedger(() => Volume.Measure(node.DataDirectory), () => settings.Log.ReserveBytes, disk)
-        {
-            MeasureNeighbors = () => FindNeighbors(node, settings.Nodes).Select(Volume.Measure),
-        };
-        LogStore log = LogStore.Open(disk, Recovery.LogOptionsOf(cluster, node, RandomNumber.Next()) with { Space = space });
-        ArchiveStore? archive = null;
-        SqliteBrokerStore? store = null;
-        try
-        {
-            archive = ArchiveStore.Open(disk, space, log.PreviousIndex);
-            store = SqliteBrokerStore.Open(
+        ILogger logger = loggers.CreateLogger(node.Id);
+        SpaceLedger space = CreateLedger(node, settings, disk);
+        var data = new NodeData<SqliteBrokerStore>(
+            disk,
+            Recovery.LogOptionsOf(cluster, node, RandomNumber.Next()) with { Space = space },
+            log => SqliteBrokerStore.Open(
                 Path.Combine(node.DataDirectory, StorageLayout.Broker),
                 new BrokerStoreIdentity(cluster.Name, node.Id),
                 log.LastIndex,
-                loggers.CreateLogger(node.Id),
+                logger,
                 disk.Verify,
-                () => StateCheckpoint.CanRebuildState(disk, log));
+                () => StateCheckpoint.CanRebuildState(disk, log)),
+            logger);
+        try
+        {
             return new NodeServices(
-                cluster, node, settings, disk, space, log, archive, store, security, clockSource, rebuildAllowedAtMs,
-                loggers, onFatal, stopping);
+                cluster, node, settings, disk, space, data, security, clockSource, rebuildAllowedAtMs, loggers, onFatal, stopping);
         }
         catch
         {
-            archive?.Dispose();
-            using (log)
-            {
-                store?.Dispose();
-            }
-
+            data.Dispose();
             throw;
         }
     }
+
+    public static SpaceLedger CreateLedger(NodeConfig node, LiveSettings settings, IDisk disk) =>
+        new(() => Volume.Measure(node.DataDirectory), () => settings.Log.ReserveBytes, disk)
+        {
+            MeasureNeighbors = () => FindNeighbors(node, settings.Nodes).Select(Volume.Measure),
+        };
 
     public void Start()
     {
         _logger.LogInformation(
             "log recovered: last index {Last}, term {Term}, applied {Applied}, {Torn} torn bytes cut",
-            _log.LastIndex, _log.Recovered.State.HardState.Term, Applier.AppliedIndex, _log.TornBytes);
+            _data.Log.LastIndex, _data.State.HardState.Term, Applier.AppliedIndex, _data.Log.TornBytes);
         Loop.Start();
         Peers.Start();
         Context.Disk.Update(Environment.TickCount64);
@@ -407,9 +400,7 @@ internal sealed class NodeServices : IAsyncDisposable
         await Applier.DisposeAsync();
         _checkpointer.Dispose();
         _snapshots.Dispose();
-        _brokerStore.Dispose();
-        _archive.Dispose();
-        _log.Dispose();
+        _data.Dispose();
     }
 
     /// <summary>Messages go first: while they are on their way, this node's disk works.</summary>
@@ -460,7 +451,12 @@ internal sealed class NodeServices : IAsyncDisposable
         .Select(other => other.DataDirectory);
 
     private static RaftCore CreateCore(
-        ClusterConfig cluster, NodeId self, PersistentState state, HybridClock clock, Func<LogIndex, bool> hasMessagesThrough)
+        ClusterConfig cluster,
+        NodeId self,
+        PersistentState state,
+        HybridClock clock,
+        Func<LogIndex, bool> hasMessagesThrough,
+        Func<VoteLimit> voteLimit)
     {
         var options = new Node.Raft.RaftOptions
         {
@@ -472,6 +468,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Random = new Random(),
             Now = clock.NextTime,
             HasMessagesThrough = hasMessagesThrough,
+            VoteLimit = voteLimit,
         };
         return new RaftCore(options, state);
     }

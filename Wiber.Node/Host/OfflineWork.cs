@@ -19,6 +19,38 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
 {
     private const int ReadBytesMax = 4 * 1024 * 1024;
 
+    /// <summary>Runs the backup or the restore of a command line, and returns one of <see cref="ExitCode"/>.</summary>
+    public static async Task<int> RunAsync(NodeSetup setup)
+    {
+        _ = new PhysicalDisk(setup.Node.DataDirectory);
+        using NodeLock folder = await setup.LockFolderAsync();
+        using var stopping = new CancellationTokenSource();
+        using ILoggerFactory loggers = LoggerFactory.Create(logging => { });
+        using SignalWatch signals = SignalWatch.Start(_ => stopping.Cancel());
+        var work = new OfflineWork(setup.Cluster, setup.Node, loggers);
+        try
+        {
+            if (setup.CommandLine.BackupPath is { } target)
+            {
+                BackupSummary made = await work.BackupAsync(target, stopping.Token);
+                Console.WriteLine($"{made.Path}: {made.Bytes} bytes, up to entry {made.Manifest.LastIndex}");
+            }
+            else
+            {
+                BackupManifest restored = await work.RestoreAsync(setup.CommandLine.RestorePath!, Console.Error.WriteLine, stopping.Token);
+                Console.WriteLine(
+                    $"{setup.Node.DataDirectory}: restored from a backup of cluster {restored.Cluster} up to entry {restored.LastIndex}");
+            }
+
+            return ExitCode.Done;
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        {
+            await Console.Error.WriteLineAsync("interrupted; nothing was changed");
+            return ExitCode.Failed;
+        }
+    }
+
     /// <summary>
     /// Saves what a node has. Nobody can tell which of the last entries were committed, so all are taken: what was acknowledged
     /// is among them.

@@ -17,7 +17,6 @@ internal static class FailurePolicy
     /// </summary>
     public static bool IsTransient(Exception exception) =>
         exception is FileAccessException or DiskFullException or BrokerStoreFullException or ArchiveCorruptException or UnconfirmedStateException
-        || exception is PostponedRepairException
         || PhysicalErrors.IsAccessError(exception)
         || (exception is IOException && DiskErrors.IsFull(exception.HResult));
 }

@@ -1,12 +1,11 @@
-using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Jobs;
 
 /// <summary>
-/// Finds files that were corrupted or deleted while the node runs, and rewrites those whose content the node still has. Other
-/// corruption ends the job, and the host rebuilds the node. The archiver verifies its blocks and the checkpoint itself.
+/// Finds files that were corrupted or deleted while the node runs, and rewrites those whose content the node still has. It leaves
+/// corrupt log records to the <see cref="Recovery.RecoveryJob"/>. The archiver verifies its blocks and the checkpoint itself.
 /// </summary>
 internal sealed class ScrubJob(
     OwnedDisk disk, LogStore log, ArchiveStore archive, Action<int> scrubState, RepairHistory repairs, ILogger logger) : IJob
@@ -19,12 +18,7 @@ internal sealed class ScrubJob(
     private readonly Dictionary<string, byte[]> _constants =
         ConstantFiles.Where(disk.Exists).ToDictionary(path => path, path => SmallFile.Read(disk, path));
 
-    private (StorageException Error, LogIndex LogStart)? _finding;
-
     public string Name => "scrub";
-
-    /// <summary>Whether the cluster would lose its majority without this node, which then postpones its rebuild.</summary>
-    public Func<bool> IsNeeded { private get; init; } = () => false;
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
@@ -32,7 +26,7 @@ internal sealed class ScrubJob(
         repairs.Refresh();
 
         // The log is first: if its folder is gone, nothing else is worth rewriting.
-        Exception? failure = ScrubLog();
+        DiskFullException? failure = ScrubLog();
         Repair(StorageLayout.Vote, log.RepairSlots);
         Repair(StorageLayout.Members, log.RepairSlots);
         Repair(ArchiveManifest.Path, _ => archive.RepairManifest());
@@ -43,7 +37,7 @@ internal sealed class ScrubJob(
 
         archive.FindMissing();
         scrubState(BytesPerSecond);
-        return failure is null ? [] : throw new PostponedRepairException(failure);
+        return failure is null ? [] : throw failure;
     }
 
     private static void SkipIfLocked(Action check)
@@ -58,27 +52,16 @@ internal sealed class ScrubJob(
         }
     }
 
-    /// <summary>Returns the reason if a repair must wait. A finding stands until a segment is removed, and is then verified again.</summary>
-    private StorageException? ScrubLog()
+    /// <summary>Returns the error if a deleted segment cannot be restored for lack of space.</summary>
+    private DiskFullException? ScrubLog()
     {
-        if (_finding?.LogStart == log.PreviousIndex && IsNeeded())
-        {
-            return _finding?.Error;
-        }
-
         try
         {
-            _finding = null;
             SkipIfLocked(() => log.Scrub(BytesPerSecond).ForEach(Report));
             return null;
         }
         catch (DiskFullException exception)
         {
-            return exception;
-        }
-        catch (StorageException exception) when (exception.IsCorruption && disk.Exists(StorageLayout.Identity) && IsNeeded())
-        {
-            _finding = (exception, log.PreviousIndex);
             return exception;
         }
     }
@@ -102,9 +85,9 @@ internal sealed class ScrubJob(
         return true;
     }
 
-    private void Report(string path) =>
+    private void Report(string path)
+    {
+        repairs.Record();
         logger.LogWarning("SCRUB -> rewrote {Folder}/{File}, which was corrupt or missing; check the disk", disk.Root, path);
+    }
 }
-
-/// <summary>A repair waits for other nodes or for disk space. It fails the job, which doctor and the alerts report.</summary>
-internal sealed class PostponedRepairException(Exception reason) : Exception($"{reason.Message}; the repair is postponed");

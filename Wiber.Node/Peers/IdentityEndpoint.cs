@@ -11,7 +11,7 @@ internal sealed class IdentityEndpoint(
     Func<bool> isDataMissing)
 {
     public Task HandleAsync(HttpContext context) => context.Response.WriteAsJsonAsync(
-        Describe(cluster, self, addresses, loop.Status, peers.Members, restoredTo),
+        Describe(cluster, self, addresses, loop.Status, peers.Members, restoredTo) with { IsDataMissing = isDataMissing() },
         PeerJsonContext.Default.PeerIdentity,
         cancellationToken: context.RequestAborted);
 
@@ -31,7 +31,6 @@ internal sealed class IdentityEndpoint(
             MembershipIndex = status.MembershipIndex.Value,
             IsMembershipCommitted = status.IsMembershipCommitted,
             IsRestored = restoredTo > LogIndex.Zero && members.IsUnknown,
-            IsDataMissing = isDataMissing(),
             Members = [.. members.Members.Select(member => MemberDocument.Of(member, addresses))],
             IsLeader = status.Role == Role.Leader,
             LeaderPeerUrl = leaderUrl,

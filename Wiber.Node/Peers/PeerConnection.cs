@@ -54,7 +54,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
             Authenticate(connection);
             if (ServeRequests(connection) is { } stream)
             {
-                options.Streams.Serve(stream, () => End(connection));
+                options.Streams!.Serve(stream, () => End(connection));
                 return;
             }
         }
@@ -71,7 +71,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
 
         if (_hello is not null)
         {
-            options.Streams.Forget(_hello);
+            options.Streams!.Forget(_hello);
         }
 
         End(connection);
@@ -123,7 +123,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
 
             if (_hello is { } hello)
             {
-                socket.ReceiveTimeout = (int)options.Streams.ReadTimeoutOf(hello).TotalMilliseconds;
+                socket.ReceiveTimeout = (int)options.Streams!.ReadTimeoutOf(hello).TotalMilliseconds;
                 return new PeerStream(hello, input, this, context.Request.Headers.Expect.Count > 0 ? stream : null);
             }
 
@@ -138,7 +138,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
 
     private Stream OpenStream()
     {
-        var plain = new ThrottledStream(new NetworkStream(socket), options.Streams.Isolation);
+        var plain = new ThrottledStream(new NetworkStream(socket), options.Streams?.Isolation ?? new PeerIsolation());
         return options.Tls is null ? plain : new SslStream(plain);
     }
 

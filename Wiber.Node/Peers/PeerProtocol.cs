@@ -42,6 +42,9 @@ internal static class PeerProtocol
     /// <summary>POST: archived messages for a node that lacks them. Releases without an archive return 404.</summary>
     public const string ArchivePath = "/raft/v1/archive";
 
+    /// <summary>POST: the state of the node's log, and entries for a repair, see <see cref="PeerLog"/>. Releases up to 0.4.0 return 404.</summary>
+    public const string LogPath = "/raft/v1/log";
+
     /// <summary>POST to the leader: a Kafka admin request that a follower has received.</summary>
     public const string KafkaPath = "/raft/v1/kafka";
 

@@ -151,7 +151,7 @@ internal sealed class PeerServer : IAsyncDisposable
 /// <param name="Limit">Connections at a time.</param>
 /// <param name="MayStay">Whether there are files enough for a connection.</param>
 /// <param name="Requests">Answers the plain requests, and decides on those that begin streams.</param>
-/// <param name="Streams">Serves the streams.</param>
+/// <param name="Streams">Serves the streams; null if <paramref name="Requests"/> accepts none.</param>
 internal sealed record PeerServerOptions(
     IReadOnlyList<IPAddress> Addresses,
     int Port,
@@ -159,4 +159,4 @@ internal sealed record PeerServerOptions(
     ResourceLimit Limit,
     Func<Socket, bool> MayStay,
     RequestDelegate Requests,
-    PeerEndpoint Streams);
+    PeerEndpoint? Streams);

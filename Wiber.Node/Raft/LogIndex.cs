@@ -6,6 +6,8 @@ public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
     /// <summary>The place before the first entry.</summary>
     public static readonly LogIndex Zero = new(0);
 
+    internal static readonly LogIndex MaxValue = new(ulong.MaxValue);
+
     public LogIndex Next => new(checked(Value + 1));
 
     public LogIndex Previous => new(checked(Value - 1));

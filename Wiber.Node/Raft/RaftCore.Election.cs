@@ -116,7 +116,7 @@ public sealed partial class RaftCore
 
         _granted.Clear();
         _refused.Clear();
-        if (!LacksCommitted(_log.LastTerm, _log.LastIndex))
+        if (MayVoteFor(EndAt(_log.LastIndex), term))
         {
             _granted.Add(Self);
         }
@@ -140,7 +140,7 @@ public sealed partial class RaftCore
             : VotedFor is null || VotedFor == from;
         bool isGranted = isFree
             && (request.IsLeaderTransfer || !HasLeaderLease())
-            && !LacksCommitted(request.LastLogTerm, request.LastLogIndex)
+            && MayVoteFor(new LogEnd(request.LastLogTerm, request.LastLogIndex), request.Term)
             && (IsUpToDate(request) || Has(RaftDefects.VotesForShortLogs));
 
         if (request.IsPreVote)
@@ -152,9 +152,10 @@ public sealed partial class RaftCore
                 // the vote. The later one in order gives way; its timer runs on, in case the other does not win.
                 BecomeFollower(CurrentTerm, null, $"{from} is also requesting votes");
             }
-            else if (!IsUpToDate(request) && Role == Role.Follower && Leader is null && _hurriedTries > 0)
+            else if (!IsUpToDate(request) && Role == Role.Follower && Leader is null
+                && (_hurriedTries > 0 || (MayCampaign && _options.VoteLimit().End == EndAt(_log.LastIndex))))
             {
-                // The first in order has less of the log and cannot win: there is nothing to wait for.
+                // The candidate cannot win: the leader has failed, or the other restarted nodes wait for this log.
                 StartPreVote($"{from} is requesting votes with an outdated log");
             }
 

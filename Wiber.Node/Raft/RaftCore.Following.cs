@@ -9,6 +9,12 @@ public sealed partial class RaftCore
     private void OnAppendEntries(NodeId from, AppendEntries request)
     {
         Follow(from);
+        if (ContradictsCommitted(request.PreviousIndex, request.PreviousTerm))
+        {
+            EnterConflict();
+            return;
+        }
+
         LeaderCommitIndex = request.CommitIndex;
         Term? ownTerm = _log.TermAt(request.PreviousIndex);
         if (request.PreviousIndex >= CommitIndex && ownTerm != request.PreviousTerm)
@@ -22,7 +28,12 @@ public sealed partial class RaftCore
             return;
         }
 
-        AcceptEntries(request.Entries);
+        if (!TryAcceptEntries(request.Entries))
+        {
+            EnterConflict();
+            return;
+        }
+
         if (Has(RaftDefects.TruncatesOnLateAppend)
             && request.Entries.Count > 0
             && request.Entries[^1].Index is var end
@@ -38,7 +49,9 @@ public sealed partial class RaftCore
         LogIndex verified = request.PreviousIndex + (ulong)request.Entries.Count;
         CommitIndex = LogIndex.Max(CommitIndex, LogIndex.Min(
             request.CommitIndex, Has(RaftDefects.CommitsUnverified) ? _log.LastIndex : verified));
-        LogIndex match = LogIndex.Max(verified, CommitIndex);
+
+        // The leader must also present the committed entries of earlier terms, or a conflict among them would go unnoticed.
+        LogIndex match = LogIndex.Max(verified, _log.TermAt(CommitIndex) == CurrentTerm ? CommitIndex : _log.PreviousIndex);
         if (request.Entries.Count > 0)
         {
             SendPromise(from, Accepted(request, match));
@@ -57,20 +70,23 @@ public sealed partial class RaftCore
     /// <summary>A message came that only the leader of this term sends.</summary>
     private void Follow(NodeId leader)
     {
-        Invariant.Require(Role != Role.Leader, "two leaders in one term (Election Safety)");
         if (Role != Role.Follower || Leader != leader)
         {
-            Invariant.Require(Leader is null || Leader == leader, "two leaders in one term (Election Safety)");
             BecomeFollower(CurrentTerm, leader, $"{leader} leads term {CurrentTerm}");
         }
 
         _ticksSinceHeard = 0;
     }
 
-    private void AcceptEntries(IReadOnlyList<LogEntry> entries)
+    private bool TryAcceptEntries(IReadOnlyList<LogEntry> entries)
     {
         foreach (LogEntry entry in entries)
         {
+            if (ContradictsLog(entry))
+            {
+                return false;
+            }
+
             if (entry.Index <= _log.PreviousIndex)
             {
                 continue;
@@ -81,9 +97,6 @@ public sealed partial class RaftCore
                 if (_log.TermAt(entry.Index) == entry.Term)
                 {
                     // Already here: a late or repeated request must not cut what follows.
-                    Invariant.Require(
-                        !_log.IsInTail(entry.Index) || _log.InTail(entry.Index).Header.Checksum == entry.Header.Checksum,
-                        "two entries with the same index and term differ (Log Matching)");
                     continue;
                 }
 
@@ -92,5 +105,7 @@ public sealed partial class RaftCore
 
             AppendToLog(entry);
         }
+
+        return true;
     }
 }

@@ -280,9 +280,14 @@ public sealed partial class RaftCore
             AnswerReadRound(follower, reply.ReadRound);
         }
 
-        if (reply.IsSuccess)
+        if (reply.IsSuccess && reply.Index > _log.LastIndex)
         {
-            Invariant.Require(reply.Index <= _log.LastIndex, "a follower acknowledged an entry that its leader does not have");
+            // The follower has committed another history, which it recognizes when the next heartbeat presents the last entry.
+            follower.Probe(_log.LastIndex.Next);
+            follower.IsProbeSent = true;
+        }
+        else if (reply.IsSuccess)
+        {
             if (follower.Matched(reply.Index))
             {
                 NoteAcknowledged(follower);

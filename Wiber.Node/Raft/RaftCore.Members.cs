@@ -26,7 +26,7 @@ public sealed partial class RaftCore
     /// A voter that has the entry by which it goes, while others do not, may be the only one that can win and commit it (thesis
     /// §4.2.2, figure 4.6). It does not count its own vote.
     /// </summary>
-    private bool MayCampaign => IsVoter
+    internal bool MayCampaign => IsVoter
         || (MembershipIndex > CommitIndex && _memberships.At(MembershipIndex.Previous).Membership.IsVoter(Self));
 
     /// <summary>

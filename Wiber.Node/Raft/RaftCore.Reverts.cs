@@ -4,7 +4,15 @@ namespace Wiber.Node.Raft;
 public sealed partial class RaftCore
 {
     /// <summary>The newest committed entry that this node has rejected for not having it.</summary>
-    private (Term Term, LogIndex Index) _missedCommit;
+    private LogEnd _missedCommit;
+
+    /// <summary>
+    /// Set if a leader's log contradicts an entry that this node cannot give up, which only an undetected revert can cause. The
+    /// core then ignores all messages and ticks, so that both histories remain.
+    /// </summary>
+    internal HistoryConflict? Conflict { get; private set; }
+
+    internal LogEnd EndAt(LogIndex index) => new(_log.TermAt(index) ?? Term.Zero, index);
 
     /// <summary>Whether a rejection shows that the follower's log did not match up to an index when it replied.</summary>
     private static bool Contradicts(AppendEntriesReply reply, LogIndex match) =>
@@ -14,15 +22,40 @@ public sealed partial class RaftCore
     {
         if (request.PreviousIndex <= request.CommitIndex && request.PreviousIndex > _missedCommit.Index)
         {
-            _missedCommit = (request.PreviousTerm, request.PreviousIndex);
+            _missedCommit = new LogEnd(request.PreviousTerm, request.PreviousIndex);
         }
     }
 
     /// <summary>
-    /// Whether a log ends before an entry that is known to be committed. Such a candidate could win only with the vote of a node
-    /// that has lost the entry, so denying it the vote never blocks a legitimate election.
+    /// A candidate that lacks a committed entry could win only with the vote of a node that has lost the entry, so denying it the
+    /// vote never blocks a legitimate election.
     /// </summary>
-    private bool LacksCommitted(Term lastTerm, LogIndex lastIndex) => (lastTerm, lastIndex).CompareTo(_missedCommit) < 0;
+    private bool MayVoteFor(LogEnd candidate, Term term) =>
+        _options.VoteLimit() is var limit && candidate >= LogEnd.Max(_missedCommit, limit.End) && term > limit.Term;
+
+    /// <summary>Candidates learn from this node's term that they need a later one.</summary>
+    private void SkipForgottenTerms()
+    {
+        if (_options.VoteLimit().Term is var term && term > CurrentTerm)
+        {
+            BecomeFollower(term, null, $"another node is in term {term}");
+        }
+    }
+
+    private bool ContradictsCommitted(LogIndex index, Term term) =>
+        index <= CommitIndex && (_log.TermAt(index) is { } own ? own != term : term > _log.Previous.Term);
+
+    /// <summary>Two entries with the same index and term differ only if a node has voted twice in that term.</summary>
+    private bool ContradictsLog(LogEntry entry) => ContradictsCommitted(entry.Index, entry.Term)
+        || (_log.ChecksumAt(entry.Index.Previous) is { } chain && chain != entry.Header.Chain)
+        || (_log.ChecksumAt(entry.Index) is { } own && own != entry.Header.Checksum && _log.TermAt(entry.Index) == entry.Term);
+
+    private void EnterConflict(LogIndex agreed = default)
+    {
+        Conflict = new HistoryConflict(Leader!.Value, agreed);
+        BecomeFollower(CurrentTerm, null, $"the log of {Leader} conflicts with its own");
+        FailForwardedReads();
+    }
 
     /// <summary>
     /// A rejection that contradicts an acknowledgement may only be late, so it starts a new read round. A reply that echoes this
@@ -76,3 +109,8 @@ public sealed partial class RaftCore
         }
     }
 }
+
+/// <summary>A leader whose history differs from this node's.</summary>
+/// <param name="Leader">The leader.</param>
+/// <param name="Agreed">An entry that is known to be in both histories.</param>
+internal sealed record HistoryConflict(NodeId Leader, LogIndex Agreed);

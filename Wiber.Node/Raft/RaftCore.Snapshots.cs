@@ -149,6 +149,12 @@ public sealed partial class RaftCore
         SnapshotChunk chunk = request.Chunk;
         LogLink link = request.Base.Link;
         Invariant.Require(link.Index <= chunk.StateIndex, "there would be a gap between the snapshot and the log");
+        if (ContradictsCommitted(link.Index, link.Term) || request.Base.Terms.Contradicts(CommitIndex, EndAt(CommitIndex).Term))
+        {
+            EnterConflict(_log.ListTerms(CommitIndex).FindLastCommon(request.Base.Terms));
+            return;
+        }
+
         bool hasLog = link.Index <= CommitIndex
             || (_log.TermAt(link.Index) == link.Term && !Has(RaftDefects.ResetsMatchingLog));
         if (hasLog)

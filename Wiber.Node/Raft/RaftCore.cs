@@ -65,6 +65,12 @@ public sealed partial class RaftCore
     /// <summary>One tick of time went by.</summary>
     public void Tick()
     {
+        if (Conflict is not null)
+        {
+            return;
+        }
+
+        SkipForgottenTerms();
         if (Role == Role.Leader)
         {
             TickLeader();
@@ -109,7 +115,7 @@ public sealed partial class RaftCore
     /// </summary>
     public void Step(NodeId from, RaftMessage message)
     {
-        if (from == Self)
+        if (from == Self || Conflict is not null)
         {
             return;
         }
@@ -122,6 +128,13 @@ public sealed partial class RaftCore
         if (message.Term < CurrentTerm)
         {
             StepLowerTerm(from, message);
+            return;
+        }
+
+        if (IsFromLeader(message) && Leader is { } known && known != from)
+        {
+            // A reverted node has voted twice. The next term has one leader, whose followers then find any conflict.
+            BecomeFollower(CurrentTerm.Next, null, $"both {known} and {from} lead term {CurrentTerm}");
             return;
         }
 
@@ -214,8 +227,7 @@ public sealed partial class RaftCore
                 OnRequestVoteReply(from, reply);
                 return false;
             default:
-                bool isFromLeader = message is AppendEntries or InstallSnapshot or Arriving or Heartbeat;
-                BecomeFollower(message.Term, isFromLeader ? from : null, $"{from} is in term {message.Term}");
+                BecomeFollower(message.Term, IsFromLeader(message) ? from : null, $"{from} is in term {message.Term}");
                 return true;
         }
     }
@@ -285,6 +297,8 @@ public sealed partial class RaftCore
         _ticksSinceHeard = 0;
         _electionTimeoutTicks = _options.Random.Next(_options.ElectionTimeoutTicksMin, _options.ElectionTimeoutTicksMax + 1);
     }
+
+    private static bool IsFromLeader(RaftMessage message) => message is AppendEntries or InstallSnapshot or Arriving or Heartbeat;
 
     private bool Has(RaftDefects defect) => (_options.Defects & defect) != 0;
 

@@ -139,7 +139,7 @@ internal sealed class RaftLog
     public void RemovePrefix(LogLink last)
     {
         Invariant.Require(TermAt(last.Index) == last.Term);
-        RemovedTerms = RemovedTerms.With(_terms, last.Index);
+        RemovedTerms = ListTerms(last.Index);
         Evict(last.Index);
         int gone = _terms.FindLastIndex(start => start.FirstIndex <= last.Index);
         if (gone >= 0)
@@ -174,6 +174,13 @@ internal sealed class RaftLog
             _tail.RemoveFirst();
         }
     }
+
+    /// <summary>The known terms up to a committed entry.</summary>
+    public TermHistory ListTerms(LogIndex through) => RemovedTerms.With(_terms, through);
+
+    /// <summary>The header checksum of an entry; null if it is not in memory.</summary>
+    public uint? ChecksumAt(LogIndex index) =>
+        index == LastIndex ? LastChecksum : IsInTail(index) ? _tail[index].Header.Checksum : null;
 
     public bool IsInTail(LogIndex index) => index >= _tail.First && index <= LastIndex;
 

@@ -63,6 +63,9 @@ public sealed record RaftOptions
     /// <summary>Bytes of a snapshot in one InstallSnapshot; one is under way to a follower at a time.</summary>
     public int SnapshotChunkBytesMax { get; init; } = 512 * 1024;
 
+    /// <summary>Returns the current limit. It must not block.</summary>
+    internal Func<VoteLimit> VoteLimit { get; init; } = () => default;
+
     /// <summary>Mistakes to make on purpose; for the simulator alone.</summary>
     internal RaftDefects Defects { get; init; }
 

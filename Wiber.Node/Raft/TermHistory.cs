@@ -49,6 +49,12 @@ internal sealed class TermHistory
     public bool Contradicts(LogIndex index, Term term) =>
         Ranges.Any(range => range.First <= index && index <= range.Last && range.Term != term);
 
+    /// <summary>The last entry that both histories are known to have; 0 if there is none.</summary>
+    public LogIndex FindLastCommon(TermHistory other) => Ranges
+        .Join(other.Ranges, own => own.Term, theirs => theirs.Term, (own, theirs) => LogIndex.Min(own.Last, theirs.Last))
+        .DefaultIfEmpty()
+        .Max();
+
     public TermHistory With(LogLink committed) =>
         committed.Index == LogIndex.Zero ? this : With([new TermRange(committed.Term, committed.Index, committed.Index)]);
 

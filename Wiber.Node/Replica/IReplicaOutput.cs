@@ -55,6 +55,21 @@ internal sealed record ReplicaStatus(
     /// <summary>Whom this node voted for in its term; nobody, if nothing is given.</summary>
     public NodeId? VotedFor { get; init; }
 
+    /// <summary><see cref="LastIndex"/> with its term.</summary>
+    public LogEnd End { get; init; }
+
+    /// <summary><see cref="DurableIndex"/> with its term.</summary>
+    public LogEnd DurableEnd { get; init; }
+
+    /// <summary><see cref="RaftCore.ApplicableIndex"/> with its term.</summary>
+    public LogEnd ApplicableEnd { get; init; }
+
+    /// <inheritdoc cref="RaftCore.MayCampaign"/>
+    public bool MayCampaign { get; init; }
+
+    /// <inheritdoc cref="RaftCore.Conflict"/>
+    public HistoryConflict? Conflict { get; init; }
+
     /// <inheritdoc cref="RaftCore.LeaderCommitIndex"/>
     public LogIndex LeaderCommitIndex { get; init; }
 

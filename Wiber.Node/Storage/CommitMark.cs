@@ -5,46 +5,52 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Storage;
 
 /// <summary>
-/// The last durable entry of a cluster's only member. A log that has lost its end looks like a torn write, and that node has no peer
-/// to correct it. The mark is a lower bound, so it is never synced, and an invalid one is ignored.
+/// The last entry that a member has synced. Without it, a log that has lost its end looks like a torn write. The mark is a lower
+/// bound, so advancing it needs no sync, and an invalid one is ignored.
 /// </summary>
 /// <param name="disk">The data folder.</param>
 /// <param name="diskNumber">Identifies the log that the mark belongs to.</param>
 internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
 {
-    private const int ChecksumOffset = 2 * sizeof(ulong);
-    private const int Bytes = ChecksumOffset + sizeof(uint);
+    /// <summary>Release 0.4.0 wrote only the index, the disk number and their checksum.</summary>
+    private const int ShortBytes = 20;
+    private const int Bytes = 36;
 
+    private readonly byte[] _buffer = new byte[Bytes];
     private IDiskFile? _file;
 
     /// <summary>Returns zero if there is no valid mark for this disk number, or for any if it is null.</summary>
-    public static LogIndex Read(IDisk disk, ulong? diskNumber)
-    {
-        if (!disk.Exists(StorageLayout.CommitMark))
-        {
-            return LogIndex.Zero;
-        }
+    public static LogIndex Read(IDisk disk, ulong? diskNumber) => Read(disk, diskNumber, ShortBytes)?.Index ?? LogIndex.Zero;
 
-        using IDiskFile file = disk.Open(StorageLayout.CommitMark);
-        Span<byte> stored = stackalloc byte[Bytes];
-        int count = file.Read(stored, 0);
-        var index = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(stored));
-        diskNumber ??= BinaryPrimitives.ReadUInt64LittleEndian(stored[sizeof(ulong)..]);
-        return stored[..count].SequenceEqual(Encode(index, diskNumber.Value)) ? index : LogIndex.Zero;
+    /// <summary>Returns null if there is no valid mark with a term and a checksum.</summary>
+    public static LogLink? ReadLink(IDisk disk, ulong? diskNumber) => Read(disk, diskNumber, Bytes);
+
+    /// <summary>Empties the mark durably. It must precede every truncation of the log.</summary>
+    public static void Clear(IDisk disk)
+    {
+        if (disk.Exists(StorageLayout.CommitMark))
+        {
+            using IDiskFile file = disk.Open(StorageLayout.CommitMark);
+            file.Shrink(0);
+            file.Sync();
+        }
     }
 
-    /// <summary>Marks a durable entry, if no other member can replace it.</summary>
-    public void Advance(LogIndex last, Membership membership)
+    /// <summary>Marks a durable entry, if this node is a member.</summary>
+    public void Advance(LogLink last, Membership membership)
     {
-        if (membership.Members is not [var only] || only.Id.Disk != diskNumber)
+        if (_file is null && !membership.Members.Any(member => member.Id.Disk == diskNumber))
         {
             return;
         }
 
         try
         {
-            _file ??= disk.Create(StorageLayout.CommitMark, Bytes);
-            _file.Write([Encode(last, diskNumber)], 0);
+            _file ??= disk.Exists(StorageLayout.CommitMark)
+                ? disk.Open(StorageLayout.CommitMark)
+                : disk.Create(StorageLayout.CommitMark, Bytes);
+            Encode(_buffer, last, diskNumber);
+            _file.Write([_buffer], 0);
         }
         catch (StorageException exception) when (exception is DiskFullException or FileAccessException)
         {
@@ -54,12 +60,35 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
 
     public void Dispose() => _file?.Dispose();
 
-    private static byte[] Encode(LogIndex index, ulong diskNumber)
+    private static LogLink? Read(IDisk disk, ulong? diskNumber, int bytes)
     {
-        byte[] content = new byte[Bytes];
-        BinaryPrimitives.WriteUInt64LittleEndian(content, index.Value);
-        BinaryPrimitives.WriteUInt64LittleEndian(content.AsSpan(sizeof(ulong)), diskNumber);
-        BinaryPrimitives.WriteUInt32LittleEndian(content.AsSpan(ChecksumOffset), Crc32C.Compute(content.AsSpan(0, ChecksumOffset)));
-        return content;
+        if (!disk.Exists(StorageLayout.CommitMark))
+        {
+            return null;
+        }
+
+        using var file = new Repair.TolerantFile(disk.Open(StorageLayout.CommitMark));
+        Span<byte> stored = stackalloc byte[Bytes];
+        Span<byte> expected = stackalloc byte[Bytes];
+        int count = file.Read(stored[..bytes], 0);
+        var link = new LogLink(
+            new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(stored)),
+            new Term(BinaryPrimitives.ReadUInt64LittleEndian(stored[20..])),
+            BinaryPrimitives.ReadUInt32LittleEndian(stored[28..]));
+        Encode(expected, link, diskNumber ?? BinaryPrimitives.ReadUInt64LittleEndian(stored[8..]));
+        return stored[..count].SequenceEqual(expected[..bytes]) ? link : null;
+    }
+
+    private static void Encode(Span<byte> target, LogLink link, ulong diskNumber)
+    {
+        BinaryPrimitives.WriteUInt64LittleEndian(target, link.Index.Value);
+        BinaryPrimitives.WriteUInt64LittleEndian(target[8..], diskNumber);
+        BinaryPrimitives.WriteUInt64LittleEndian(target[20..], link.Term.Value);
+        BinaryPrimitives.WriteUInt32LittleEndian(target[28..], link.Checksum);
+
+        // A CRC over data and its CRC is constant, so the second checksum must skip the first one to depend on the index.
+        uint first = Crc32C.Compute(target[..16]);
+        BinaryPrimitives.WriteUInt32LittleEndian(target[16..], first);
+        BinaryPrimitives.WriteUInt32LittleEndian(target[32..], ~Crc32C.Update(~first, target[20..32]));
     }
 }

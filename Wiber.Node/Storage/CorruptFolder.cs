@@ -1,4 +1,4 @@
-using Wiber.Client.Files;
+using Wiber.Node.Storage.Repair;
 
 namespace Wiber.Node.Storage;
 
@@ -13,18 +13,19 @@ internal static class CorruptFolder
     private static readonly string[] Files =
     [
         StorageLayout.Members, StorageLayout.Restored, StorageLayout.Ages, StorageLayout.CommitMark, StorageLayout.Broker,
-        StorageLayout.Checkpoint, StorageLayout.Terms,
+        StorageLayout.Checkpoint, StorageLayout.Terms, UncertainEnd.Prefix, ConflictMark.Prefix,
     ];
 
     /// <summary>
     /// Moves the data there, and replaces that of an earlier corruption. The vote goes first and the identity last: after a crash
     /// in between, the data folder is still corrupt, and the next call continues.
     /// </summary>
-    public static void SetAside(PhysicalDisk disk)
+    public static void SetAside(IDisk disk)
     {
+        disk.CreateFolder(Name);
         if (disk.Exists($"{Name}/{StorageLayout.Identity}"))
         {
-            Directory.Delete(Path.Combine(disk.Root, Name), recursive: true);
+            DeleteEarlier(disk);
         }
 
         if (!disk.Exists(StorageLayout.Identity))
@@ -35,24 +36,48 @@ internal static class CorruptFolder
         }
 
         Move(disk, "", name => name == StorageLayout.Vote);
-        foreach (string folder in Folders.Where(folder => Directory.Exists(Path.Combine(disk.Root, folder))))
+        foreach (string folder in Folders)
         {
             Move(disk, folder, _ => true);
         }
 
-        Move(disk, "", name => Files.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal)));
+        Move(disk, "", IsDataFile);
         Move(disk, "", name => name == StorageLayout.Identity);
     }
 
-    private static void Move(PhysicalDisk disk, string folder, Func<string, bool> isSelected)
+    /// <summary>The size of the data, which a rebuild needs once more.</summary>
+    public static long MeasureData(IDisk disk) => ListData(disk, "").Sum(path =>
     {
-        var target = new PhysicalDisk(Path.Combine(disk.Root, Name, folder));
+        // Closing a file of SQLite would release this process's locks on it, and the checkpoint has about the same size.
+        using IDiskFile? file = path.StartsWith(StorageLayout.Broker, StringComparison.Ordinal) ? null : disk.Open(path);
+        return (file?.FindUsedEnd() ?? 0) * (path == StorageLayout.Checkpoint ? 2 : 1);
+    });
+
+    private static bool IsDataFile(string name) => Files.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
+
+    private static IEnumerable<string> ListData(IDisk disk, string prefix) => Folders
+        .SelectMany(folder => disk.ListIfPresent(prefix + folder).Select(name => $"{folder}/{name}"))
+        .Concat(disk.List(prefix.TrimEnd('/')).Where(name => IsDataFile(name) || name == StorageLayout.Vote))
+        .Select(path => prefix + path);
+
+    private static void DeleteEarlier(IDisk disk)
+    {
+        ListData(disk, $"{Name}/").Append($"{Name}/{StorageLayout.Identity}").ToList().ForEach(disk.Delete);
+        disk.SyncFolder(Name);
+    }
+
+    private static void Move(IDisk disk, string folder, Func<string, bool> isSelected)
+    {
+        string target = $"{Name}/{folder}".TrimEnd('/');
+        disk.CreateFolder(folder);
+        disk.CreateFolder(target);
+        disk.SyncFolder(StorageLayout.FolderOf(target));
         foreach (string name in disk.List(folder).Where(isSelected))
         {
-            SharedFile.Move(Path.Combine(disk.Root, folder, name), Path.Combine(target.Root, name), overwrite: true);
+            disk.Rename($"{folder}/{name}".TrimStart('/'), $"{target}/{name}");
         }
 
-        target.SyncFolder("");
+        disk.SyncFolder(target);
         disk.SyncFolder(folder);
     }
 }

@@ -51,7 +51,7 @@ internal sealed class DoubleSlotFile : IDisposable
                 throw StorageException.Corrupt($"{name}: the file is missing, and the node cannot start: {need}");
             }
 
-            SmallFile.Create(disk, path, Encode(format, new Slot(0, first), new byte[2 * Distance(format)]));
+            Create(disk, path, format, first);
         }
 
         IDiskFile file = disk.Open(path);
@@ -65,6 +65,10 @@ internal sealed class DoubleSlotFile : IDisposable
             throw;
         }
     }
+
+    /// <summary>Creates or replaces the file atomically. It must not be open.</summary>
+    public static void Create(IDisk disk, string path, SlotFormat format, byte[] content) =>
+        SmallFile.Create(disk, path, Encode(format, new Slot(0, content), new byte[2 * Distance(format)]));
 
     /// <summary>Returns once the content is on the disk.</summary>
     public void Save(byte[] content)
@@ -117,8 +121,7 @@ internal sealed class DoubleSlotFile : IDisposable
         if (first is null && second is null)
         {
             throw StorageException.Corrupt(
-                $"{name}: corrupt: neither of the two copies of the record in this file has a valid checksum; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
+                $"{name}: corrupt: neither of the two copies of the record in this file has a valid checksum");
         }
 
         if (first is { } left && second is { } right
@@ -126,8 +129,7 @@ internal sealed class DoubleSlotFile : IDisposable
         {
             throw StorageException.Corrupt(
                 $"{name}: corrupt: both copies of the record in this file have sequence number {left.Sequence}, "
-                + "but their contents differ; to rebuild this node from healthy peers, "
-                + "move its data folder away and start it again");
+                + "but their contents differ");
         }
 
         int newest = second is null || (first is not null && first.Value.Sequence >= second.Value.Sequence) ? 0 : 1;
@@ -223,8 +225,7 @@ internal sealed class VoteFile : IDisposable
     {
         if (content.Length < NameOffset || !Utf8.IsValid(content[NameOffset..]))
         {
-            throw StorageException.Corrupt($"{file}: corrupt: the stored vote cannot be decoded; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
+            throw StorageException.Corrupt($"{file}: corrupt: the stored vote cannot be decoded");
         }
 
         string name = Encoding.UTF8.GetString(content[NameOffset..]);
@@ -263,6 +264,10 @@ internal sealed class MembersFile : IDisposable
 
     public bool IsEmpty => _saved.Count == 0;
 
+    /// <summary>Replaces the closed file with one that has only this membership.</summary>
+    public static void Replace(IDisk disk, PlacedMembership only) =>
+        DoubleSlotFile.Create(disk, StorageLayout.Members, Format, Encode(only.Membership.IsUnknown ? [] : [only]));
+
     /// <summary>
     /// Opens the file, or makes it if <paramref name="isNew"/>. Afterwards both slots are whole and on the disk.
     /// </summary>
@@ -290,6 +295,18 @@ internal sealed class MembersFile : IDisposable
     {
         int place = _saved.FindLastIndex(each => each.Index <= previous);
         return place < 0 ? null : _saved[place];
+    }
+
+    /// <summary>Checks that the file has the membership that the header of the log's first segment names.</summary>
+    /// <exception cref="StorageException">It does not.</exception>
+    public void Require(IDisk disk, LogIndex previous, LogIndex membership)
+    {
+        if ((At(previous)?.Index ?? LogIndex.Zero) < membership)
+        {
+            throw StorageException.Corrupt(
+                $"{disk.Root}/{StorageLayout.Members}: corrupt: it lacks the membership of entry {membership}, "
+                + "so it is an older copy or a log segment is missing");
+        }
     }
 
     /// <summary>
@@ -342,8 +359,7 @@ internal sealed class MembersFile : IDisposable
 
         return left == 0 && content.IsEmpty
             ? saved
-            : throw StorageException.Corrupt($"{name}: corrupt: the stored cluster membership cannot be decoded; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
+            : throw StorageException.Corrupt($"{name}: corrupt: the stored cluster membership cannot be decoded");
     }
 
     private static bool TryTake(ref ReadOnlySpan<byte> content, out PlacedMembership placed)
@@ -407,8 +423,7 @@ internal sealed class SlotFormat(string magic, int bytes)
         if (contentBytes < 0 || contentBytes > ChecksumOffset - ContentOffset)
         {
             throw StorageException.Corrupt(
-                $"{file}: corrupt: a record in this file has a valid checksum but an invalid length of {contentBytes} bytes; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
+                $"{file}: corrupt: a record in this file has a valid checksum but an invalid length of {contentBytes} bytes");
         }
 
         return new Slot(

@@ -14,6 +14,19 @@ internal interface IDisk
     /// <summary>The names of the files in a folder, in no order.</summary>
     public IReadOnlyList<string> List(string folder);
 
+    /// <summary>Like <see cref="List"/>, but a missing folder is empty.</summary>
+    public IReadOnlyList<string> ListIfPresent(string folder)
+    {
+        try
+        {
+            return List(folder);
+        }
+        catch (StorageException exception) when (exception.InnerException is DirectoryNotFoundException)
+        {
+            return [];
+        }
+    }
+
     public bool Exists(string path);
 
     /// <summary>Makes a folder below the root unless it is there.</summary>
@@ -29,7 +42,7 @@ internal interface IDisk
     public IDiskFile Open(string path);
 
     /// <summary>
-    /// Renames within a folder, atomically; what was there under the new name is replaced. Open files stay open.
+    /// Renames atomically; what was there under the new name is replaced. Open files stay open.
     /// </summary>
     public void Rename(string from, string to);
 

@@ -1,4 +1,5 @@
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Repair;
 
 namespace Wiber.Node.Storage;
 
@@ -7,7 +8,7 @@ namespace Wiber.Node.Storage;
 /// leave behind is put in order, anything else is damage and refused. The rules, and why they are right, are in
 /// docs/internals/storage-format.md.
 /// </summary>
-internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, LogIndex committed)
+internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, StoreFiles files, LogIndex synced)
 {
     private const ulong FirstWrite = 1;
 
@@ -43,8 +44,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, LogIndex 
             if (!isNew)
             {
                 throw StorageException.Corrupt(
-                    $"{disk.Root}/{StorageLayout.LogFolder}: corrupt: the log folder contains no segment files; "
-                    + "to rebuild this node from healthy peers, move its data folder away and start it again");
+                    $"{disk.Root}/{StorageLayout.LogFolder}: corrupt: the log folder contains no segment files");
             }
 
             var header = new SegmentHeader(options.Group, LogLink.Start, FirstWrite);
@@ -123,7 +123,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, LogIndex 
     private void Walk(List<Segment> segments)
     {
         var found = new SegmentFindings[segments.Count];
-        found[^1] = WalkLast(segments[^1]);
+        found[^1] = WalkLast(segments[^1], out SegmentWalk last);
         LatestHybridTime = found[^1].LatestHybridTime;
         for (int i = segments.Count - 2; i >= 0; i--)
         {
@@ -146,6 +146,35 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, LogIndex 
         }
 
         View = new LogView([.. found[..^1].Select(each => each.Span)], found[^1].Span);
+        MakeLastWriteDurable(segments[^1], last);
+        if (TornBytes > 0 || last.EndsInsideWrite)
+        {
+            CutLastWrite(segments[^1], last);
+        }
+    }
+
+    /// <summary>A write that looks torn may have been acknowledged and then corrupted, so the node remembers it.</summary>
+    private void CutLastWrite(Segment segment, SegmentWalk walk)
+    {
+        var window = new FileWindow(segment.File);
+        long usedEnd = walk.Position + TornBytes;
+        ScannedRecord[] rest = [.. new RecordScan(window, options.Group) { End = usedEnd }.From(walk.Position, Last.Index.Next)];
+        PlacedMembership? members = _memberships.Count > 0 ? _memberships[^1] : files.Members.At(View.PreviousIndex);
+        if (options.RepairsFromPeers && members?.Membership.Members.Count > 1 && rest.Any(record => record.IsIntact))
+        {
+            throw Damage(segment, walk, "; the last write is torn or corrupt, and has intact records");
+        }
+
+        if (options.RepairsFromPeers || members is not null)
+        {
+            UncertainEnd.Record(
+                disk,
+                rest is [.., { Mark.IsLastOfWrite: true } final] && final.End >= usedEnd
+                    ? LogEnd.Of(final.Link)
+                    : LogEnd.OfTerm(files.Vote.State.Term));
+        }
+
+        segment.Seal(walk.Position);
     }
 
     /// <summary>
@@ -168,8 +197,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, LogIndex 
                 throw StorageException.Corrupt(
                     $"{segment.FullName}: corrupt: the log segment has the wrong length: "
                     + $"its last entry (index {header.Previous.Index}) ends at byte {end}, "
-                    + $"but the file is {segment.Capacity} bytes long; "
-                    + "to rebuild this node from healthy peers, move its data folder away and start it again");
+                    + $"but the file is {segment.Capacity} bytes long");
             }
         });
         return new SegmentFindings { Span = new SegmentSpan(segment, header.Previous.Index, segment.Capacity) };
@@ -189,7 +217,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, LogIndex 
     private static SegmentFindings WalkSealed(Segment segment, SegmentHeader next, string nextName)
     {
         var found = new SegmentFindings();
-        var walk = new SegmentWalk(segment, new FileWindow(segment.File));
+        var walk = new SegmentWalk(segment.Header, new FileWindow(segment.File), segment.Positions);
         LogLink end = next.Previous;
         while (walk.Last.Index < end.Index)
         {
@@ -202,8 +230,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, LogIndex 
         if (walk.Last != end || next.FirstWrite < walk.Write)
         {
             throw StorageException.Corrupt(
-                $"{nextName}: corrupt: a log segment is missing or out of order between {segment.FullName} and this file; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again "
+                $"{nextName}: corrupt: a log segment is missing or out of order between {segment.FullName} and this file "
                 + $"(the earlier file ends with {walk.Last}, before disk write number {walk.Write}; "
                 + $"this file starts after {end}, with disk write number {next.FirstWrite})");
         }
@@ -212,12 +239,12 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, LogIndex 
         return found;
     }
 
-    private SegmentFindings WalkLast(Segment segment)
+    private SegmentFindings WalkLast(Segment segment, out SegmentWalk walk)
     {
         long usedEnd = segment.File.FindUsedEnd();
         var found = new SegmentFindings();
         var window = new FileWindow(segment.File);
-        var walk = new SegmentWalk(segment, window);
+        walk = new SegmentWalk(segment.Header, window, segment.Positions);
         while (found.Step(walk))
         {
         }
@@ -236,18 +263,12 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, LogIndex 
             throw Damage(segment, walk, $"; this is not a torn write, because a record of a later write follows at byte {later}");
         }
 
-        if (walk.Last.Index < committed)
+        if (walk.Last.Index < synced)
         {
-            throw Damage(segment, walk, $"; this is not a torn write, because entry {committed} was committed");
+            throw Damage(segment, walk, $"; this is not a torn write, because entry {synced} was synced");
         }
 
-        MakeLastWriteDurable(segment, walk);
-        if (tail.UsedBytes > 0 || walk.EndsInsideWrite)
-        {
-            segment.Seal(walk.Position);
-            TornBytes = tail.UsedBytes;
-        }
-
+        TornBytes = tail.UsedBytes;
         Last = walk.Last;
         NextWrite = walk.EndsInsideWrite ? walk.Write + 1 : walk.Write;
         found.Span = new SegmentSpan(segment, walk.Last.Index, walk.Position);

@@ -1,4 +1,5 @@
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Repair;
 using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Storage;
@@ -31,7 +32,7 @@ internal sealed partial class LogStore
     }
 
     /// <summary>Checks that all segments exist, and verifies about this many bytes. Returns the paths that it has restored.</summary>
-    /// <exception cref="StorageException">A segment is corrupt.</exception>
+    /// <remarks>A corrupt record is left to <see cref="FindGap"/>.</remarks>
     public List<string> Scrub(int bytes)
     {
         LogView view = _log.View;
@@ -91,7 +92,7 @@ internal sealed partial class LogStore
         {
             ThrowIfFailed();
             SegmentSpan span = _log.View.Spans.FirstOrDefault(each => each.Segment == segment);
-            if (span.Segment is null)
+            if (span.Segment is null || _suspects.ContainsKey(segment))
             {
                 return false;
             }
@@ -102,11 +103,11 @@ internal sealed partial class LogStore
                 return false;
             }
 
-            if (SegmentRange.All(span).Select(range => range.FindCorruption(segment.File)).FirstOrDefault(at => at is not null)
-                is { } position)
+            var open = new TolerantFile(segment.File);
+            if (SegmentRange.All(span).Any(range => range.FindCorruption(open) is not null) || open.HasFailed)
             {
-                throw StorageException.Corrupt(
-                    $"{segment.FullName}: corrupt at byte {position}: the file differs from what the node wrote");
+                Suspect(segment);
+                return false;
             }
 
             using IDisposable reservation = _options.Space.Reserve(SpacePurpose.Replicate, segment.Capacity);

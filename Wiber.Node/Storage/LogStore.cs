@@ -20,6 +20,7 @@ internal sealed partial class LogStore : IDisposable
     private readonly TermsFile _terms;
     private readonly MembershipHistory _memberships;
     private readonly Lock _writer = new();
+    private readonly Lock _membershipGate = new();
 
     private volatile Exception? _failure;
     private volatile FileAccessException? _removalFailure;
@@ -103,7 +104,7 @@ internal sealed partial class LogStore : IDisposable
         LogStore? store = null;
         try
         {
-            var recovery = new LogRecovery(metered, options, CommitMark.Read(metered, identity.Disk));
+            var recovery = new LogRecovery(metered, options, files, CommitMark.Read(metered, identity.Disk));
             recovery.Run(isNew);
             store = new LogStore(metered, options, counters, identity.Disk, files, recovery);
             store.CheckRecovered(isNew);
@@ -238,6 +239,11 @@ internal sealed partial class LogStore : IDisposable
             {
                 // Entries were truncated or removed while they were read. The newer view tells what is there now.
             }
+            catch (StorageException e) when (e.IsCorruption)
+            {
+                Suspect(view.Find(from).Segment);
+                throw;
+            }
         }
     }
 
@@ -282,7 +288,11 @@ internal sealed partial class LogStore : IDisposable
             try
             {
                 RemoveSegments(lastRemoved);
-                _memberships.RemovePrefix(PreviousIndex);
+                lock (_membershipGate)
+                {
+                    _memberships.RemovePrefix(PreviousIndex);
+                }
+
                 RaiseFloor(PreviousIndex);
                 return _log.View.Previous;
             }
@@ -373,25 +383,17 @@ internal sealed partial class LogStore : IDisposable
         {
             throw StorageException.Corrupt(
                 $"{_disk.Root}/{StorageLayout.Identity}: the file is missing, but the folder contains a vote, "
-                + "a log or a snapshot of an unknown node; restore the file, or start the node with an empty data folder");
+                + "a log or a snapshot of an unknown node");
         }
 
-        LogIndex membership = _log.View.Oldest.Segment.Header.MembershipIndex;
-        if (_memberships.At(PreviousIndex).Index < membership)
-        {
-            throw StorageException.Corrupt(
-                $"{_disk.Root}/{StorageLayout.Members}: corrupt: it lacks the membership of entry {membership}, "
-                + "so it is an older copy or a log segment is missing; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
-        }
+        _files.Members.Require(_disk, PreviousIndex, _log.View.Oldest.Segment.Header.MembershipIndex);
 
         if (Recovered.State.HardState.Term < _log.Last.Term)
         {
             throw StorageException.Corrupt(
                 $"{_disk.Root}/{StorageLayout.Vote}: corrupt: "
                 + "the stored Raft vote is older than the log: "
-                + $"its term {Recovered.State.HardState.Term} is lower than term {_log.Last.Term} of the last log entry; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
+                + $"its term {Recovered.State.HardState.Term} is lower than term {_log.Last.Term} of the last log entry");
         }
     }
 
@@ -457,9 +459,18 @@ internal sealed partial class LogStore : IDisposable
         }
 
         _terms.Follow(plan);
+        if (change.Kind != LogChangeKind.Append)
+        {
+            CommitMark.Clear(_disk);
+        }
+
         _log.Apply(change);
-        Follow(plan, change);
-        _commitMark.Advance(_log.Last.Index, _memberships.Current.Membership);
+        lock (_membershipGate)
+        {
+            Follow(plan, change);
+        }
+
+        _commitMark.Advance(_log.Last, _memberships.Current.Membership);
     }
 
     /// <summary>Keeps track of the memberships in the log, to know which one to save when its front is removed.</summary>
@@ -505,6 +516,9 @@ internal sealed record LogStoreOptions
     public int SegmentBytes { get; init; } = 64 * 1024 * 1024;
 
     public SpaceLedger Space { get; init; } = SpaceLedger.Unlimited;
+
+    /// <summary>Whether an incomplete last write with intact records is left to a repair, if the node has peers.</summary>
+    public bool RepairsFromPeers { get; init; }
 
     /// <summary>Whether an entry must be the first one of its segment.</summary>
     public Func<LogEntry, bool> StartsSegment { get; init; } = _ => false;

@@ -31,6 +31,8 @@ internal sealed class LogWriter(IDisk disk, LogStoreOptions options, LogRecovery
     /// <summary>Its last entry.</summary>
     public LogLink Last { get; private set; } = recovery.Last;
 
+    public ulong NextWrite => _nextWrite;
+
     /// <summary>
     /// Whether the log is likely to be read beyond its last segment's length. If not, older records do not stay in the system's memory:
     /// new ones take their pages, which costs less than fresh ones, and other programs have more (docs/internals/tuning.md).

@@ -77,8 +77,7 @@ internal sealed record NodeIdentity(string ClusterName, string NodeName, uint Gr
         string[] head = lines[0].Split(' ');
         if (head.Length != 3 || head[0] != Magic || !uint.TryParse(head[1], CultureInfo.InvariantCulture, out uint version))
         {
-            throw StorageException.Corrupt($"{file}: corrupt: it does not begin with \"{Magic}\" and a format version; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
+            throw StorageException.Corrupt($"{file}: corrupt: it does not begin with \"{Magic}\" and a format version");
         }
 
         bool hasChecksum = lines.Length == LineCount && Checksum(text[(lines[0].Length + 1)..]) == head[2];
@@ -89,8 +88,7 @@ internal sealed record NodeIdentity(string ClusterName, string NodeName, uint Gr
             || !ulong.TryParse(
                 Value(lines[4], "disk="), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong number))
         {
-            throw StorageException.Corrupt($"{file}: corrupt: checksum mismatch; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
+            throw StorageException.Corrupt($"{file}: corrupt: checksum mismatch");
         }
 
         return new NodeIdentity(Value(lines[1], "cluster="), Value(lines[2], "node="), group, number);
@@ -146,8 +144,7 @@ internal static class RestoredMark
         if (words is not [Magic, var versionText, ..]
             || !uint.TryParse(versionText, NumberStyles.None, CultureInfo.InvariantCulture, out uint version))
         {
-            throw StorageException.Corrupt($"{file}: corrupt: it does not begin with \"{Magic}\" and a format version; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
+            throw StorageException.Corrupt($"{file}: corrupt: it does not begin with \"{Magic}\" and a format version");
         }
 
         ulong value = 0;
@@ -157,8 +154,7 @@ internal static class RestoredMark
         StorageLayout.CheckVersion(file, version, hasChecksum, FormatVersion);
         return hasChecksum
             ? new LogIndex(value)
-            : throw StorageException.Corrupt($"{file}: corrupt: checksum mismatch; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
+            : throw StorageException.Corrupt($"{file}: corrupt: checksum mismatch");
     }
 
     public static void Create(IDisk disk, LogIndex last) =>

@@ -268,7 +268,7 @@ internal sealed class ReceivedSnapshotFile : IDisposable
     }
 
     private StorageException Damage(string what) =>
-        StorageException.Corrupt($"{Name}: corrupt: {what}; remove the file, and the leader sends the snapshot again");
+        StorageException.Corrupt($"{Name}: corrupt: {what}");
 }
 
 /// <summary>

@@ -92,8 +92,7 @@ internal sealed class Segment : IDisposable
             {
                 throw StorageException.Corrupt(
                     $"{name}: corrupt: its header specifies first entry {header.Previous.Index.Next}, "
-                    + "which does not match the file name; "
-                    + "to rebuild this node from healthy peers, move its data folder away and start it again");
+                    + "which does not match the file name");
             }
 
             return new Segment(disk, header, file);
@@ -256,8 +255,7 @@ internal readonly record struct SegmentHeader(
     {
         if (source.Length < Bytes || !source.StartsWith(Magic))
         {
-            throw StorageException.Corrupt($"{file}: corrupt: it does not begin with the magic bytes of a log segment; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
+            throw StorageException.Corrupt($"{file}: corrupt: it does not begin with the magic bytes of a log segment");
         }
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(source[8..]);
@@ -268,8 +266,7 @@ internal readonly record struct SegmentHeader(
 
         if (!hasChecksum)
         {
-            throw StorageException.Corrupt($"{file}: corrupt: checksum mismatch in the segment header; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
+            throw StorageException.Corrupt($"{file}: corrupt: checksum mismatch in the segment header");
         }
 
         return new SegmentHeader(

@@ -6,12 +6,12 @@ namespace Wiber.Node.Storage;
 /// <summary>
 /// Goes through a segment's records in order and checks everything that can be checked about each, until one is not good.
 /// </summary>
-internal sealed class SegmentWalk(Segment segment, FileWindow window)
+internal sealed class SegmentWalk(SegmentHeader segment, FileWindow window, PositionTable? positions = null)
 {
     private bool _insideWrite;
 
     /// <summary>The last good record.</summary>
-    public LogLink Last { get; private set; } = segment.Header.Previous;
+    public LogLink Last { get; private set; } = segment.Previous;
 
     /// <summary>The latest hybrid time of the good records; a no-op has none.</summary>
     public ulong LatestHybridTime { get; private set; }
@@ -23,7 +23,7 @@ internal sealed class SegmentWalk(Segment segment, FileWindow window)
     public long Position { get; private set; } = SegmentHeader.Bytes;
 
     /// <summary>The number of the write that the next record belongs to.</summary>
-    public ulong Write { get; private set; } = segment.Header.FirstWrite;
+    public ulong Write { get; private set; } = segment.FirstWrite;
 
     /// <summary>Where the write of the last good record begins.</summary>
     public long LastWritePosition { get; private set; } = SegmentHeader.Bytes;
@@ -93,7 +93,7 @@ internal sealed class SegmentWalk(Segment segment, FileWindow window)
             LastWritePosition = Position;
         }
 
-        segment.Positions.Add(header.Index, Position, EntryTag.Of(header.Kind, record.Slice(LogRecordHeader.Bytes, header.BodyBytes)));
+        positions?.Add(header.Index, Position, EntryTag.Of(header.Kind, record.Slice(LogRecordHeader.Bytes, header.BodyBytes)));
         Last = LogLink.To(header);
         LatestHybridTime = Math.Max(LatestHybridTime, header.HybridTime);
         Position += recordBytes;
@@ -122,9 +122,9 @@ internal sealed class SegmentWalk(Segment segment, FileWindow window)
 
     private string? Mismatch(LogRecordHeader header, WriteMark mark)
     {
-        if (header.Group != segment.Header.Group)
+        if (header.Group != segment.Group)
         {
-            return $"the record belongs to group {header.Group}, not to group {segment.Header.Group}";
+            return $"the record belongs to group {header.Group}, not to group {segment.Group}";
         }
 
         if (header.Index != Last.Index.Next)
@@ -282,5 +282,18 @@ internal sealed class FileWindow(IDiskFile file)
         }
 
         return _buffer.AsMemory((int)(position - _start), (int)(_start + _count - position));
+    }
+
+    public bool HasOnlyZerosFrom(long position)
+    {
+        for (; At(position, 1) is { IsEmpty: false } bytes; position += bytes.Length)
+        {
+            if (bytes.Span.ContainsAnyExcept((byte)0))
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 }

@@ -1,9 +1,10 @@
+using System.Text;
 using Wiber.Client.Api;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;
 
-/// <summary>A node with a corrupt or missing file rebuilds from the others, but only while they are a majority.</summary>
+/// <summary>Real nodes repair their files, rebuild, or wait, and never give up the last copy.</summary>
 public sealed class RebuildTests
 {
     [Fact]
@@ -18,7 +19,7 @@ public sealed class RebuildTests
 
         Task starting = cluster.Node("n1").StartAsync();
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(cluster.LogLines("n1", "will rebuild its data when").Any()), "n1 to wait for a majority");
+            () => Task.FromResult(cluster.LogLines("n1", "will rebuild when").Any()), "n1 to wait for a majority");
         Assert.False(Directory.Exists(Path.Combine(folder, "corrupt")));
         await TestCluster.WaitUntilAsync(
             async () => (await cluster.Client.GetClusterStatusAsync()).Nodes[0].Problem
@@ -31,5 +32,37 @@ public sealed class RebuildTests
 
         Assert.Single(await cluster.ReadAllAsync("n1", "t"));
         Assert.NotEmpty(Directory.GetFiles(Path.Combine(folder, "corrupt", "log")));
+    }
+
+    [Fact]
+    public async Task Nodes_that_all_have_a_corrupt_record_repair_each_other_without_a_leader()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
+        string[] nodes = ["n1", "n2", "n3"];
+        foreach (string node in nodes)
+        {
+            await cluster.Client.PublishAsync("t", OutgoingMessage.Text($"corrupt on {node}"));
+        }
+
+        await cluster.WaitForEqualHashesAsync();
+        await Task.WhenAll(nodes.Select(node => cluster.Node(node).KillAsync()));
+        foreach (string node in nodes)
+        {
+            using FileStream file = File.Open(Directory.GetFiles(Path.Combine(cluster.Address(node).DataDirectory, "log"), "*.log").Max()!, FileMode.Open);
+            byte[] start = new byte[16 * 1024];
+            await file.ReadExactlyAsync(start);
+            file.Position = start.AsSpan().IndexOf(Encoding.UTF8.GetBytes($"corrupt on {node}"));
+            file.WriteByte(0);
+        }
+
+        await Task.WhenAll(nodes.Select(node => cluster.Node(node).StartAsync()));
+        await cluster.Client.PublishAsync("t", OutgoingMessage.Text("later"));
+        await cluster.WaitForEqualHashesAsync();
+
+        foreach (string node in nodes)
+        {
+            Assert.Equal(4, (await cluster.ReadAllAsync(node, "t")).Count);
+            Assert.False(File.Exists(Path.Combine(cluster.Address(node).DataDirectory, "corrupt", "identity")));
+        }
     }
 }

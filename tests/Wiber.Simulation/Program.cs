@@ -29,7 +29,10 @@ static int RunOne(SimulationCommandLine commandLine, int seed)
 static int RunMany(SimulationCommandLine commandLine)
 {
     var runner = new SeedRunner(
-        commandLine.FirstSeed, commandLine.Seeds, commandLine.Ticks, commandLine.Nodes, commandLine.Mutant);
+        commandLine.FirstSeed, commandLine.Seeds, commandLine.Ticks, commandLine.Nodes, commandLine.Mutant)
+    {
+        KeepsGoing = commandLine.KeepsGoing,
+    };
     runner.Run(Console.Out);
     PrintCounts(runner.Counts, Console.Out);
     Console.WriteLine(

@@ -181,6 +181,25 @@ internal static class SqliteFileCheck
         return FindProblem(connection, path, identity, lastLogIndex);
     }
 
+    /// <summary>The last entry that a node's closed file has applied; 0 if the file is missing or unusable.</summary>
+    public static LogIndex ReadApplied(string path, BrokerStoreIdentity identity)
+    {
+        try
+        {
+            if (!File.Exists(path) || Checksums.WalBase.FindProblem(path) is not null || FindProblem(path, identity, LogIndex.MaxValue) is not null)
+            {
+                return LogIndex.Zero;
+            }
+
+            using SqliteConnection connection = SqliteSession.Connect(path, SqliteOpenMode.ReadWrite);
+            return SqliteStateLoader.LoadApplied(connection).Index;
+        }
+        catch (Exception exception) when (exception is SqliteException or IOException)
+        {
+            return LogIndex.Zero;
+        }
+    }
+
     /// <summary>Why the copy of another node's file cannot be taken over, or nothing.</summary>
     public static string? FindProblem(string path, string cluster, LogHash? applied)
     {
@@ -264,7 +283,7 @@ internal static class SqliteFileCheck
             // log is wrong.
             throw new BrokerStoreException(
                 $"{path}: this node had applied log index {applied}, but its log ends at {lastLogIndex}: "
-                + "acknowledged entries are missing from the log folder. Restore the complete log folder before you start the node.",
+                + "acknowledged entries are missing from the log folder",
                 StorageException.Corrupt($"the log entries after {lastLogIndex} are missing"));
         }
 

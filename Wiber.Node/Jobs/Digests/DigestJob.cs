@@ -4,7 +4,6 @@ using Wiber.Node.Broker.Digests;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using Wiber.Node.Storage;
 
 namespace Wiber.Node.Jobs.Digests;
 
@@ -58,6 +57,11 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
     /// <summary>Whether a majority has confirmed the state since startup, and no voter disputes it.</summary>
     public bool IsConfirmed => !IsDiverged && (IsOnlyVoter || (_wasConfirmed && _disputed is null));
 
+    /// <summary>Why the node should rebuild; null if it has not diverged, or has already been rebuilt for that.</summary>
+    public string? RebuildCause => _outvoted is { } outvoted && MayRebuild
+        ? $"this node's state at log index {outvoted.Index} differs from that of the majority"
+        : null;
+
     private bool MayRebuild => _outvotedMs >= parts.RebuildAllowedAtMs;
 
     private bool IsOnlyVoter => parts.Status().Membership.Voters is [var voter] && voter == parts.Self;
@@ -82,7 +86,6 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
     }
 
     /// <exception cref="UnconfirmedStateException">No majority confirms the state.</exception>
-    /// <exception cref="StorageException">The node must rebuild.</exception>
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         ReplicaStatus status = parts.Status();
@@ -95,10 +98,6 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
         parts.Broker.AllowDigests();
         _reports.Receive(_ballots);
         CountBallots(status.Membership, nowMs);
-        if (_outvoted is { } outvoted && CanRebuild(status, nowMs))
-        {
-            throw StorageException.Corrupt($"this node's state at log index {outvoted.Index} differs from that of the majority");
-        }
 
         bool isCurrent = IsConfirmed && parts.Broker.MatchesRetention(_confirmedTopics);
         if (_polledMs is null || nowMs - _polledMs >= (isCurrent && !_isSliced ? RelaxedPollMs : PollMs))
@@ -139,7 +138,7 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
         _ballots.AddRange(digests.Select(digest => new DigestBallot(parts.Self, digest)));
         _ballots.RemoveRange(0, Math.Max(0, _ballots.Count - BallotsMax));
         _polledMs = nowMs;
-        _reports.Poll(members, new PeerDigestsRequest(newest.Index.Value, newest.Turn), nowMs);
+        _reports.Poll(members, new PeerDigestsRequest(newest.Index.Value, newest.Turn));
     }
 
     private void CountBallots(Membership members, long nowMs)
@@ -189,19 +188,6 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
         {
             _disputed = null;
         }
-    }
-
-    /// <summary>
-    /// Only reports that were requested after this node was outvoted count. Two outvoted nodes therefore cannot rely on each other.
-    /// </summary>
-    private bool CanRebuild(ReplicaStatus status, long nowMs)
-    {
-        bool IsGoodCopy(NodeId voter) => _reports.Find(voter, Math.Max(_outvotedMs, nowMs - RelaxedPollMs)) is { IsGoodCopy: true };
-
-        return MayRebuild
-            && status.Leader is { } leader
-            && IsGoodCopy(leader)
-            && status.Membership.Voters.Count(IsGoodCopy) >= DigestBallot.MajorityOf(status.Membership);
     }
 }
 

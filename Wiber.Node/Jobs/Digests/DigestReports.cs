@@ -8,24 +8,23 @@ namespace Wiber.Node.Jobs.Digests;
 /// <summary>The latest digest reports of the other voters. One thread at a time, except for <see cref="Find"/>.</summary>
 internal sealed class DigestReports(DigestParts parts)
 {
-    private readonly ConcurrentQueue<(NodeId Voter, long PolledMs, PeerDigests? Report)> _responses = new();
-    private readonly ConcurrentDictionary<NodeId, (long PolledMs, PeerDigests Report)> _latest = new();
+    private readonly ConcurrentQueue<(NodeId Voter, PeerDigests? Report)> _responses = new();
+    private readonly ConcurrentDictionary<NodeId, PeerDigests> _latest = new();
     private readonly HashSet<NodeId> _polling = [];
 
-    /// <summary>Returns null if the last request failed, or was not sent after a time.</summary>
-    public PeerDigests? Find(NodeId voter, long polledAfterMs = long.MinValue) =>
-        _latest.TryGetValue(voter, out (long PolledMs, PeerDigests Report) latest) && latest.PolledMs > polledAfterMs ? latest.Report : null;
+    /// <summary>Returns null if the last request failed.</summary>
+    public PeerDigests? Find(NodeId voter) => _latest.GetValueOrDefault(voter);
 
     public bool Abstains(NodeId voter) => Find(voter) is { IsDiverged: true } or { Version: not StateDigest.Version };
 
     /// <summary>Each voter has at most one request in flight, so a silent one delays no other.</summary>
-    public void Poll(Membership members, PeerDigestsRequest request, long nowMs)
+    public void Poll(Membership members, PeerDigestsRequest request)
     {
         foreach (Member member in members.Members)
         {
             if (member.Role == MemberRole.Voter && member.Id != parts.Self && parts.IsConnected(member.Id) && _polling.Add(member.Id))
             {
-                parts.Poll(member, request, report => _responses.Enqueue((member.Id, nowMs, report)));
+                parts.Poll(member, request, report => _responses.Enqueue((member.Id, report)));
             }
         }
     }
@@ -33,9 +32,9 @@ internal sealed class DigestReports(DigestParts parts)
     /// <summary>Takes in the responses, and adds their votes to the ballots.</summary>
     public void Receive(List<DigestBallot> ballots)
     {
-        while (_responses.TryDequeue(out (NodeId Voter, long PolledMs, PeerDigests? Report) response))
+        while (_responses.TryDequeue(out (NodeId Voter, PeerDigests? Report) response))
         {
-            (NodeId voter, long polledMs, PeerDigests? report) = response;
+            (NodeId voter, PeerDigests? report) = response;
             _polling.Remove(voter);
             if (report?.Digests is null || report.Disk != voter.Disk)
             {
@@ -43,7 +42,7 @@ internal sealed class DigestReports(DigestParts parts)
                 continue;
             }
 
-            _latest[voter] = (polledMs, report);
+            _latest[voter] = report;
             if (!Abstains(voter))
             {
                 ballots.ForEach(ballot => ballot.Add(voter, report));

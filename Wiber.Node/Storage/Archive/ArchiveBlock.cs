@@ -104,6 +104,9 @@ internal readonly record struct ArchivedPartition(int Topic, int Partition)
 
     public ArchivedPartition Next => this with { Partition = Partition + 1 };
 
+    /// <summary>The generated method would print <see cref="Next"/> recursively.</summary>
+    public override string ToString() => $"{Topic}/{Partition}";
+
     public static ArchivedPartition Read(ReadOnlySpan<byte> source) =>
         new(BinaryPrimitives.ReadInt32LittleEndian(source), BinaryPrimitives.ReadInt32LittleEndian(source[4..]));
 

@@ -293,4 +293,4 @@ internal sealed class ArchiveFile : IDisposable
 /// Archived messages are corrupt or missing on this node. Unlike a <see cref="StorageException"/>, this does not stop the node,
 /// which fetches them from another one.
 /// </summary>
-internal sealed class ArchiveCorruptException(string message) : Exception(message);
+internal sealed class ArchiveCorruptException(string message, Exception? inner = null) : Exception(message, inner);

@@ -57,9 +57,7 @@ internal sealed record ArchiveManifest(LogIndex Through, IReadOnlyList<ListedFil
     public static long MeasureBytes(int fileCount) => 2 * (HeaderBytes + ((long)fileCount * FileBytes) + sizeof(uint));
 
     /// <summary>The error for a manifest without which the files cannot be used.</summary>
-    public static StorageException Unusable(IDisk disk, string problem) => StorageException.Corrupt(
-        $"{disk.Root}/{Path} {problem}. If other nodes have the data, move the folder {StorageLayout.ArchiveFolder} away, and "
-        + "the node fetches it again; otherwise restore a backup");
+    public static StorageException Unusable(IDisk disk, string problem) => StorageException.Corrupt($"{disk.Root}/{Path} {problem}");
 
     /// <summary>Replaces the manifest atomically and durably.</summary>
     /// <exception cref="DiskFullException">The disk is full; the previous manifest remains.</exception>

@@ -40,7 +40,7 @@ internal sealed class ArchiveRecord(string node)
         string? leaked = disk.List(StorageLayout.ArchiveFolder)
             .Select(name => $"{StorageLayout.ArchiveFolder}/{name}")
             .Concat(disk.List("").Where(name => name == StorageLayout.Checkpoint + StorageLayout.TemporarySuffix))
-            .FirstOrDefault(path => path != ArchiveManifest.Path && !listed.Contains(path));
+            .FirstOrDefault(path => path != ArchiveManifest.Path && !path.EndsWith(StorageLayout.Owner, StringComparison.Ordinal) && !listed.Contains(path));
         Check.That(leaked is null, $"{node} leaked the file {leaked}");
 
         bool isReplaced = CorruptFile is not null && !listed.Contains(CorruptFile);

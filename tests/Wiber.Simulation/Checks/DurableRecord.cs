@@ -12,6 +12,7 @@ internal sealed class DurableRecord(string node)
     private readonly List<LogRecordHeader> _log = [];
     private readonly MembershipHistory _memberships = new([]);
     private readonly Dictionary<ulong, long> _receivedMax = [];
+    private readonly HashSet<LogEnd> _forgotten = [];
     private PersistPlan? _underWay;
     private LogIndex _removing;
     private bool _isDropping;
@@ -33,6 +34,18 @@ internal sealed class DurableRecord(string node)
     /// The broker's state may be older than the log's beginning: the log began anew, or the broker's files were lost.
     /// </summary>
     public bool AwaitsState { get; set; }
+
+    /// <summary>Corruption or a repair may have changed the log since the last start.</summary>
+    public bool MayDiffer { get; set; }
+
+    /// <summary>The entries that were durable, and then lost by corruption or a revert.</summary>
+    public IReadOnlySet<LogEnd> Forgotten => _forgotten;
+
+    public IEnumerable<LogLink> Links => _log.Select(LogLink.To);
+
+    /// <summary>Takes over the entries of the disk that this older copy has replaced as forgotten ones.</summary>
+    public void Replace(DurableRecord newer) =>
+        _forgotten.UnionWith([.. newer._forgotten, LogEnd.Of(newer.Previous), .. newer.Links.Select(LogEnd.Of)]);
 
     /// <summary>Whether this entry is there, or was before it was removed as committed.</summary>
     public bool Holds(LogIndex index, Term term) =>
@@ -137,6 +150,12 @@ internal sealed class DurableRecord(string node)
     {
         PersistentState state = recovered.State;
         PersistPlan? plan = _underWay;
+        if (MayDiffer)
+        {
+            Adopt(state, entries);
+            plan = null;
+        }
+
         Check.That(
             state.HardState == HardState || state.HardState == plan?.HardState,
             $"{node}: after its restart it has {state.HardState}, but {HardState} was durable");
@@ -170,6 +189,18 @@ internal sealed class DurableRecord(string node)
         SnapshotChunk last = plan.Chunks[^1];
         return new ReceivedSnapshot(
             last.SnapshotId, last.StateIndex, last.StateTerm, last.TotalBytes, last.Offset + last.Data.Length);
+    }
+
+    /// <summary>A repair keeps the vote. <see cref="CopyCensus"/> checks which entries it may drop.</summary>
+    private void Adopt(PersistentState state, IReadOnlyList<LogEntry> entries)
+    {
+        SetHardState(state.HardState);
+        _forgotten.UnionWith(Links.Where(link => link.Index > state.Last.Index).Select(LogEnd.Of));
+        _log.Clear();
+        _log.AddRange(entries.Select(entry => entry.Header));
+        AwaitsState |= state.Previous != Previous;
+        (Previous, Snapshot, MayDiffer) = (state.Previous, state.Snapshot, false);
+        _memberships.Reset(new MembershipHistory(state.Memberships).At(Previous.Index));
     }
 
     private int Position(LogIndex index) => (int)(index - Previous.Index) - 1;

@@ -17,8 +17,6 @@ internal sealed class MembershipRecord
 
     public int Demotions { get; private set; }
 
-    public bool WasSoleVoter(NodeId node) => _written.Values.Any(each => each.Voters is [var sole] && sole == node);
-
     /// <summary>The newest that is committed, and all that may be by and by; none before the first is committed.</summary>
     public IEnumerable<Membership> InForce(LogIndex committed) => _committed.Count == 0
         ? []

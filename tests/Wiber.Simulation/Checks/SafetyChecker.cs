@@ -22,7 +22,14 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
     private readonly List<ulong> _hashes = [];
     private readonly MembershipRecord _members = new();
     private readonly List<(long TimestampUs, long AppliedUs)> _times = [];
+    private readonly Dictionary<NodeId, (LogEnd End, Term Term)> _beforeRevert = [];
     private ulong _lastHybridTime;
+
+    /// <summary>When a reverted node last supported a leader against what it has forgotten; null if none has.</summary>
+    public long? BlindSupportUs { get; private set; }
+
+    /// <summary>There are two histories now, so the checks of a single one have ended.</summary>
+    public bool IsForked { get; set; }
 
     /// <summary>The last entry that any node ever took as committed.</summary>
     public LogIndex Committed => new((ulong)_committed.Count);
@@ -44,11 +51,16 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
     {
         bool isNew = _media.TryAdd(node, medium);
         Check.That(isNew || _media[node] == medium, $"two disks have the number {node.Disk:x}");
+        if (medium.Forgotten.Count > 0)
+        {
+            _members.Reverted.Add(node);
+        }
     }
 
     public int Demotions => _members.Demotions;
 
-    public bool WasSoleVoter(NodeId node) => _members.WasSoleVoter(node);
+    public bool IsCommitted(LogEnd entry) =>
+        entry.Index > LogIndex.Zero && entry.Index <= Committed && _committed[(int)entry.Index.Value - 1].Term == entry.Term;
 
     /// <summary>A disk was replaced by an older copy of itself, which does not know the later votes.</summary>
     public void Reverted(NodeId node, DurableRecord copy)
@@ -58,13 +70,21 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
             _votes.Remove((node, term));
         }
 
+        copy.Replace(_media[node]);
+        Term[] terms = [_media[node].HardState.Term, _beforeRevert.GetValueOrDefault(node).Term];
+        _beforeRevert[node] = (copy.Forgotten.Max(), terms.Max());
         _media[node] = copy;
-        _members.Reverted.Add(node);
     }
 
     /// <summary>A node hands a write to its disk.</summary>
     public void Written(NodeId node, RaftCore core, PersistBatch batch)
     {
+        if (IsForked)
+        {
+            return;
+        }
+
+        NoteBlindVotes(node, core);
         DurableRecord medium = _media[node];
         if (batch.Reset is { } reset)
         {
@@ -93,11 +113,21 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
     /// <summary>A message leaves a node: everything that it speaks of must be on the medium.</summary>
     public void Sent(NodeId node, RaftCore core, DurableRecord medium, NodeId to, RaftMessage message)
     {
+        if (IsForked)
+        {
+            return;
+        }
+
         // A pre-vote speaks of a term that the candidate would use, and its grant repeats that: neither is a promise.
         bool isPreVote = message is RequestVote { IsPreVote: true } or RequestVoteReply { IsPreVote: true, IsGranted: true };
         Check.That(
             isPreVote || message.Term <= medium.HardState.Term,
             $"{node} sent {message}, but only term {medium.HardState.Term} is durable");
+        if (message is AppendEntriesReply or HeartbeatReply && message.Term < _beforeRevert.GetValueOrDefault(node).Term)
+        {
+            BlindSupportUs = nowUs();
+        }
+
         switch (message)
         {
             case RequestVote { IsPreVote: false } request:
@@ -124,6 +154,11 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
     /// <summary>A node acted: what it now takes as true is compared with what every node ever took as true.</summary>
     public void Acted(NodeId node, RaftCore core, LogIndex commitBefore)
     {
+        if (IsForked)
+        {
+            return;
+        }
+
         if (core.Role == Role.Leader && !IsUnknown(_media[node], core))
         {
             Lead(node, core);
@@ -154,6 +189,11 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
     /// <summary>A node applied an entry.</summary>
     public void Applied(NodeId node, LogEntry entry, MessageBroker broker)
     {
+        if (IsForked)
+        {
+            return;
+        }
+
         LogHash applied = broker.Applied;
         Check.That(entry.Index <= Committed, $"{node} applied entry {entry.Index}, which nobody committed");
         Check.That(
@@ -178,6 +218,11 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
     /// <summary>A node says that all entries up to a timestamp were there at a moment of true time.</summary>
     public void Dated(string node, long timestampUs, long byUs)
     {
+        if (IsForked)
+        {
+            return;
+        }
+
         int after = _times.FindIndex(each => each.TimestampUs > timestampUs);
         int last = (after < 0 ? _times.Count : after) - 1;
         Check.That(
@@ -188,6 +233,11 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
     /// <summary>A node has a state that it stored, or took over from another.</summary>
     public void Restored(NodeId node, MessageBroker broker)
     {
+        if (IsForked)
+        {
+            return;
+        }
+
         LogHash applied = broker.Applied;
         Check.That(
             applied.Index == LogIndex.Zero
@@ -228,6 +278,22 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
         _ = isUnknown ? _unknown.Add(key) : _unknown.Remove(key);
     }
 
+    private void NoteBlindVotes(NodeId node, RaftCore core)
+    {
+        Term term = core.CurrentTerm;
+        if (core.Role != Role.Leader || _leaders.GetValueOrDefault(term) == node && !_beforeRevert.ContainsKey(node))
+        {
+            return;
+        }
+
+        var end = new LogEnd(_media[node].LastTerm, _media[node].LastIndex);
+        if (_beforeRevert.Any(voter => (voter.Key == node || _votes.GetValueOrDefault((voter.Key, term)) == node)
+            && (end < voter.Value.End || term <= voter.Value.Term)))
+        {
+            BlindSupportUs = nowUs();
+        }
+    }
+
     private void Lead(NodeId node, RaftCore core)
     {
         Term term = core.CurrentTerm;
@@ -265,7 +331,8 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
 
     private bool IsOnMajority(Membership members, LogIndex index, Term term) =>
         members.Voters.Count > 0
-        && members.Voters.Count(voter => Holds(voter, index, term)) >= Quorum.Size(members.Voters.Count);
+        && members.Voters.Count(voter => Holds(voter, index, term) || _media.GetValueOrDefault(voter)?.Forgotten.Contains(new(term, index)) == true)
+            >= Quorum.Size(members.Voters.Count);
 
     private bool Holds(NodeId node, LogIndex index, Term term) =>
         _media.TryGetValue(node, out DurableRecord? medium) && medium.Holds(index, term);
@@ -281,7 +348,8 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
         foreach (NodeId candidate in voters.Where(voter => !Holds(voter, Committed, term)))
         {
             (Term lastTerm, LogIndex lastIndex) = Last(candidate);
-            int votes = voters.Count(voter => Last(voter).CompareTo((lastTerm, lastIndex)) <= 0);
+            int votes = voters.Count(voter => Last(voter).CompareTo((lastTerm, lastIndex)) <= 0
+                && _media.GetValueOrDefault(voter)?.Forgotten.Contains(new(term, Committed)) != true);
             Check.That(
                 votes < Quorum.Size(voters.Count),
                 $"{node} took entry {Committed} of term {term} as committed, but {candidate} could lead without it");
@@ -294,7 +362,7 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
     /// <summary>Records when an entry was first applied, even by a node whose state was altered.</summary>
     public void FollowTime(NodeId node, LogEntry entry)
     {
-        if (entry.Index.Value <= (ulong)_times.Count)
+        if (IsForked || entry.Index.Value <= (ulong)_times.Count)
         {
             return;
         }

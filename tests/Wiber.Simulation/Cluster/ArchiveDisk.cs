@@ -4,7 +4,7 @@ using Wiber.Simulation.Runs;
 
 namespace Wiber.Simulation.Cluster;
 
-/// <summary>The disk of one process's archive and checkpoint, with the mutants that omit one of their operations.</summary>
+/// <summary>The disk of one process, with the mutants that omit an operation of the archive or the checkpoint.</summary>
 /// <param name="disk">The machine's disk.</param>
 /// <param name="mutant">The bug to inject.</param>
 /// <param name="hasEnded">Whether the process has ended. Its archiver may still have to unwind, which must not clean up.</param>
@@ -14,7 +14,7 @@ internal sealed class ArchiveDisk(IDisk disk, Mutant mutant, Func<bool> hasEnded
 
     public IReadOnlyList<string> List(string folder) => disk.List(folder);
 
-    public bool Exists(string path) => disk.Exists(path);
+    public bool Exists(string path) => !hasEnded() && disk.Exists(path);
 
     public void CreateFolder(string path) => disk.CreateFolder(path);
 

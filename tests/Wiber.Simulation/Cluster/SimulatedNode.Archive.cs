@@ -24,6 +24,11 @@ internal sealed partial class SimulatedNode
     /// <summary>Whether the archive has nothing left to fetch, repair or reclaim.</summary>
     public bool IsArchiveAtRest => _archiver is { IsReclaiming: false, Status.IsComplete: true } && !HasCorruptArchive;
 
+    /// <summary>Makes the node's requests for archived messages fail.</summary>
+    public bool IsFetchBlocked { get; set; }
+
+    public bool KnowsOfArchiveLoss => IsUp && !_archiver!.Status.IsComplete;
+
     private bool HasCorruptArchive => _archiveRecord.CorruptFile is not null;
 
     /// <summary>Flips a bit in an archive file, which the node must repair. Returns false if there is no such file.</summary>
@@ -45,20 +50,12 @@ internal sealed partial class SimulatedNode
         return true;
     }
 
-    /// <summary>Restores the state store from the checkpoint if necessary, and creates the archiver.</summary>
-    private void OpenArchiver(ArchiveDisk disk)
+    private void OpenArchiver(StateCheckpoint checkpoint)
     {
-        var checkpoint = new StateCheckpoint(disk);
-        if (checkpoint.TryRestore(_broker!, _store!))
-        {
-            _world.Tally.Add("state stores restored from a checkpoint");
-        }
-
+        // A corrupt checkpoint is given up as on a full disk.
         _archiveRecord.Recover(_archive!.View, _disk);
-        if (!IsRotten)
-        {
-            _archiveRecord.CheckRebuildable(checkpoint.Applied, _broker!.AppliedIndex, _store!.PreviousIndex);
-        }
+        _archiveRecord.NoteDisk(_isDamaged);
+        _archiveRecord.CheckRebuildable(checkpoint.Applied, _broker!.AppliedIndex, _store!.PreviousIndex);
 
         int life = Life;
         _reclaimedAt = LogIndex.Zero;
@@ -143,7 +140,7 @@ internal sealed partial class SimulatedNode
     {
         LogIndex reclaimedAt =
             _world.Mutant == Mutant.ReclaimReportedEarly ? _broker!.ReclaimRequestedAt : _archiver!.Status.ReclaimedAt;
-        if (reclaimedAt > _reclaimedAt)
+        if (reclaimedAt > _reclaimedAt && !_checker.IsForked)
         {
             _reclaimedAt = reclaimedAt;
             _world.Tally.Add("reclaims completed");
@@ -151,7 +148,13 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    private void ReadEverything() => TryRead(() => _world.Oracle.ReadAll(Name, IncompleteThrough, _broker!));
+    private void ReadEverything()
+    {
+        if (!_checker.IsForked)
+        {
+            TryRead(() => _world.Oracle.ReadAll(Name, IncompleteThrough, _broker!));
+        }
+    }
 
     /// <summary>Returns false if the read found the injected corruption.</summary>
     private bool TryRead(Action read)
@@ -163,7 +166,9 @@ internal sealed partial class SimulatedNode
         }
         catch (ArchiveCorruptException exception)
         {
-            Check.That(HasCorruptArchive, $"{Name} cannot read its archive: {exception.Message}");
+            Check.That(
+                HasCorruptArchive || (_isDamaged && _store!.HasSuspects) || _archive!.View.Through < _refetchesThrough,
+                $"{Name} cannot read its archive: {exception.Message}");
             _world.Tally.Add("reads that found a corrupt archive");
             return false;
         }
@@ -188,7 +193,7 @@ internal sealed partial class SimulatedNode
         Interleave(life);
         NodeId[] peers = [.. Membership.Members.Select(member => (NodeId?)member.Id).Append(Leader).OfType<NodeId>().Distinct()];
         _world.Random.Shuffle(peers);
-        foreach (NodeId peer in peers.Where(peer => peer != Id))
+        foreach (NodeId peer in peers.Where(peer => peer != Id && !IsFetchBlocked))
         {
             if (Connect(peer)?.Serve(ArchivePage.EncodeRequest(request)) is { } body && ArchivePage.Decode(body) is { } page)
             {

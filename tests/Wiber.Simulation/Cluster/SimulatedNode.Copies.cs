@@ -12,6 +12,9 @@ internal sealed partial class SimulatedNode
 
     public bool HasCopy => _copy?.Id == Id;
 
+    /// <summary>The next start takes a new copy.</summary>
+    public void DropCopy() => _copy = null;
+
     /// <summary>The node was reverted, and a leader may still demote it.</summary>
     public bool IsReverted { get; set; }
 
@@ -32,7 +35,7 @@ internal sealed partial class SimulatedNode
     /// <summary>Runs right after recovery, when no write is in flight.</summary>
     private void TakeCopy()
     {
-        if (_world.Plan.RevertInterval > 0 && !HasCopy && IsWhole && !Record.AwaitsState && Record.LastIndex > LogIndex.Zero)
+        if ((_world.Plan.RevertInterval > 0 || _world.IsHealed) && !HasCopy && IsWhole && !_isDamaged && !IsReverted && !Record.AwaitsState && Record.LastIndex > LogIndex.Zero)
         {
             _copy = new FolderCopy(Id, _disk.Copy(), _brokerStore.Copy(), Record.Copy(), _archiveRecord.Copy());
         }

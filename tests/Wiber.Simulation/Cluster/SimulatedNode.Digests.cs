@@ -61,6 +61,7 @@ internal sealed partial class SimulatedNode
             IsComplete = () => IsHealthy && _archiver!.Status.IsComplete,
             IsConnected = IsConnected,
             Poll = PollDigests,
+            RebuildAllowedAtMs = _lifecycle.RebuildAllowedAtMs,
         };
         _altered = null;
         Digests = new DigestJob(parts, NullLogger.Instance);
@@ -70,10 +71,10 @@ internal sealed partial class SimulatedNode
 
     private void PollDigests(Member member, PeerDigestsRequest request, Action<PeerDigests?> onEnd)
     {
-        Check.That(!Digests.IsDiverged || _altered is not null, $"{Name} was outvoted although its state was not altered");
+        Check.That(!Digests.IsDiverged || _altered is not null || _checker.IsForked, $"{Name} was outvoted although its state was not altered");
         After(_world.Random.Next(_world.Plan.DelayUsMax), () =>
         {
-            Check.That(!Digests.IsDisputed || _world.WasStateAltered, $"{Name} disputes a state although none was altered");
+            Check.That(!Digests.IsDisputed || _world.WasStateAltered || _checker.IsForked, $"{Name} disputes a state although none was altered");
             PeerDigests? report = Connect(member.Id)?.Digests.Report(request);
             _world.Tally.Add("digests reported", report?.Digests.Count ?? 0);
             After(_world.Random.Next(_world.Plan.DelayUsMax), () =>
@@ -88,19 +89,12 @@ internal sealed partial class SimulatedNode
     private void CheckDigest()
     {
         // A mutant must be found by the check that it is for.
-        if (_world.Mutant == Mutant.None && Broker.AppliedIndex.Value % EntriesPerDigestCheck == 0)
+        if (_world.Mutant == Mutant.None && !_checker.IsForked && Broker.AppliedIndex.Value % EntriesPerDigestCheck == 0)
         {
             long hash = StateDigest.Of(StateOf(Broker), 0, int.MaxValue).Hash;
             Check.That(
                 _world.Digests.TryAdd(Broker.AppliedIndex, hash) || _world.Digests[Broker.AppliedIndex] == hash,
                 $"{Name}: its digest after entry {Broker.AppliedIndex} differs from an earlier one");
         }
-    }
-
-    private void SetFilesAside()
-    {
-        _world.Tally.Add("diverged nodes rebuilt");
-        Kill();
-        Wipe();
     }
 }

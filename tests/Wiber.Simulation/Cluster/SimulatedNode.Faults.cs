@@ -1,5 +1,4 @@
 using Wiber.Node.Raft;
-using Wiber.Node.Storage;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Lookups;
 using Wiber.Simulation.Runs;
@@ -16,17 +15,11 @@ internal sealed partial class SimulatedNode
     private long _slowUntilUs;
     private long _hungUntilUs;
 
-    /// <summary>A bit of the disk flipped. Whether it is ever read is another matter.</summary>
-    public bool IsRotten { get; private set; }
-
-    /// <summary>The node refused its rotten disk: it waits for another one.</summary>
-    public bool HasRefusedDisk { get; private set; }
-
     /// <summary>The broker's files are gone, and it cannot have its state from its own log.</summary>
     public bool IsStateLost { get; private set; }
 
     /// <summary>Nothing on the disk is corrupt or lost.</summary>
-    public bool IsWhole => !IsRotten && !IsStateLost && !HasCorruptArchive && !IsReverted;
+    public bool IsWhole => !IsRotten && !IsStateLost && !HasCorruptArchive && !IsRefetching;
 
     /// <summary>The time that is added to each write of the log.</summary>
     public long WriteDelayUs { get; set; }
@@ -45,6 +38,7 @@ internal sealed partial class SimulatedNode
             _ => Survival.Sectors(_world.Random),
         };
         _disk.RestartMachine(survival);
+        _mayBeTorn = true;
         _brokerStore.LoseUnflushed();
         _world.Trace.Line(Name, $"power lost; of what was not synced stays: {survival}");
     }
@@ -52,11 +46,16 @@ internal sealed partial class SimulatedNode
     /// <summary>The machine gets an empty disk. It must be down.</summary>
     public void Wipe()
     {
-        Check.That(!IsUp, $"{Name} is up");
+        Check.That(!IsRunning, $"{Name} is up");
         bool isFull = _disk.CapacityBytes == 0;
         _disk = NewDisk();
-        _brokerStore = new MemoryBrokerStore();
+        ForgetData();
         SetDiskFull(isFull);
+    }
+
+    private void ForgetData()
+    {
+        _brokerStore = new MemoryBrokerStore { IsFull = _brokerStore.IsFull };
         Record = new DurableRecord(Name);
         _archiveRecord = new ArchiveRecord(Name);
         if (_world.Mutant != Mutant.WipedDiskKeepsNumber)
@@ -64,8 +63,7 @@ internal sealed partial class SimulatedNode
             Id = new NodeId(Name);
         }
 
-        IsRotten = false;
-        HasRefusedDisk = false;
+        (_isDamaged, _refetchesThrough) = (false, LogIndex.Zero);
         IsStateLost = false;
         _world.Trace.Line(Name, $"has an empty disk");
     }
@@ -73,24 +71,11 @@ internal sealed partial class SimulatedNode
     /// <summary>The broker's files go. It must be down.</summary>
     public void LoseState()
     {
-        Check.That(!IsUp, $"{Name} is up");
+        Check.That(!IsRunning, $"{Name} is up");
         _brokerStore = new MemoryBrokerStore { IsFull = _brokerStore.IsFull };
         Record.AwaitsState = true;
         IsStateLost = true;
         _world.Trace.Line(Name, $"lost the broker's files");
-    }
-
-    /// <summary>A bit of what is on the disk flips. False if there is nothing on it.</summary>
-    public bool Rot()
-    {
-        if (_disk.Rot(_world.Random, path => !ArchiveDisk.IsArchiveFile(path)) is not { } place)
-        {
-            return false;
-        }
-
-        IsRotten = true;
-        _world.Trace.Line(Name, $"a bit flipped at {place}");
-        return true;
     }
 
     /// <summary>The power will go in the middle of the next write.</summary>
@@ -136,21 +121,12 @@ internal sealed partial class SimulatedNode
         SetDiskFull(false);
         _disk.FailsNextSync = false;
         _disk.FailsNextWrite = false;
+        _disk.IsUnreadable = null;
     }
 
     public long DiskDelayUs()
     {
         long delay = 50 + _world.Random.Next(_world.Plan.DiskDelayUsMax) + Math.Max(0, _hungUntilUs - _world.Events.NowUs);
         return _world.Events.NowUs < _slowUntilUs ? delay + _world.Random.Next(1_500_000) : delay;
-    }
-
-    /// <summary>An operator must learn from the message which file is damaged.</summary>
-    private void RefuseDisk(StorageException exception)
-    {
-        Check.That(exception.Message.Contains("disk/", StringComparison.Ordinal), $"{Name} names no file: {exception.Message}");
-        _world.Tally.Add("rotten disks refused");
-        _world.Trace.Line(Name, $"refuses its disk: {exception.Message}");
-        HasRefusedDisk = true;
-        _disk.RestartProcess();
     }
 }

@@ -50,7 +50,7 @@ internal sealed partial class SimulatedNode
 
     private void StartRetention(HybridClock times)
     {
-        var ages = new EntryAgeWatch(_disk, Broker, _store!, times, () => new ClockReading(Clock.NowUs, 0), () => _world.Events.NowUs);
+        var ages = new EntryAgeWatch(_owned!, Broker, _store!, times, () => new ClockReading(Clock.NowUs, 0), () => _world.Events.NowUs);
         var parts = new RetentionParts(Broker, _store!, _snapshots!, new BackupHold(), ages, NullLogger.Instance)
         {
             Status = ReadStatus,

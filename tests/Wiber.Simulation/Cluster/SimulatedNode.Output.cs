@@ -37,9 +37,11 @@ internal sealed partial class SimulatedNode : IReplicaOutput
     void IReplicaOutput.Load(LoadRequest request)
     {
         _world.Tally.Add("loads from disk");
-        After(
-            DiskDelayUs(),
-            () => Offer(new ReplicaEvent.Loaded(request.Peer, _store!.Read(request.From, request.To, request.BytesMax))));
+        After(DiskDelayUs(), () =>
+        {
+            IReadOnlyList<LogEntry>? entries = _store!.TryLoad(request);
+            After(entries is null ? LogStore.ReloadMs * 1_000 : 0, () => Offer(new ReplicaEvent.Loaded(request.Peer, entries ?? [])));
+        });
     }
 
     void IReplicaOutput.LoadSnapshot(SnapshotLoad request) => After(DiskDelayUs(), () => LoadSnapshot(request));

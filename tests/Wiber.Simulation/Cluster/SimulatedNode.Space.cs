@@ -40,7 +40,7 @@ internal sealed partial class SimulatedNode
         }
 
         long reserve = capacity / 5;
-        _space = new SpaceLedger(() => Measure(), () => reserve, _disk) { BallastBytes = reserve / 8 };
+        _space = new SpaceLedger(() => Measure(), () => reserve, _owned) { BallastBytes = reserve / 8 };
         Budget = new DiskBudget(_space);
         _disk.OnSync = () =>
         {

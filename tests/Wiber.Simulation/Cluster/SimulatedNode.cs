@@ -1,8 +1,8 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Configuration;
 using Wiber.Node;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Clock;
 using Wiber.Node.Host;
@@ -94,7 +94,7 @@ internal sealed partial class SimulatedNode
         IsLocked = path => IsUp && (path is ArchiveManifest.Path or StorageLayout.Checkpoint || _storage!.IsRemoving) && _world.Chance(20),
     };
 
-    /// <summary>Starts the process. False if the power went, there was no room, or it refused its disk.</summary>
+    /// <summary>Starts the process. Returns false if it has ended at once.</summary>
     public bool Start(ClusterConfig config)
     {
         if (TakePowerLoss())
@@ -102,33 +102,9 @@ internal sealed partial class SimulatedNode
             _disk.PowerLossAt = _disk.Operations + _world.Random.Next(1, 12);
         }
 
-        try
-        {
-            Open();
-        }
-        catch (PowerLossException)
-        {
-            _world.Tally.Add("power losses while starting");
-            LosePower();
-            return false;
-        }
-        catch (Exception exception) when (exception is DiskFullException or BrokerStoreFullException)
-        {
-            _world.Tally.Add("starts without room");
-            _disk.RestartProcess();
-            return false;
-        }
-        catch (StorageException exception) when (IsRotten)
-        {
-            RefuseDisk(exception);
-            return false;
-        }
-
-        _disk.PowerLossAt = null;
-        Config = config;
-        TakeCopy();
-        StartFounder();
-        return true;
+        (Config, _lifecycle) = (config, new NodeLifecycle());
+        RunPhase();
+        return IsRunning;
     }
 
     /// <summary>The process is killed: what it wrote stays written, synced or not.</summary>
@@ -194,20 +170,20 @@ internal sealed partial class SimulatedNode
             _world.Tally.Add("power losses while writing");
             LosePower();
         }
-        catch (StorageException exception) when (exception.IsCorruption && _altered is not null)
+        catch (ForeignFolderException) when (_mount?.Mounted is not null)
         {
-            SetFilesAside();
+            _world.Tally.Add("stops after a swapped folder");
+            Kill();
+        }
+        catch (Exception exception) when (IsExplained(exception))
+        {
+            Fail(exception);
         }
         catch (StorageException exception) when (_isFailureExpected)
         {
             _world.Tally.Add("stops after a failed disk");
             _world.Trace.Line(Name, $"stops: {exception.Message}");
             Kill();
-        }
-        catch (StorageException exception) when (IsRotten)
-        {
-            Stop();
-            RefuseDisk(exception);
         }
         catch (Exception exception) when (exception is InvariantException or StorageException)
         {
@@ -228,39 +204,28 @@ internal sealed partial class SimulatedNode
 
     private void Open()
     {
-        Life++;
         _delta = null;
-        OpenLedger();
-        _store = LogStore.Open(
-            LyingDisk.Over(_disk, _world.Mutant),
-            new LogStoreOptions
-            {
-                ClusterName = NodeProfile.ClusterName,
-                NodeId = Id,
-                NewDisk = Id.Disk != 0 ? Id.Disk : (ulong)_world.Random.NextInt64(1, long.MaxValue),
-                Group = NodeProfile.Group,
-                SegmentBytes = _profile.SegmentBytes,
-                StartsSegment = Reclaim.IsIn,
-                Space = _space,
-            });
-        IReadOnlyList<LogEntry> entries = ReadAll(_store);
-        Identify(_store.Recovered.Disk);
-        Record.Recover(_store.Recovered, entries);
-        RecoveredLog recovered = StorageMutants.Change(_world.Mutant, _store.Recovered, entries);
         int life = Life;
-        var archiveDisk = new ArchiveDisk(_disk, _world.Mutant, () => life != Life);
-        _archive = ArchiveStore.Open(archiveDisk, _space);
-        var reader = new StoreLogReader(_store, _archive);
-        _broker = new MessageBroker(_brokerStore, reader) { DigestRowsPerSlice = DigestRowsPerSlice };
-        OpenArchiver(archiveDisk);
+        var disk = new ArchiveDisk(LyingDisk.Over(_owned!, _world.Mutant), _world.Mutant, () => life != Life);
+        LogIndex stored = StoredIndex;
+        var data = new NodeData<MemoryBrokerStore>(disk, CreateLogOptions(), OpenState, NullLogger.Instance, DigestRowsPerSlice);
+        (_store, _archive, _broker) = (data.Log, data.Archive, data.Broker);
+        _world.Tally.Add("state stores restored from a checkpoint", _broker.AppliedIndex > stored ? 1 : 0);
+        IReadOnlyList<LogEntry> entries = ReadAll(_store);
+        RecoveredLog recovered = _store.Recovered with { State = data.State };
+        Record.Recover(recovered, entries);
+        Identify(recovered.Disk);
+        recovered = StorageMutants.Change(_world.Mutant, recovered, entries);
+        OpenArchiver(data.Checkpoint);
+        OpenVoteGuard(data);
         _checker.Restored(Id, _broker);
         CheckDigest();
         OpenDigests();
-        _retirement = new Retirement(_disk);
+        _retirement = new Retirement(_owned!);
         Check.That(
             _broker.AppliedIndex >= _store.PreviousIndex || Record.AwaitsState,
             $"{Name}: its log begins behind {_store.PreviousIndex}, but its broker's state is that of {_broker.AppliedIndex}");
-        _snapshots = new SnapshotSource(reader, _brokerStore, () => (ulong)_world.Random.NextInt64());
+        _snapshots = new SnapshotSource(data.Reader, _brokerStore, () => (ulong)_world.Random.NextInt64());
         _storage = new SimulatedStorage(_world, this, _disk, _store, Record);
         _applier = new Applier(
             _broker, _store, Install, exception => throw new SimulationException($"{Name} could not apply", exception));
@@ -269,7 +234,7 @@ internal sealed partial class SimulatedNode
         _quorumWatch = new QuorumWatch(Name, _profile.ElectionTimeoutTicksMin);
         var clock = new HybridClock(() => new ClockReading(Clock.NowUs, null));
         clock.Observe(recovered.LatestHybridTime);
-        _core = new RaftCore(_profile.Raft(Id, clock.NextTime, HasMessagesThrough), recovered.State);
+        _core = new RaftCore(_profile.Raft(Id, clock.NextTime, HasMessagesThrough) with { VoteLimit = GetVoteLimit }, recovered.State);
         _replica = new Replica(_core, this, clock, WithHealth(_profile.Replica(_world.Random)), NoteRole);
         Membership = _core.Membership;
         _commitBefore = _core.CommitIndex;
@@ -282,6 +247,31 @@ internal sealed partial class SimulatedNode
         After(_world.Random.Next(World.TickUs), Tick);
         After(_profile.CheckpointUs, Freeze);
         StartJobs(clock);
+        StartRecoveryJobs(data.Options);
+        StartFounder();
+    }
+
+    private LogStoreOptions CreateLogOptions() => new()
+    {
+        ClusterName = NodeProfile.ClusterName,
+        NodeId = Id,
+        NewDisk = Id.Disk != 0 ? Id.Disk : (ulong)_world.Random.NextInt64(1, long.MaxValue),
+        Group = NodeProfile.Group,
+        SegmentBytes = _profile.SegmentBytes,
+        StartsSegment = Reclaim.IsIn,
+        Space = _space,
+    };
+
+    /// <summary>Like the real store, this one is rejected if it is ahead of the log.</summary>
+    private MemoryBrokerStore OpenState(LogStore log)
+    {
+        if (log.Recovered.State.Snapshot is { IsWhole: true } whole)
+        {
+            // The start drops a snapshot that the state includes.
+            Record.BeginDrop(whole.SnapshotId);
+        }
+
+        return StoredIndex <= log.LastIndex ? _brokerStore : throw StorageException.Corrupt($"disk/log: ends before entry {StoredIndex}");
     }
 
     /// <summary>A disk has one number, from its first use on.</summary>
@@ -296,6 +286,8 @@ internal sealed partial class SimulatedNode
     {
         Life++;
         IsUp = false;
+        _recovery = null;
+        Unmount();
         _inbox.Clear();
         _applyJobs.Clear();
         _prefixRemoved = null;

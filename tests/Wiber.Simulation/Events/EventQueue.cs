@@ -13,6 +13,8 @@ internal sealed class EventQueue
 
     public void After(long delayUs, Action action) => _events.Enqueue(action, (NowUs + delayUs, _order++));
 
+    public void Clear() => _events.Clear();
+
     /// <summary>Lets the next event happen. False if there is none before <paramref name="endUs"/>.</summary>
     public bool RunNext(long endUs)
     {

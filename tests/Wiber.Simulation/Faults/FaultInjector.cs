@@ -1,5 +1,6 @@
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Node.Storage;
 using Wiber.Simulation.Cluster;
 using Wiber.Simulation.Members;
 using Wiber.Simulation.Network;
@@ -24,7 +25,7 @@ internal sealed class FaultInjector(
     {
         foreach (SimulatedNode node in nodes)
         {
-            if (!node.IsUp && world.Events.NowUs >= _startUs[node.Number])
+            if (!node.IsRunning && world.Events.NowUs >= _startUs[node.Number])
             {
                 Start(node);
             }
@@ -59,45 +60,39 @@ internal sealed class FaultInjector(
             node.HealDisk();
             node.Resume();
             node.Clock.Thaw();
-            ReplaceIfRotten(node);
             _startUs[node.Number] = 0;
         }
     }
 
-    /// <summary>Stops a follower that its next start will revert; false if there is none.</summary>
+    /// <summary>Reverts a follower; false if there is none.</summary>
     public bool RevertFollower(IEnumerable<SimulatedNode> members)
     {
-        SimulatedNode? follower = members.FirstOrDefault(node => node.HasCopy && node != Leader() && budget.MayRevert(node));
+        SimulatedNode? follower = members.FirstOrDefault(node => world.Plan.RevertInterval > 0 && node.HasCopy && node != Leader()
+            && budget.MayRevert(node));
         if (follower is not null)
         {
             Down(follower, losesPower: false);
+            follower.Revert();
         }
 
         return follower is not null;
     }
 
+    /// <summary>Stops a node until <see cref="Release"/>.</summary>
+    public void Hold(SimulatedNode node, bool losesPower = false)
+    {
+        Down(node, losesPower);
+        _startUs[node.Number] = long.MaxValue;
+    }
+
+    public void Release(SimulatedNode node) => _startUs[node.Number] = 0;
+
     private void Start(SimulatedNode node)
     {
-        if (node.HasRefusedDisk)
-        {
-            // Somebody reads the message that names the file.
-            ReplaceIfRotten(node);
-        }
-
-        _reverter.RevertIfTolerable(node);
+        _reverter.RevertByChance(node);
         if (!node.Start(file.Config))
         {
             StartLater(node);
-        }
-    }
-
-    private void ReplaceIfRotten(SimulatedNode node)
-    {
-        if (node.IsRotten)
-        {
-            Note("rotten disks replaced");
-            Down(node, losesPower: false);
-            node.Wipe();
         }
     }
 
@@ -245,7 +240,7 @@ internal sealed class FaultInjector(
 
     private void Down(SimulatedNode node, bool losesPower)
     {
-        if (!node.IsUp)
+        if (!node.IsRunning)
         {
             return;
         }
@@ -349,14 +344,47 @@ internal sealed class FaultInjector(
             forgetful.LoseState();
         }
 
-        if (IsDue(world.Plan.RotInterval) && Any() is { IsRotten: false } rotten && budget.MayLose(rotten) && rotten.Rot())
+        if (IsDue(world.Plan.RotInterval))
         {
-            Note("bits flipped on disks");
+            Damage([.. nodes.Where(_ => world.Random.Next(2) == 0)]);
         }
 
         if (IsDue(world.Plan.ArchiveRotInterval) && Any() is { IsWhole: true } node && budget.MayLose(node) && node.RotArchive())
         {
             Note("bits flipped in archive files");
+        }
+    }
+
+    /// <summary>Hits any number of nodes at once. Only a lost identity or vote counts against the <see cref="LossBudget"/>.</summary>
+    private void Damage(SimulatedNode[] victims)
+    {
+        int kind = world.Random.Next(8);
+        int restart = world.Random.Next(3);
+        foreach (SimulatedNode node in victims)
+        {
+            if (restart > 0 && kind > 0)
+            {
+                Down(node, losesPower: restart == 2);
+            }
+
+            bool mayLose = budget.MayLose(node);
+            switch (kind)
+            {
+                case 0:
+                    node.MountCopyOf(Any());
+                    break;
+                case 1:
+                    Note("read errors");
+                    node.FailLogReads(world.Random.Next(8 * Second));
+                    break;
+                case 2 when node.RotEntry(node.Record.LastIndex):
+                    Note("bits flipped in the last write");
+                    break;
+                case 3 or 4 when node.Rot(path => path.StartsWith(StorageLayout.LogFolder, StringComparison.Ordinal)):
+                case > 4 when node.Rot(path => mayLose || !SimulatedNode.IsIrreplaceable(path)):
+                    Note("bits flipped on disks");
+                    break;
+            }
         }
     }
 

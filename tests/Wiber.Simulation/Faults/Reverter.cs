@@ -12,9 +12,9 @@ internal sealed class Reverter(World world, LossBudget budget)
 
     private readonly List<(SimulatedNode Node, LogIndex Lost, long LackedUs)> _reverted = [];
 
-    public void RevertIfTolerable(SimulatedNode node)
+    public void RevertByChance(SimulatedNode node)
     {
-        if (node is { HasCopy: true, IsWhole: true } && !world.Chance(300) && budget.MayRevert(node))
+        if (node is { HasCopy: true, IsWhole: true } && world.Chance(300) && budget.MayRevert(node))
         {
             world.Tally.Add("folders reverted");
             _reverted.Add((node, node.Record.LastIndex, world.Events.NowUs));

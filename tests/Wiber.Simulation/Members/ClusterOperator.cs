@@ -57,7 +57,7 @@ internal sealed class ClusterOperator(
 
     private void Add(SimulatedNode leader)
     {
-        string[] spare = [.. nodes.Where(node => node.IsWhole).Select(node => node.Name).Except(file.Names)];
+        string[] spare = [.. nodes.Where(node => node.IsWhole && !node.IsReverted).Select(node => node.Name).Except(file.Names)];
         if (spare.Length == 0)
         {
             return;

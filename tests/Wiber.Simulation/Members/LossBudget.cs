@@ -27,47 +27,44 @@ internal sealed class LossBudget(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
     public string? BeingAdded { get; set; }
 
     /// <summary>Whether a machine may lose its disk, or what is on it.</summary>
-    public bool MayLose(SimulatedNode victim)
+    public bool MayLose(SimulatedNode victim) => MayLose(node => node == victim || node.IsReverted, victim);
+
+    private bool MayLose(Func<SimulatedNode, bool> isLost, SimulatedNode victim)
     {
         Membership[] inForce = [.. checker.MembershipsInForce];
         return inForce.Length > 0
             && victim.Name != BeingAdded
-            && inForce.All(membership => Survives(membership, victim))
-            && (BeingRemoved is not { } name || inForce.All(membership => Survives(Without(membership, name), victim)));
+            && inForce.All(membership => Survives(membership, isLost))
+            && (BeingRemoved is not { } name || inForce.All(membership => Survives(Without(membership, name), isLost)));
     }
 
     /// <summary>
-    /// Whether a machine may be reverted to an older copy. It votes until a leader reaches it, so Raft's guarantees hold only if
-    /// every other node has all that it forgets, and if no membership lets it elect itself.
+    /// Whether a machine may be reverted to an older copy, whatever it forgets, and however many others are reverted too. A demoted
+    /// voter counts like a lost one, so it must not add to the disks that are lost for good.
     /// </summary>
-    public bool MayRevert(SimulatedNode victim) =>
-        MayLose(victim)
-        && !checker.WasSoleVoter(victim.Id)
-        && victim.Record.LastTerm == victim.Record.HardState.Term
-        && nodes.All(node => node.Record.Holds(victim.Record.LastIndex, victim.Record.LastTerm)
-            || (node.Record.LastIndex == LogIndex.Zero && !checker.MembershipsInForce.Any(each => each.IsVoter(node.Id))));
+    public bool MayRevert(SimulatedNode victim) => MayLose(node => node == victim, victim);
 
     /// <summary>Whether a member may be removed.</summary>
     public bool MayRemove(string name)
     {
         Membership[] inForce = [.. checker.MembershipsInForce];
-        return inForce.Length > 0 && inForce.All(membership => Survives(Without(membership, name), null));
+        return inForce.Length > 0 && inForce.All(membership => Survives(Without(membership, name), node => node.IsReverted));
     }
 
     private static Membership Without(Membership membership, string name) =>
         membership.FindName(name) is { } member ? membership.Without(member.Id) : membership;
 
-    private bool Survives(Membership membership, SimulatedNode? victim)
+    private bool Survives(Membership membership, Func<SimulatedNode, bool> isLost)
     {
-        int whole = membership.Voters.Count(voter => IsWhole(voter, victim));
-        int lostJoiners = membership.Members.Count(member => member.Role == MemberRole.Joiner && !IsWhole(member.Id, victim));
+        int whole = membership.Voters.Count(voter => IsWhole(voter, isLost));
+        int lostJoiners = membership.Members.Count(member => member.Role == MemberRole.Joiner && !IsWhole(member.Id, isLost));
         int voters = membership.Voters.Count + lostJoiners;
         return voters > 0 && whole >= Quorum.Size(voters);
     }
 
-    private bool IsWhole(NodeId id, SimulatedNode? victim)
+    private bool IsWhole(NodeId id, Func<SimulatedNode, bool> isLost)
     {
         SimulatedNode machine = nodes[NodeProfile.NumberOf(id.Value)];
-        return machine != victim && machine.Id == id && machine.IsWhole;
+        return !isLost(machine) && machine.Id == id && machine.IsWhole;
     }
 }

@@ -33,9 +33,14 @@ internal sealed class PeerCalls(World world, SimulatedNetwork network, IReadOnly
     }
 
     /// <summary>The node that a blocking request reaches; null if the request or its response would be lost.</summary>
-    public SimulatedNode? Connect(SimulatedNode from, NodeId to) =>
-        nodes[NodeProfile.NumberOf(to.Value)] is { IsUp: true, IsPaused: false } node
-        && node.Id == to
+    public SimulatedNode? Connect(SimulatedNode from, NodeId to) => Find(to) is { IsUp: true } ? Connect(from, to.Value) : null;
+
+    /// <summary>The machine that has this disk, if any.</summary>
+    public SimulatedNode? Find(NodeId id) => nodes[NodeProfile.NumberOf(id.Value)] is var node && node.Id == id ? node : null;
+
+    /// <summary>Also reaches a node that recovers, or has another disk.</summary>
+    public SimulatedNode? Connect(SimulatedNode from, string name) =>
+        nodes[NodeProfile.NumberOf(name)] is { IsRunning: true, IsPaused: false } node
         && IsThrough(from.Number, node.Number)
         && IsThrough(node.Number, from.Number)
             ? node

@@ -248,6 +248,21 @@ public enum Mutant
     /// <summary>A retired node ignores its leader after it was added again.</summary>
     RetirementNeverEnds,
 
+    /// <summary>A node repairs the files of a folder that was mounted over its own.</summary>
+    FolderSwapUnnoticed,
+
+    /// <summary>A node that cannot supply an entry reports that it never had it.</summary>
+    CorruptTakenForAbsent,
+
+    /// <summary>A node that has cut off its last write votes as if it had never acknowledged it.</summary>
+    CutWriteForgotten,
+
+    /// <summary>A restarted node ignores the longer logs of its peers when it votes.</summary>
+    VotesBeforeAskingPeers,
+
+    /// <summary>A node rebuilds although the other nodes lack archived messages.</summary>
+    RebuildIgnoresArchives,
+
     /// <summary>Checkpoints omit owners and quotas.</summary>
     OwnersNotStored,
 

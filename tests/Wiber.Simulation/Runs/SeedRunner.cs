@@ -14,6 +14,9 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
     private long _ticks;
     private int _taken;
 
+    /// <summary>Whether to print each failure, and continue.</summary>
+    public bool KeepsGoing { get; init; }
+
     /// <summary>Seeds that ran to their end.</summary>
     public int Done { get; private set; }
 
@@ -46,7 +49,7 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
         lock (_gate)
         {
             seed = firstSeed + _taken;
-            bool isTaken = Failed is null && _taken < seeds;
+            bool isTaken = (Failed is null || KeepsGoing) && _taken < seeds;
             _taken += isTaken ? 1 : 0;
             return isTaken;
         }
@@ -62,6 +65,11 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
             if (result.Failure is { } failure && (Failed is null || seed < Failed.Value.Seed))
             {
                 Failed = (seed, failure);
+            }
+
+            if (KeepsGoing && result.Failure is not null)
+            {
+                progress?.WriteLine($"seed {seed} fails: {result.Failure}");
             }
 
             if (_clock.Elapsed - _reported > ProgressInterval)

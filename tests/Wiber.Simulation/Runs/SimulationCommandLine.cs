@@ -13,6 +13,7 @@ internal sealed record SimulationCommandLine
           --first-seed N   the first of them (1)
           --ticks N        ticks of 10 ms with faults in each run (20000)
           --nodes N        3 or 5; without it the seed chooses
+          --keep-going     print every failing seed instead of stopping at the first
           --seed N         run this seed only
           --trace          with --seed: print what happens
           --mutant NAME    put in a bug
@@ -28,6 +29,8 @@ internal sealed record SimulationCommandLine
     public int Nodes { get; private init; }
 
     public int? Seed { get; private init; }
+
+    public bool KeepsGoing { get; init; }
 
     public bool IsTraced { get; private init; }
 
@@ -47,6 +50,7 @@ internal sealed record SimulationCommandLine
             bool isNumber = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int number);
             SimulationCommandLine? next = arguments[0] switch
             {
+                "--keep-going" => commandLine with { KeepsGoing = true },
                 "--trace" => commandLine with { IsTraced = true },
                 "--mutants" => commandLine with { AreMutantsAsked = true },
                 "--mutant" when Enum.TryParse(value, ignoreCase: true, out Mutant mutant) => commandLine with { Mutant = mutant },
@@ -63,7 +67,7 @@ internal sealed record SimulationCommandLine
                 break;
             }
 
-            bool isFlag = arguments[0] is "--trace" or "--mutants";
+            bool isFlag = arguments[0] is "--trace" or "--keep-going" or "--mutants";
             commandLine = next;
             arguments = arguments[(isFlag ? 1 : 2)..];
         }

@@ -18,7 +18,7 @@ namespace Wiber.Simulation.Runs;
 /// everything is healed and the cluster
 /// has to commit something new and come to rest with one history on all nodes.
 /// </summary>
-public sealed class SimulationRun
+public sealed partial class SimulationRun
 {
     /// <summary>
     /// Within this time after healing every client must have stored something new and all nodes must be equal. The time that a
@@ -92,11 +92,13 @@ public sealed class SimulationRun
         var retention = new RetentionLimits(
             random.Next(2) == 0 ? 0 : random.Next(1_000, 40_000), random.Next(4) > 0 ? 0 : random.Next(200, 20_000));
         retention = load.FillsDisks ? new RetentionLimits(0, 0) : retention;
+        _census = new CopyCensus(_nodes, _checker);
         var calls = new PeerCalls(_world, _network, _nodes);
         for (int number = 0; number < machines; number++)
         {
             var node = new SimulatedNode(_world, _checker, new NodeProfile(number, random, raft, retention), _network);
             node.Calls = calls;
+            node.Census = _census;
             node.Connect = peer => calls.Connect(node, peer);
             node.IsConnected = peer => calls.IsConnected(node, peer);
             node.CapacityBytes = load.FillsDisks ? random.Next(2, 5) * 100_000 : null;
@@ -174,7 +176,7 @@ public sealed class SimulationRun
         try
         {
             run = new SimulationRun(options, trace);
-            run.Run();
+            run.RunToAnyEnd();
         }
         catch (Exception exception) when (exception is SimulationException or InvariantException)
         {
@@ -224,14 +226,22 @@ public sealed class SimulationRun
 
         WaitFor(
             () => (members = FindMembersAtRest()) is not null
-                && _nodes.Except(members).All(node => node.IsUp && (node.IsRetired || !node.CanLearnRemovalFrom(members))),
+                && _nodes.Except(members).All(node => node.IsUp ? node.IsRetired || !node.CanLearnRemovalFrom(members) : node.IsRotten),
             "every former member retires");
         _world.Tally.Add("former members retired", _nodes.Count(node => node.IsRetired));
+
+        _isGuaranteed = true;
 
         // An election hides a leader that ignores a revert, so the last revert comes when no fault causes one.
         if (_faults.RevertFollower(members!))
         {
             WaitFor(() => (members = FindMembersAtRest()) is not null, "a reverted follower at rest");
+        }
+
+        if (_options.Seed % 4 is 0 or 3)
+        {
+            new RecoveryDrill(_world, members!, _faults, WaitFor).Run(_options.Seed / 4);
+            WaitFor(() => (members = FindMembersAtRest()) is not null, "all members at rest after the recovery drill");
         }
 
         if (_options.Seed % 4 == 1)
@@ -263,6 +273,19 @@ public sealed class SimulationRun
     {
         _tick++;
         _faults.Step();
+        if (!_checker.IsForked)
+        {
+            StepClients();
+        }
+
+        while (_world.Events.RunNext(_tick * World.TickUs))
+        {
+            // Each event does its own checks.
+        }
+    }
+
+    private void StepClients()
+    {
         _operator.Step();
         _clients.ForEach(client => client.Step());
         _consumers.ForEach(consumer => consumer.Step());
@@ -278,10 +301,6 @@ public sealed class SimulationRun
         _sender?.Step();
         _filler?.Step();
         _keeper?.Step();
-        while (_world.Events.RunNext(_tick * World.TickUs))
-        {
-            // Each event does its own checks.
-        }
     }
 
     /// <summary>
@@ -302,6 +321,8 @@ public sealed class SimulationRun
                 endUs += (long)(held - copied[i]) * (_world.Plan.DelayUsMax + _world.Plan.DiskDelayUsMax);
                 copied[i] = held;
             }
+
+            endUs += ActAsOperator() ? OperatorTicks * World.TickUs : 0;
 
             Check.That(
                 _tick * World.TickUs < endUs,
@@ -354,7 +375,8 @@ public sealed class SimulationRun
                 && node.IsArchiveAtRest
                 && !node.Broker.ListUnindexed().Any()
                 && node.Broker.Transactions.Open.Count == 0
-                && CountSessions(node) == 0;
+                && CountSessions(node) == 0
+                && node.IsLogIntact;
             if (!isAtRest)
             {
                 return null;
@@ -396,5 +418,6 @@ public sealed class SimulationRun
             + (node.Digests.IsConfirmed ? "" : ", digest not confirmed")
             + (node.IsArchiveAtRest ? "" : ", archive not at rest")
             + (node.IsWaitingForSpace ? $", waiting for space with {node.DescribeDisk()}" : "")
-        : $"{node.Name} down"));
+            + (node.Wait is { } wait ? $", waiting: {wait.Reason}" : "")
+        : $"{node.Name} down {node.Wait?.Reason}"));
 }

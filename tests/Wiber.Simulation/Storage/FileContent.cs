@@ -4,13 +4,13 @@ namespace Wiber.Simulation.Storage;
 internal sealed class FileContent(byte[] seen, byte[] medium)
 {
     private readonly List<(long Position, byte[]? Bytes)> _unsynced = [];
-    private readonly List<(long From, long To)> _lastWrite = [];
+    private readonly List<int> _flipped = [];
     private byte[] _medium = medium;
 
     public byte[] Seen { get; private set; } = seen;
 
-    /// <summary>The number of the last sync that brought something.</summary>
-    public int LastSync { get; private set; }
+    /// <summary>Whether a flipped bit has not been overwritten or cut off on the medium.</summary>
+    public bool HasFlippedBit => _flipped.Count > 0;
 
     public int MediumLength => _medium.Length;
 
@@ -36,15 +36,8 @@ internal sealed class FileContent(byte[] seen, byte[] medium)
         _unsynced.Add((position, bytes));
     }
 
-    public void Sync(int number)
+    public void Sync()
     {
-        if (_unsynced.Count > 0)
-        {
-            LastSync = number;
-            _lastWrite.Clear();
-            _lastWrite.AddRange(_unsynced.Select(write => (write.Position, write.Position + (write.Bytes?.Length ?? 0))));
-        }
-
         // Not a copy of what is seen: what a failed sync lost stays lost.
         foreach ((long position, byte[]? bytes) in _unsynced)
         {
@@ -55,17 +48,17 @@ internal sealed class FileContent(byte[] seen, byte[] medium)
             }
 
             bytes?.CopyTo(_medium, position);
+            _flipped.RemoveAll(each => each >= position && (bytes is null || each < end));
         }
 
         _unsynced.Clear();
     }
 
-    public bool TryFlip(int position, byte mask, bool sparesLastWrite)
+    public bool TryFlip(int position, byte mask)
     {
         bool isSpared = position >= Seen.Length
             || _unsynced.Exists(write => write.Bytes is null
-                || (position >= write.Position && position < write.Position + write.Bytes.Length))
-            || (sparesLastWrite && _lastWrite.Exists(write => position >= write.From && position < write.To));
+                || (position >= write.Position && position < write.Position + write.Bytes.Length));
         if (isSpared)
         {
             return false;
@@ -73,6 +66,7 @@ internal sealed class FileContent(byte[] seen, byte[] medium)
 
         _medium[position] ^= mask;
         Seen[position] ^= mask;
+        _flipped.Add(position);
         return true;
     }
 

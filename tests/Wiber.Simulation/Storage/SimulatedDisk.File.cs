@@ -68,6 +68,11 @@ internal sealed partial class SimulatedDisk
             lock (disk._lock)
             {
                 ThrowIfClosed();
+                if (disk.IsUnreadable?.Invoke(path, position, buffer.Length) == true)
+                {
+                    throw StorageException.Unreadable($"{disk.Root}/{path}: cannot read byte {position}", new IOException());
+                }
+
                 ReadOnlySpan<byte> source = content.Seen.AsSpan((int)Math.Min(position, content.Seen.Length));
                 source = source[..Math.Min(source.Length, buffer.Length)];
                 source.CopyTo(buffer);
@@ -121,7 +126,7 @@ internal sealed partial class SimulatedDisk
                     throw new StorageException($"{path}: simulated failure of a sync");
                 }
 
-                content.Sync(disk.FileSyncs);
+                content.Sync();
             }
         }
 

@@ -35,6 +35,15 @@ internal sealed partial class SimulatedDisk : IDisk
     /// <summary>Decides, for the path of each create, open, rename and delete, whether another program has locked the file.</summary>
     public Func<string, bool>? IsLocked { get; set; }
 
+    /// <summary>Decides, for the path, position and length of each read, whether it fails with an I/O error.</summary>
+    public Func<string, long, int, bool>? IsUnreadable { get; set; }
+
+    /// <summary>The paths of all files, in order.</summary>
+    public IReadOnlyList<string> Paths => [.. _names.Keys.Order(StringComparer.Ordinal)];
+
+    /// <summary>The files that still have a bit from <see cref="Rot"/> or <see cref="TryRot"/>.</summary>
+    public IEnumerable<string> RottenPaths => _names.Where(pair => pair.Value.HasFlippedBit).Select(pair => pair.Key);
+
     /// <summary>How often files were written.</summary>
     public int FileWrites { get; private set; }
 
@@ -154,8 +163,7 @@ internal sealed partial class SimulatedDisk : IDisk
     }
 
     /// <summary>
-    /// Flips one bit that is on the medium and is not about to be written anew. Nothing else changes. The bytes of the last write
-    /// in a folder are spared: damage there cannot be told from a write that a power loss tore.
+    /// Flips one bit that is on the medium and is not about to be written anew. Nothing else changes.
     /// </summary>
     /// <param name="random">Chooses the bit.</param>
     /// <param name="mayRot">Selects the files by path.</param>
@@ -176,11 +184,13 @@ internal sealed partial class SimulatedDisk : IDisk
             }
 
             (string path, FileContent content) = selected[random.Next(selected.Length)];
-            bool isNewest = files.All(other => FolderOf(other.Key) != FolderOf(path) || other.Value.LastSync <= content.LastSync);
             int position = random.Next(content.MediumLength);
-            return content.TryFlip(position, (byte)(1 << random.Next(8)), sparesLastWrite: isNewest) ? $"{path}, byte {position}" : null;
+            return content.TryFlip(position, (byte)(1 << random.Next(8))) ? $"{path}, byte {position}" : null;
         }
     }
+
+    /// <summary>Flips a bit on the medium, also for open files. Returns false if that byte is not synced.</summary>
+    public bool TryRot(string path, int position) => Find(path) is var file && position < file.MediumLength && file.TryFlip(position, 1);
 
     /// <summary>A second disk with the same content, of which all is on the medium.</summary>
     public SimulatedDisk Copy()
@@ -297,7 +307,7 @@ internal sealed partial class SimulatedDisk : IDisk
     private long BytesOf(FileContent content) => ReservesSpace ? content.Seen.Length : content.WrittenEnd;
 
     private FileContent Find(string path) =>
-        _names.TryGetValue(path, out FileContent? content) ? content : throw new StorageException($"{path}: no such file");
+        _names.TryGetValue(path, out FileContent? content) ? content : throw StorageException.Corrupt($"{Root}/{path}: no such file");
 
     private void Change(NameChange change)
     {

@@ -5,7 +5,6 @@ using Wiber.Node.Jobs.Digests;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using Wiber.Node.Storage;
 using Wiber.Simulation.Lookups;
 using Wiber.UnitTests.Broker;
 
@@ -27,8 +26,6 @@ public sealed class DigestJobTests
     [InlineData("b a a a b", "rebuilds")]
     [InlineData("b:learner a a", "rebuilds")]
     [InlineData("b:rebuilt a a", "diverged")]
-    [InlineData("b a a:unhealthy", "diverged")]
-    [InlineData("b a:unhealthy a a a", "diverged")]
     [InlineData("a b c", "disputed")]
     [InlineData("b a a:down", "disputed")]
     [InlineData("b a a:learner", "disputed")]
@@ -39,7 +36,7 @@ public sealed class DigestJobTests
     [InlineData("b a:newer a:down", "confirmed")]
     [InlineData("b a:newer a:silent", "open")]
     [InlineData("b a:newer a", "disputed")]
-    public void Only_a_healthy_majority_makes_a_node_discard_its_data(string nodes, string expected)
+    public void Only_an_agreeing_majority_makes_a_node_request_a_rebuild(string nodes, string expected)
     {
         Start(nodes);
 
@@ -85,18 +82,6 @@ public sealed class DigestJobTests
 
         _nodes[2].Condition = "";
         Assert.Equal("confirmed", Run(rounds: 2));
-    }
-
-    [Fact]
-    public void A_report_from_before_the_vote_allows_no_rebuild()
-    {
-        Start("b:down a a");
-        Run(rounds: 3);
-        _nodes[0].Condition = "";
-        Run(rounds: 1);
-        _nodes[2].Condition = "silent";
-
-        Assert.Equal("diverged", Run(rounds: 3));
     }
 
     private void Start(string nodes) =>
@@ -156,11 +141,11 @@ public sealed class DigestJobTests
 
         public void Run(long nowMs)
         {
-            Outcome = Outcome == "rebuilds" ? Outcome : Record.Exception(() => Assert.Empty(Job.Run(nowMs))) switch
+            Outcome = Record.Exception(() => Assert.Empty(Job.Run(nowMs))) switch
             {
+                null when Job.RebuildCause is not null => "rebuilds",
                 null => Job.IsDiverged ? "diverged" : Job.IsConfirmed ? "confirmed" : "open",
                 UnconfirmedStateException => Job.IsDisputed ? "disputed" : "overdue",
-                StorageException { IsCorruption: true } => "rebuilds",
                 var other => other.ToString(),
             };
         }

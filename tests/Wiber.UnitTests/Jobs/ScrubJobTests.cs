@@ -3,6 +3,7 @@ using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Repair;
 using Wiber.Testing;
 using Wiber.UnitTests.Storage;
 using static Wiber.UnitTests.Storage.StoreFixture;
@@ -17,7 +18,6 @@ public sealed class ScrubJobTests : IDisposable
     private readonly LogStore _log;
     private readonly ArchiveStore _archive;
     private readonly ScrubJob _job;
-    private bool _isNeeded;
 
     public ScrubJobTests()
     {
@@ -27,7 +27,7 @@ public sealed class ScrubJobTests : IDisposable
         _archive.Update([], default);
         RestoredMark.Create(_disk, new LogIndex(1));
         var repairs = new RepairHistory(_disk, () => 0);
-        _job = new ScrubJob(_disk, _log, _archive, _ => { }, repairs, NullLogger.Instance) { IsNeeded = () => _isNeeded };
+        _job = new ScrubJob(_disk, _log, _archive, _ => { }, repairs, NullLogger.Instance);
     }
 
     public void Dispose()
@@ -65,31 +65,25 @@ public sealed class ScrubJobTests : IDisposable
     }
 
     [Fact]
-    public void A_flipped_bit_anywhere_in_the_log_is_found_in_small_steps()
+    public void A_flipped_bit_anywhere_in_the_log_is_found_in_small_steps_and_patched_while_the_log_is_open()
     {
         foreach (SegmentSpan span in _log.Spans)
         {
             for (long position = 0; position < span.End; position += 5)
             {
                 Flip(span.Segment.File, position);
-                Assert.True(Assert.Throws<StorageException>(ScrubEachEntry).IsCorruption);
-                Flip(span.Segment.File, position);
+                ScrubEachEntry();
+                LogGap gap = Assert.IsType<LogGap>(_log.FindGap());
+                _log.Patch(gap, [.. _entries.Entries.Where(entry => entry.Index > gap.After.Index && entry.Index <= gap.Through)]);
+
+                Assert.True(gap.Through - gap.After.Index <= 1);
+                Assert.Null(_log.FindGap());
             }
         }
 
-        ScrubEachEntry();
-    }
-
-    [Fact]
-    public void A_node_that_the_majority_needs_reports_its_corrupt_log_and_rebuilds_later()
-    {
-        Flip(_log.Spans.First().Segment.File, 200);
-
-        _isNeeded = true;
-        Assert.True(FailurePolicy.IsTransient(Assert.Throws<PostponedRepairException>(() => _job.Run(0))));
-
-        _isNeeded = false;
-        Assert.True(Assert.Throws<StorageException>(() => _job.Run(0)).IsCorruption);
+        _log.Persist([InTerm(2, _entries.AppendMany(1, 10, term: 2))]);
+        using LogStore reopened = LogStore.Open(_disk, Options);
+        AssertHolds(reopened, _entries.Entries);
     }
 
     [UnixFact("Windows locks open files")]

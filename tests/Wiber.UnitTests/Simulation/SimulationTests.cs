@@ -116,6 +116,16 @@ public sealed class SimulationTests
             .Contains(failure, StringComparison.Ordinal) == true);
 
     [Theory]
+    [InlineData(Mutant.FolderSwapUnnoticed, 3, "has changed a folder that is not its own")]
+    [InlineData(Mutant.CorruptTakenForAbsent, 7, "gave up the last copy")]
+    [InlineData(Mutant.CutWriteForgotten, 11, "Leader Completeness")]
+    [InlineData(Mutant.VotesBeforeAskingPeers, 15, "Leader Completeness")]
+    [InlineData(Mutant.RebuildIgnoresArchives, 16, "no majority has all archived messages")]
+    public void A_bug_in_recovery_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
+        Enumerable.Range(0, 40).Select(i => SimulationRun.Run(new SimulationOptions(firstSeed + (20 * i), 1_000, 3, mutant))),
+        result => result.Failure?.Contains(failure, StringComparison.Ordinal) == true);
+
+    [Theory]
     [InlineData(Mutant.RemovalNotReported, 13, "every former member retires")]
     [InlineData(Mutant.RetirementNeverEnds, 17, ", retired")]
     public void A_bug_in_retirement_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(

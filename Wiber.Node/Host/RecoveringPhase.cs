@@ -1,0 +1,97 @@
+using System.Net.Sockets;
+using Wiber.Client.Configuration;
+using Wiber.Client.Measuring;
+using Wiber.Node.Api;
+using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Jobs.Recovery;
+using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+
+namespace Wiber.Node.Host;
+
+/// <summary>Runs <see cref="NodePhase.Recovering"/>. The node supplies its intact entries to its peers, and tells clients why it waits.</summary>
+/// <param name="session">The claimed folder.</param>
+/// <param name="current">The current cluster.toml, for the addresses of the other nodes.</param>
+/// <param name="lifecycle">Receives each step.</param>
+internal sealed class RecoveringPhase(NodeSession session, ClusterConfig current, NodeLifecycle lifecycle)
+{
+    private const int PeerConnectionsMax = 256;
+
+    private NodeConfig Node => session.Node;
+
+    private ClusterConfig Cluster => session.Setup.Cluster;
+
+    /// <exception cref="StorageException">The node must stop.</exception>
+    public async Task RunAsync(Action onWaiting, CancellationToken stop)
+    {
+        await using NodeSecurity security = NodeSecurity.Load(Cluster, Node, session.Logger);
+        var addresses = new NodeAddresses(Cluster, () => current.Nodes);
+        NodeAddress own = addresses.At(Node.Host, Node.Port, Node.PeerPort);
+        using var client = new PeerClient(new NodeId(Node.Id), own, new PeerIsolation(), new PeerConnector(security.Tls), security.PeerSecret);
+        var recovery = new FolderRecovery(CreateParts(new LogPeers(addresses, client, stop)), ReadApplied(), lifecycle.Unusable);
+        await using PeerServer peers = StartPeerServer(security, recovery);
+
+        // Most repairs end before Kestrel would have started.
+        await RunUntilAsync(recovery, () => recovery.Wait is not null, stop);
+        if (lifecycle.Phase == NodePhase.Recovering)
+        {
+            await using IAsyncDisposable clients = await UnavailableServer.StartAsync(
+                session.Addresses, Node.Port, security.Tls, () => Describe(recovery, security), session.Logger);
+            onWaiting();
+            await RunUntilAsync(recovery, () => false, stop);
+        }
+    }
+
+    /// <summary>The server cannot check tokens, so a cluster that has them reveals no topic names.</summary>
+    private static string Describe(FolderRecovery recovery, NodeSecurity security) =>
+        (recovery.Wait?.Reason ?? "it is repairing its files")
+        + (recovery.Fault is not Fault.Conflict conflict ? ""
+            : security.Tokens is null ? $". At stake: {conflict.Mark.Offsets}"
+            : ". The line CONFLICT in the node's log lists the offsets");
+
+    private async Task RunUntilAsync(FolderRecovery recovery, Func<bool> condition, CancellationToken stop)
+    {
+        while (lifecycle.Phase == NodePhase.Recovering && !condition())
+        {
+            await Task.Delay(recovery.IntervalMs, stop);
+            RecoveryAction action = await Task.Factory.StartNew(
+                () => recovery.Step(Environment.TickCount64), stop, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            lifecycle.Recovered(action, Environment.TickCount64);
+        }
+    }
+
+    private RecoveryParts CreateParts(LogPeers peers) => new(
+        session.Disk,
+        Recovery.LogOptionsOf(Cluster, Node, newDisk: 0) with { Space = NodeServices.CreateLedger(Node, session.Settings, session.Disk) },
+        peers.Ask,
+        new RepairHistory(session.Disk, () => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()),
+        session.Logger)
+    {
+        Contacts = () => session.LastMembers.Members.Concat(Recovery.ContactsOf(current.Nodes)),
+    };
+
+    private LogIndex ReadApplied()
+    {
+        session.Disk.Verify();
+        return SqliteFileCheck.ReadApplied(Path.Combine(Node.DataDirectory, StorageLayout.Broker), new BrokerStoreIdentity(Cluster.Name, Node.Id));
+    }
+
+    private PeerServer StartPeerServer(NodeSecurity security, FolderRecovery recovery)
+    {
+        RequestDelegate routes = PeerRoutes.WhileRecovering(PeerGate.Of(security, session.Logger), recovery.Report);
+        var server = new PeerServer(
+            new PeerServerOptions(session.Addresses, Node.PeerPort, security.Tls, new ResourceLimit(PeerConnectionsMax), _ => true, routes, null),
+            session.Logger);
+        try
+        {
+            server.Start();
+        }
+        catch (SocketException exception)
+        {
+            session.Logger.LogWarning("cannot serve other nodes on port {Port}: {Reason}", Node.PeerPort, exception.Message);
+        }
+
+        return server;
+    }
+}

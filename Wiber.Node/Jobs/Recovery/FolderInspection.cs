@@ -1,0 +1,113 @@
+using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Repair;
+
+namespace Wiber.Node.Jobs.Recovery;
+
+/// <summary>Reads a closed data folder, and finds its first fault. It reads on after that, so that its account is complete.</summary>
+internal sealed class FolderInspection
+{
+    private readonly IDisk _disk;
+
+    /// <param name="disk">The data folder.</param>
+    /// <param name="options">The node that the folder must belong to.</param>
+    /// <param name="applied">The last entry that the state store has applied.</param>
+    /// <exception cref="StorageException">The folder belongs to another node or to a newer release.</exception>
+    public FolderInspection(IDisk disk, LogStoreOptions options, LogIndex applied)
+    {
+        _disk = disk;
+        ConflictMark? conflict = ConflictMark.Read(disk);
+        Fault = conflict is null ? null : new Fault.Conflict(conflict, conflict.ToException(disk).Message);
+        ulong? number = Read<ulong?>(() => ReadIdentity(options), Unusable);
+        Term? term = Read<Term?>(ReadTerm, Unusable);
+        Read(() => RestoredMark.Read(disk), Unusable);
+
+        var log = new ClosedLog(disk, options.Group, term ?? LogEnd.Unknown.Term, CommitMark.ReadLink(disk, number));
+        if (term < log.Newest.Term)
+        {
+            Fault ??= Unusable($"{disk.Root}/{StorageLayout.Vote}: corrupt: the stored Raft vote is older than the log");
+        }
+
+        PlacedMembership? first = Read(() => ReadMembers(log), cause => new Fault.LogStart(log.PreviousIndex, cause));
+        InspectLog(log, applied, LogIndex.Max(applied, CommitMark.Read(disk, number)));
+        Read(ReadSnapshot, cause => new Fault.Snapshot(cause));
+        LogIndex archived = Read(ReadManifest, cause => new Fault.Manifest(cause));
+
+        var id = new NodeId(options.NodeId.Value, number ?? 0);
+        PlacedMembership members = log.Membership ?? first ?? new PlacedMembership(LogIndex.Zero, Membership.Unknown);
+        var report = new PeerLog(options.ClusterName, id, members);
+
+        // The entries of a conflicting history say nothing about the one that the other nodes continue.
+        Report = conflict is not null ? report : report with
+        {
+            Traits = members.Membership.IsVoter(id) && Fault is not Fault.Unusable ? PeerTraits.Electable : PeerTraits.None,
+            Term = term ?? log.Newest.Term,
+            End = log.Intact,
+            Synced = log.IsUnreadable ? log.Possible : log.Synced,
+            Possible = LogEnd.Max(log.Possible, UncertainEnd.Read(disk)),
+            Committed = new LogEnd(Term.Zero, LogIndex.Max(applied, archived)),
+        };
+    }
+
+    /// <summary>Null if the node can open the folder.</summary>
+    public Fault? Fault { get; private set; }
+
+    public PeerLog Report { get; }
+
+    private static Fault Unusable(string cause) => new Fault.Unusable(cause);
+
+    private void InspectLog(ClosedLog log, LogIndex applied, LogIndex synced)
+    {
+        if (log.Previous is null)
+        {
+            string cause = $"{_disk.Root}/{StorageLayout.LogFolder}: corrupt: the first segment is missing, or its header is invalid";
+            Fault ??= new Fault.LogStart(log.PreviousIndex, cause) { IsUnreadable = log.IsUnreadable };
+        }
+        else if (Read(() => log.FindGap(synced), Unusable) is { } gap)
+        {
+            Fault ??= new Fault.Entries(gap, applied) { IsUnreadable = log.IsUnreadable || gap.IsUnreadable };
+        }
+    }
+
+    private T? Read<T>(Func<T> read, Func<string, Fault> toFault)
+    {
+        try
+        {
+            return read();
+        }
+        catch (StorageException exception) when (exception.IsCorruption)
+        {
+            Fault ??= toFault(exception.Message) with { IsUnreadable = exception.IsUnreadable };
+            return default;
+        }
+    }
+
+    private ulong ReadIdentity(LogStoreOptions options) => NodeIdentity.Read(_disk, options)?.Disk
+        ?? throw StorageException.Corrupt($"{_disk.Root}/{StorageLayout.Identity}: the file is missing");
+
+    private Term? ReadTerm()
+    {
+        using var vote = VoteFile.Open(_disk, isNew: false);
+        return vote.State.Term;
+    }
+
+    private PlacedMembership? ReadMembers(ClosedLog log)
+    {
+        using var members = MembersFile.Open(_disk, isNew: false);
+        members.Require(_disk, log.PreviousIndex, log.FirstMembership);
+        return members.At(log.PreviousIndex);
+    }
+
+    private ReceivedSnapshot? ReadSnapshot()
+    {
+        using ReceivedSnapshotFile? snapshot = _disk.Exists(StorageLayout.ReceivedSnapshot) ? ReceivedSnapshotFile.Open(_disk) : null;
+        return snapshot?.State;
+    }
+
+    private LogIndex ReadManifest() => _disk.Exists(ArchiveManifest.Path) ? ArchiveManifest.Read(_disk).Through
+        : _disk.ListIfPresent(StorageLayout.ArchiveFolder).Any(name => name.EndsWith(ListedFile.Suffix, StringComparison.Ordinal))
+            ? throw ArchiveManifest.Unusable(_disk, "is missing")
+        : LogIndex.Zero;
+}

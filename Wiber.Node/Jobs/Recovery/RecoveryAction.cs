@@ -1,0 +1,34 @@
+using Wiber.Node.Raft;
+using Wiber.Node.Storage.Repair;
+
+namespace Wiber.Node.Jobs.Recovery;
+
+/// <summary>A decision of the <see cref="RecoveryRule"/>.</summary>
+internal abstract record RecoveryAction
+{
+    /// <summary>Open the files, and join the cluster.</summary>
+    public sealed record Serve : RecoveryAction;
+
+    /// <summary>Change nothing, and decide again later.</summary>
+    /// <param name="Reason">The data at stake and the remedy, without paths or topic names.</param>
+    /// <param name="Loss">The entry after which an operator can accept a loss; null if that is not possible.</param>
+    public sealed record Wait(string Reason, LogIndex? Loss = null) : RecoveryAction;
+
+    /// <summary>Write intact copies of the entries into the gap.</summary>
+    public sealed record Patch(LogGap Gap, IReadOnlyList<LogEntry> Entries) : RecoveryAction;
+
+    /// <summary>Start the log after a committed entry. The node then fetches the earlier messages from the other archives.</summary>
+    public sealed record Rebase(LogReset Start) : RecoveryAction;
+
+    /// <summary>Remove the gap and all later entries, and vote only for logs that reach an end.</summary>
+    public sealed record Cut(LogGap Gap, LogEnd Required) : RecoveryAction;
+
+    /// <summary>Set the files of one folder aside. The node then fetches their content again.</summary>
+    public sealed record Refetch(string Folder) : RecoveryAction;
+
+    /// <summary>Set all data aside, and rejoin like a node with a lost disk.</summary>
+    public sealed record Rebuild : RecoveryAction;
+
+    /// <summary>Exit, and leave the files in place, because waiting cannot help.</summary>
+    public sealed record Stop(string Obstacle) : RecoveryAction;
+}

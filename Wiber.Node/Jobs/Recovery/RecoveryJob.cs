@@ -1,0 +1,139 @@
+using Wiber.Node.Broker;
+using Wiber.Node.Jobs.Archiving;
+using Wiber.Node.Jobs.Digests;
+using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+using Wiber.Node.Storage;
+using Wiber.Node.Storage.Repair;
+
+namespace Wiber.Node.Jobs.Recovery;
+
+/// <summary>
+/// Applies the <see cref="RecoveryRule"/> while the node serves. It patches corrupt records in place. The node closes its files
+/// only if the rule allows another repair right now, so a repair that must wait takes no voter away. It blocks.
+/// </summary>
+internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IJob
+{
+    private readonly FactFinder _finder = new(parts);
+    private readonly RecoveryProgress _progress = new(parts);
+    private readonly HistoryCheck _history = new(node.Self, node.Log, node.Broker, parts.Ask);
+    private bool _isUncertaintyStored = UncertainEnd.IsRecorded(parts.Disk);
+    private bool _mayHaveReplaced = true;
+    private int _surveyIntervalMs;
+
+    public string Name => "recovery";
+
+    public int IntervalMs => Math.Min(_surveyIntervalMs, _progress.IntervalMs);
+
+    /// <inheritdoc cref="RecoveryProgress.Wait"/>
+    public RecoveryAction.Wait? Wait => _progress.Wait;
+
+    /// <summary>Responds to another node. For any thread.</summary>
+    public PeerLog Report(PeerLogRequest request) =>
+        Describe(node.Status()) with { Base = node.Log.FindBase(request.At), Entries = _finder.ReadEntries(request) };
+
+    /// <exception cref="StorageException">The node must close its files, and continue with a <see cref="FolderRecovery"/>.</exception>
+    public IEnumerable<ProposalBatch> Run(long nowMs)
+    {
+        RecoveryAction.Wait? voteWait = GuardVotes(nowMs);
+        if (_history.Run(node.Status()) is { } conflict)
+        {
+            conflict.Save(parts.Disk);
+            throw conflict.ToException(parts.Disk);
+        }
+
+        RecoveryAction action = Repair(nowMs);
+        _progress.NoteAction(action is RecoveryAction.Serve ? voteWait ?? action : action, nowMs);
+        if (_mayHaveReplaced && !_isUncertaintyStored && Describe(node.Status()).Is(PeerTraits.Complete | PeerTraits.Healthy))
+        {
+            ReplacedFolder.Empty(parts.Disk);
+            _mayHaveReplaced = false;
+        }
+
+        return [];
+    }
+
+    private RecoveryAction.Wait? GuardVotes(long nowMs)
+    {
+        ReplicaStatus status = node.Status();
+        Survey? survey = node.Votes.NeedsSurvey(status) ? _finder.Survey(Describe(status), LogIndex.Zero) : null;
+        _surveyIntervalMs = survey is null ? RecoveryProgress.IntervalMsMax : RecoveryProgress.BackOff(_surveyIntervalMs);
+        if (survey is not null)
+        {
+            node.Votes.Update(survey, nowMs);
+        }
+
+        bool isCertain = node.Votes.Uncertain <= status.DurableEnd;
+        bool isWaiting = !isCertain && status.Leader is null && survey is not null;
+        bool isAccepted = isWaiting && _finder.IsAccepted(status.LastIndex);
+        if (_isUncertaintyStored && (isCertain || isAccepted))
+        {
+            UncertainEnd.Clear(parts.Disk);
+            node.Votes.EndUncertainty();
+            _isUncertaintyStored = false;
+        }
+
+        if (isAccepted)
+        {
+            _finder.ConfirmAccepted(status.LastIndex);
+        }
+
+        return isWaiting && !isAccepted ? RecoveryText.UncertainEnd(survey!, status.LastIndex) : null;
+    }
+
+    private RecoveryAction Repair(long nowMs)
+    {
+        LogGap? gap = node.Log.FindGap();
+        PeerLog self = Describe(node.Status());
+        Fault? fault = node.Digests.RebuildCause is { } cause ? new Fault.Unusable(cause) : null;
+        if (gap is not null)
+        {
+            // A leader's own copy of the gap proves nothing, so it counts as a node that has lost these entries.
+            fault = new Fault.Entries(gap, self.Committed.Index) { IsUnreadable = gap.IsUnreadable };
+            self = self with { End = LogEnd.Of(gap.After), Synced = self.End, Possible = LogEnd.Max(self.End, self.Possible) };
+        }
+
+        _progress.NoteFault(fault);
+        RecoveryAction action = _finder.Decide(fault, self, nowMs).Action;
+        switch (action)
+        {
+            case RecoveryAction.Serve or RecoveryAction.Wait:
+                return action;
+            case RecoveryAction.Patch patch:
+                node.Log.Patch(patch.Gap, patch.Entries);
+                return action;
+            default:
+                throw fault is Fault.Unusable ? new DivergedException(fault.Cause) : StorageException.Corrupt(fault!.Cause);
+        }
+    }
+
+    private PeerLog Describe(ReplicaStatus status)
+    {
+        ArchiveStatus archive = node.Archiver.Status;
+        bool isComplete = archive.IsComplete && node.Broker.AppliedIndex >= node.Log.PreviousIndex
+            && !node.Digests.IsInDoubt && !node.Log.HasSuspects;
+        bool isHealthy = status is { Leader: not null, KnowsCommitIndex: true } && node.Digests.IsConfirmed
+            && status.JudgeHealth(node.Self, node.Broker.AppliedIndex, archive.LacksRange) == HealthVerdict.Ok
+            && parts.Space.Level < Storage.Space.SpaceLevel.Exhausted;
+        return new PeerLog(parts.LogOptions.ClusterName, node.Self, new PlacedMembership(status.MembershipIndex, status.Membership))
+        {
+            Traits = (status.Role == Role.Leader ? PeerTraits.Leader : 0)
+                | (status.MayCampaign ? PeerTraits.Electable : 0)
+                | (isComplete ? PeerTraits.Complete : 0)
+                | (isHealthy ? PeerTraits.Healthy : 0),
+            Term = status.Term,
+            End = status.End,
+            Possible = node.Votes.Uncertain,
+            Committed = status.ApplicableEnd,
+            Start = node.Log.FindBase(node.Log.PreviousIndex),
+        };
+    }
+}
+
+/// <summary>The parts of a serving node that the <see cref="RecoveryJob"/> reads.</summary>
+internal sealed record ServingParts(
+    NodeId Self, LogStore Log, MessageBroker Broker, VoteGuard Votes, Archiver Archiver, DigestJob Digests, Func<ReplicaStatus> Status);
+
+/// <summary>A majority has outvoted the node's state, although its files may be intact.</summary>
+internal sealed class DivergedException(string message) : StorageException(message);

@@ -1,0 +1,61 @@
+using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Jobs.Recovery;
+
+/// <summary>The result of one round of requests to the other nodes, and the conclusions about committed entries. It is pure.</summary>
+/// <param name="Self">This node's own account.</param>
+/// <param name="Asked">The other nodes.</param>
+/// <param name="Responses">Their accounts, including those of nodes that have lost their disk or belong to another cluster.</param>
+internal sealed record Survey(PeerLog Self, IReadOnlyList<Member> Asked, IReadOnlyList<PeerLog> Responses)
+{
+    /// <summary>The responses that describe a log of this cluster.</summary>
+    public IEnumerable<PeerLog> Peers => Responses.Where(each => !each.Is(PeerTraits.OlderRelease) && each.SharesClusterWith(Self));
+
+    /// <summary>A leader that is at least as recent as every leader to which this node has acknowledged entries.</summary>
+    public PeerLog? Leader => Peers.Where(each => each.Is(PeerTraits.Leader) && each.Term >= Self.Term).MaxBy(each => each.Term);
+
+    /// <summary>The names of the current members that did not describe their logs.</summary>
+    public IEnumerable<string> Missing => (Longest.Members.Membership is { IsUnknown: false } members ? members.Members : Asked)
+        .Where(member => member.Role != MemberRole.Learner && Find(member.Id.Value) is null)
+        .Select(member => member.Id.Value);
+
+    /// <summary>The highest entry that any node knows to be committed.</summary>
+    public LogIndex Committed => Peers.Append(Self).Max(each => each.Committed.Index);
+
+    /// <summary>The node that would win an election. A node that recovers does so only if no serving node is as far.</summary>
+    private PeerLog Longest =>
+        Peers.Append(Self).Where(each => each.Is(PeerTraits.Electable)).MaxBy(each => (each.End, each.Start is not null)) ?? Self;
+
+    /// <summary>Returns a node whose log reaches every committed entry, or null if none can be shown to.</summary>
+    public PeerLog? FindWitness()
+    {
+        if (Leader is { } leader)
+        {
+            return leader;
+        }
+
+        PeerLog longest = Longest;
+        if (Missing.Any() || longest.End.Index < Committed)
+        {
+            return null;
+        }
+
+        // An entry past the longest log was committed only if a majority has lost it. A power cut tears the last write of a
+        // majority too, but then no node has a record of a sync. A replaced disk is null here, and may have had anything.
+        IReadOnlyList<NodeId> voters = longest.Members.Membership.Voters;
+        PeerLog?[] doubtful =
+        [
+            .. voters.Select(voter => Find(voter.Value) is { } log && log.Id == voter ? log : null)
+                .Where(log => log is null || log.Possible > longest.End),
+        ];
+        return doubtful.Length <= voters.Count / 2 || doubtful.All(log => log?.Synced <= longest.End) ? longest : null;
+    }
+
+    /// <summary>Returns the requested entry if it is known to be committed, or in the witness's log.</summary>
+    public LogReset? FindTrustedBase() =>
+        Peers.FirstOrDefault(each => each.Base?.Link.Index <= each.Committed.Index)?.Base ?? FindWitness()?.Base;
+
+    private PeerLog? Find(string name) =>
+        Responses.Prepend(Self).FirstOrDefault(each => each.Id.Value == name && !each.Is(PeerTraits.OlderRelease));
+}

@@ -1,0 +1,66 @@
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+using Wiber.Simulation.Cluster;
+using Wiber.Simulation.Storage;
+
+namespace Wiber.Simulation.Checks;
+
+/// <summary>Knows which entries still have an intact copy. It reads the bytes of the disks, and uses none of the node's recovery.</summary>
+internal sealed class CopyCensus(IReadOnlyList<SimulatedNode> nodes, SafetyChecker checker)
+{
+    /// <summary>The intact records of all segments, including those that were set aside.</summary>
+    public static IEnumerable<(LogEnd Entry, string Path, int Position, int Bytes)> Scan(SimulatedDisk disk)
+    {
+        foreach (string path in disk.Paths.Where(path => path.EndsWith(".log", StringComparison.Ordinal)))
+        {
+            byte[] content = disk.ReadAll(path);
+            for (int position = SegmentHeader.Bytes; position < content.Length;)
+            {
+                int bytes = LogEntry.Read(content.AsMemory(position), out LogEntry? entry);
+                if (entry is not null)
+                {
+                    yield return (new LogEnd(entry.Term, entry.Index), path, position, bytes);
+                }
+
+                position += Math.Max(bytes, 8);
+            }
+        }
+    }
+
+    /// <summary>Whether a node has lost a committed entry that no other disk has either.</summary>
+    public bool HasLostCommitted => FindLost(nodes.SelectMany(node => node.Record.Forgotten).Where(checker.IsCommitted)).Any();
+
+    /// <summary>Checks that a start or a repair has left a copy of each committed entry that the node had.</summary>
+    public void CheckKept(SimulatedNode node, IEnumerable<LogEnd> before)
+    {
+        foreach (LogEnd lost in checker.IsForked ? [] : FindLost(before.Where(checker.IsCommitted)))
+        {
+            throw new SimulationException($"{node.Name} gave up the last copy of committed entry {lost.Index}");
+        }
+    }
+
+    /// <summary>
+    /// Whether the cluster must wait for an operator: a committed entry has no intact copy, or a majority may have lost an entry, and
+    /// not just by torn writes.
+    /// </summary>
+    public bool JustifiesWait()
+    {
+        HashSet<LogEnd> lost = [.. FindLost(nodes.SelectMany(node => node.Record.Links.Select(LogEnd.Of)))];
+        bool HasLostData(NodeId id) => NodeOf(id) is var node
+            && (node.Id != id || node.HasLostVote || node.Record.Links.Any(link => lost.Contains(LogEnd.Of(link))));
+
+        return HasLostCommitted || lost.Any(checker.IsCommitted) || checker.MembershipsInForce.Any(members =>
+            members.Voters.Any(HasLostData)
+            && 2 * members.Voters.Count(id => HasLostData(id) || NodeOf(id).HasUncertainEnd) > members.Voters.Count);
+    }
+
+    private SimulatedNode NodeOf(NodeId id) => nodes[NodeProfile.NumberOf(id.Value)];
+
+    /// <summary>An entry that a member has removed from its log lives on in that member's state and archive.</summary>
+    private IEnumerable<LogEnd> FindLost(IEnumerable<LogEnd> entries)
+    {
+        SimulatedNode[] members = [.. nodes.Where(node => checker.MembershipsInForce.Any(each => each.FindName(node.Name) is not null))];
+        LogIndex removed = members.Select(node => node.Record.Previous.Index).DefaultIfEmpty().Max();
+        return entries.Where(entry => entry.Index > removed).Except(members.SelectMany(node => node.IntactEntries));
+    }
+}

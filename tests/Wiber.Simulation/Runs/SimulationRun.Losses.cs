@@ -1,0 +1,90 @@
+using Wiber.Node;
+using Wiber.Node.Raft;
+using Wiber.Simulation.Checks;
+using Wiber.Simulation.Cluster;
+
+namespace Wiber.Simulation.Runs;
+
+// What must happen after faults that no cluster can mask.
+public sealed partial class SimulationRun
+{
+    private const int OperatorTicks = 1_000;
+    private const int ForkTicks = 2_000;
+
+    /// <summary>Longer than a fault can delay the effects of a vote.</summary>
+    private const long BlindSupportUsMax = 15_000_000;
+
+    private readonly CopyCensus _census;
+    private int _acceptances;
+
+    /// <summary>From the drills on, no fault justifies a wait or a second history.</summary>
+    private bool _isGuaranteed;
+
+    private bool MayHaveForked => !_isGuaranteed
+        && (_world.Events.NowUs - _checker.BlindSupportUs < BlindSupportUsMax || _census.HasLostCommitted);
+
+    private void RunToAnyEnd()
+    {
+        try
+        {
+            Run();
+        }
+        catch (SalvageNeededException)
+        {
+            _world.Tally.Add("runs that end by waiting for a salvage");
+        }
+        catch (SimulationException exception) when (exception.InnerException is not InvariantException && MayHaveForked)
+        {
+            _world.Tally.Add("runs that end with two histories");
+            _world.Trace.Line("", $"forked: {exception.Message}");
+            CheckFork();
+        }
+    }
+
+    /// <summary>Ends a reported wait, but only if the cluster cannot know that nothing is lost. Returns whether it did.</summary>
+    private bool ActAsOperator()
+    {
+        if (_isGuaranteed || _tick % OperatorTicks != OperatorTicks - 1 || _nodes.All(node => node.Wait is null) || !_census.JustifiesWait())
+        {
+            return false;
+        }
+
+        SimulatedNode waiting = _nodes.Find(node => node.Wait?.Loss is not null) ?? throw new SalvageNeededException();
+        _world.Tally.Add("losses accepted");
+        _world.Trace.Line(waiting.Name, $"the operator ends its wait: {waiting.Wait}");
+        waiting.AcceptLoss(waiting.Wait!.Loss!.Value);
+        return ++_acceptances < 2 * _nodes.Count;
+    }
+
+    /// <summary>No node may crash or discard its history, and no node may follow a leader that has another one.</summary>
+    private void CheckFork()
+    {
+        _checker.IsForked = true;
+        _nodes.ForEach(node => node.Kill());
+        _world.Events.Clear();
+        _faults.Heal();
+        _network.LimitDelay(_electionTimeoutUs / 4);
+
+        // The nodes with the most entries start last, so that the others can continue without them.
+        foreach (SimulatedNode node in _nodes.Where(node => node.Record.LastIndex >= _checker.Committed))
+        {
+            _faults.Hold(node);
+            _world.Events.After(ForkTicks * World.TickUs / 4, () => _faults.Release(node));
+        }
+
+        for (long end = _tick + ForkTicks; _tick < end;)
+        {
+            Tick();
+        }
+
+        _world.Tally.Add("conflicts reported", _nodes.Count(node => node.IsInConflict));
+        foreach (IGrouping<(NodeId?, LogIndex), SimulatedNode> same in _nodes
+            .Where(node => node is { IsUp: true, Core.Leader: not null })
+            .GroupBy(node => (node.Core.Leader, node.AppliedIndex)))
+        {
+            Check.That(same.DistinctBy(node => node.Broker.Applied).Count() == 1, $"a node follows another history ({Describe()})");
+        }
+    }
+
+    private sealed class SalvageNeededException : Exception;
+}

@@ -1,0 +1,218 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node.Jobs.Recovery;
+using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+using Wiber.Node.Storage.Repair;
+using Wiber.Simulation.Storage;
+using Wiber.UnitTests.Storage;
+using static Wiber.UnitTests.Storage.StoreFixture;
+
+namespace Wiber.UnitTests.Jobs.Recovery;
+
+/// <summary>The node n1 repairs its closed folder. Its peers n2 and n3 serve the same log, and have no leader.</summary>
+public sealed class FolderRecoveryTests : IDisposable
+{
+    private static readonly LogStoreOptions Own = Options with { Group = PeerProtocol.Group, NewDisk = 70, RepairsFromPeers = true };
+    private static readonly HardState Vote = new(new Term(3), new NodeId("n2", 71));
+
+    private readonly LogBuilder _entries = new(PeerProtocol.Group);
+    private readonly SimulatedDisk _intact = new();
+    private readonly SimulatedDisk _peerDisk;
+    private readonly LogStore _peer;
+    private readonly Membership _members;
+    private string[] _reachable = ["n2", "n3"];
+
+    public FolderRecoveryTests()
+    {
+        using (LogStore log = LogStore.Open(_intact, Own))
+        {
+            log.Persist([InTerm(1, _entries.AppendMembership(1, "n1", "n2", "n3"))]);
+            for (int write = 0; write < 11; write++)
+            {
+                log.Persist([Batch(_entries.AppendMany(1 + (write % 3), 99)) with { HardState = Vote }]);
+            }
+        }
+
+        _members = Membership.Of(_entries[1]);
+        _peerDisk = _intact.Copy();
+        _peer = LogStore.Open(_peerDisk, Own);
+    }
+
+    private string[] Segments => [.. SegmentNames(_intact).Select(name => $"log/{name}")];
+
+    public void Dispose() => _peer.Dispose();
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(12)]
+    public void Any_loss_in_the_log_is_repaired_and_the_vote_stays(ulong removedByPeers)
+    {
+        _peer.RemovePrefix(new LogIndex(removedByPeers));
+        foreach (SimulatedDisk disk in DamagedCopies(step: 52))
+        {
+            Assert.IsType<RecoveryAction.Serve>(Recover(disk));
+            AssertRepaired(disk);
+        }
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(12)]
+    public void A_repair_survives_a_power_loss_at_every_step(ulong removedByPeers)
+    {
+        _peer.RemovePrefix(new LogIndex(removedByPeers));
+        foreach (SimulatedDisk damaged in DamagedCopies(step: 700))
+        {
+            for (int operation = 1; damaged.Copy() is var disk; operation++)
+            {
+                disk.PowerLossAt = operation;
+                if (Record.Exception(() => Recover(disk)) is not { } interruption)
+                {
+                    break;
+                }
+
+                Assert.IsType<PowerLossException>(interruption);
+                disk.RestartMachine(Survival.Sectors(new Random(operation)));
+                Assert.IsType<RecoveryAction.Serve>(Recover(disk));
+                AssertRepaired(disk);
+            }
+        }
+    }
+
+    [Fact]
+    public void Without_an_intact_copy_the_log_stays_unchanged()
+    {
+        SimulatedDisk disk = _intact.Copy();
+        disk.Flip(Segments[1], 150, 1);
+        _peerDisk.Flip(Segments[1], 150, 1);
+        byte[][] before = [.. Segments.Select(disk.ReadAll)];
+
+        Assert.Contains("--salvage", Assert.IsType<RecoveryAction.Wait>(Recover(disk)).Reason);
+        Assert.Equal(before, Segments.Select(disk.ReadAll));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_corrupt_last_write_is_cut_only_after_all_peers_lack_it_or_an_operator_accepts_that(bool accepts)
+    {
+        SimulatedDisk disk = _intact.Copy();
+        using (LogStore log = LogStore.Open(disk, Own))
+        {
+            log.Persist([Batch(_entries.Append(2_000))]);
+        }
+
+        disk.Flip(StorageLayout.SegmentPath(_entries.Last), 200, 1);
+        _entries.TruncateFrom(_entries.Last.Value);
+        _reachable = ["n2"];
+        Assert.Equal(_entries.Last, Assert.IsType<RecoveryAction.Wait>(Recover(disk)).Loss);
+
+        _reachable = accepts ? ["n2"] : ["n2", "n3"];
+        disk.WriteAll($"accept-loss-{(accepts ? _entries.Last : LogIndex.Zero)}", []);
+        Assert.IsType<RecoveryAction.Serve>(Recover(disk));
+        Assert.False(disk.Exists($"accept-loss-{_entries.Last}"));
+        AssertRepaired(disk);
+    }
+
+    [Fact]
+    public void A_write_that_looks_torn_is_remembered_and_fetched_if_the_state_has_applied_it()
+    {
+        SimulatedDisk disk = _intact.Copy();
+        disk.Delete(StorageLayout.CommitMark);
+        disk.Flip(Segments[^1], _peer.Segments[^1].Bytes - 20, 1);
+
+        LogStore.Open(disk, Own).Dispose();
+        Assert.Equal(LogEnd.Of(_entries.LinkTo(_entries.Last.Value)), UncertainEnd.Read(disk));
+
+        Assert.IsType<RecoveryAction.Serve>(Recover(disk, applied: _entries.Last));
+        AssertRepaired(disk);
+    }
+
+    [Fact]
+    public void An_unreadable_sector_is_read_again_before_it_is_overwritten()
+    {
+        SimulatedDisk disk = _intact.Copy();
+        disk.IsUnreadable = (path, _, _) => path == Segments[1];
+        FolderRecovery recovery = Start(disk, default);
+
+        Assert.Equal(RecoveryText.Unreadable, recovery.Step(0));
+        Assert.Equal(RecoveryText.Unreadable, recovery.Step(RecoveryRule.PatchUnreadableMs - 1));
+        Assert.IsType<RecoveryAction.Patch>(recovery.Step(RecoveryRule.PatchUnreadableMs));
+        disk.IsUnreadable = null;
+        AssertRepaired(disk);
+    }
+
+    [Fact]
+    public void An_outage_of_any_length_changes_nothing_without_a_healthy_majority()
+    {
+        SimulatedDisk disk = _intact.Copy();
+        disk.IsUnreadable = _peerDisk.IsUnreadable = (path, _, _) => path.StartsWith("log/", StringComparison.Ordinal);
+
+        Assert.IsType<RecoveryAction.Wait>(Recover(disk));
+        Assert.Equal(Segments.Select(_intact.ReadAll), Segments.Select(disk.ReadAll));
+    }
+
+    private IEnumerable<SimulatedDisk> DamagedCopies(int step)
+    {
+        SimulatedDisk With(Action<SimulatedDisk> damage)
+        {
+            SimulatedDisk copy = _intact.Copy();
+            damage(copy);
+            return copy;
+        }
+
+        yield return With(disk => disk.Delete(StorageLayout.Members));
+        yield return With(disk => Array.ForEach(Segments, disk.Delete));
+        foreach (string path in Segments)
+        {
+            byte[] content = _intact.ReadAll(path);
+            yield return With(disk => disk.Delete(path));
+            for (int at = 0; at < content.Length; at += step)
+            {
+                yield return With(disk => disk.Flip(path, at, 4));
+                yield return With(disk => disk.WriteAll(path, content[..at]));
+                yield return With(disk => disk.WriteAll(path, [.. content.Select((value, i) => i >= at && i < at + 400 ? (byte)7 : value)]));
+            }
+        }
+    }
+
+    private void AssertRepaired(SimulatedDisk disk)
+    {
+        using LogStore log = LogStore.Open(disk, Own);
+        Assert.Equal(Vote, log.Recovered.State.HardState);
+        Assert.True(log.PreviousIndex <= LogIndex.Max(_peer.PreviousIndex, _peer.Segments[0].Last));
+        AssertHolds(log, [.. _entries.Entries.Skip((int)log.PreviousIndex.Value)]);
+        AssertMemberships(LogBuilder.MembershipsOf(_entries.Entries, log.PreviousIndex), log);
+    }
+
+    private RecoveryAction Recover(SimulatedDisk disk, LogIndex applied = default)
+    {
+        FolderRecovery recovery = Start(disk, applied);
+        RecoveryAction action = recovery.Step(0);
+        for (int minute = 1; minute < 6 && action is not (RecoveryAction.Serve or RecoveryAction.Rebuild); minute++)
+        {
+            action = recovery.Step(minute * 60_000);
+        }
+
+        return action;
+    }
+
+    private FolderRecovery Start(SimulatedDisk disk, LogIndex applied) => new(
+        new RecoveryParts(disk, Own, Ask, new RepairHistory(new SimulatedDisk(), () => 0), NullLogger.Instance) { Contacts = () => _members.Members },
+        applied);
+
+    private List<PeerLog> Ask(IReadOnlyList<Member> nodes, PeerLogRequest request) =>
+    [
+        .. nodes.Where(node => _reachable.Contains(node.Id.Value)).Select(node => new PeerLog("test", node.Id, _peer.Recovered.State.Memberships[0])
+        {
+            Traits = PeerTraits.Electable | PeerTraits.Complete,
+            Term = Vote.Term,
+            End = LogEnd.Of(_peer.Recovered.State.Last),
+            Committed = LogEnd.Of(_peer.Recovered.State.Last),
+            Start = _peer.FindBase(_peer.PreviousIndex),
+            Base = _peer.FindBase(request.At),
+            Entries = request.Checksum is { } checksum ? IntactEntries.Read(_peerDisk, Own.Group, request.After, request.At, checksum) : [],
+        }),
+    ];
+}
