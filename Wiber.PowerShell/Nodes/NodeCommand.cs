@@ -246,7 +246,7 @@ public sealed class RestartWiberNodeCommand : NodeCommand
         string id = control.Node.Id;
         if (connection.Config is { } config && new ClusterControl(config).IsHostWithoutToken(connection.Client))
         {
-            WriteWarning($"without a token, the cmdlet cannot wait for {id} to catch up");
+            WriteWarning($"without a token, the cmdlet waits at most 15 s for {id} to catch up");
             _ = base.Act(connection, control);
             WaitUntilReady(control);
             return null;

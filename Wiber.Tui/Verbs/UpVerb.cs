@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
@@ -85,17 +86,19 @@ internal static class UpVerb
             context.Error.WriteLine($"on other hosts: {string.Join(", ", others)}");
         }
 
+        long start = Stopwatch.GetTimestamp();
         await new ReadinessWait(config, client, context.Error.WriteLine).RunAsync(nodes, context.CancellationToken);
+        TimeSpan remaining = LeaderTimeout - Stopwatch.GetElapsedTime(start);
         if (others.Length > 0 || control.IsHostWithoutToken(client))
         {
-            Print(context, await control.WaitOnHostAsync(client, LeaderTimeout, context.CancellationToken));
+            Print(context, await control.WaitOnHostAsync(client, remaining, context.CancellationToken));
             ThrowFailure(context, control.LookAgain(nodes));
             return ExitCode.Done;
         }
 
         bool hasMajority = nodes.Count(node => node.Error is null) > config.Nodes.Count / 2;
         ClusterStatus status = await ClusterControl.WaitForLeaderAsync(
-            client, hasMajority ? LeaderTimeout : TimeSpan.Zero, context.CancellationToken);
+            client, hasMajority ? remaining : TimeSpan.Zero, context.CancellationToken);
         Print(context, status);
         ThrowFailure(context, control.LookAgain(nodes));
         return status.Leader is null ? throw NoLeader(config) : ExitCode.Done;
