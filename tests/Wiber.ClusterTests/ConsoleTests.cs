@@ -89,7 +89,7 @@ public sealed class ConsoleTests : IAsyncLifetime
         await RequireReadyAsync(nodes[0]);
     }
 
-    [UnixFact]
+    [UnixFact("uses env")]
     public async Task Nodes_with_markers_rejoin_and_restore_but_bootstrap_no_empty_cluster()
     {
         string markers = Directory.CreateDirectory(Path.Combine(_folder, "markers")).FullName;
