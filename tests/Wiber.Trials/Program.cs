@@ -103,9 +103,10 @@ static int Usage()
           partitions [--seconds N] [--seed N]
                                  three nodes in network namespaces, cut, cut one way, flapping and lossy for N (60) seconds
                                  (root and iproute2)
-          corruptions [--cases N] [--seed N] [--clusters N]
+          corruptions [--cases N] [--seed N] [--clusters N] [--victims N]
                                  N (1,000) corruptions of one node's files, on N (8) clusters at a time: no wrong response, three
-                                 nodes repair it, and a single node repairs or reports it (not on Windows)
+                                 nodes repair it, and a single node repairs or reports it; --victims 3 corrupts two or three nodes
+                                 at once, and --victims 2 always two (not on Windows)
           requests [--seconds N] [--seed N] [--first N] [--episodes N] [--plaintext]
                                  generated HTTP and Kafka requests with odd values for N (1,800) seconds, against three nodes with
                                  512 MiB of heap each: no node stops, no internal error, no out-of-memory error

@@ -9,14 +9,13 @@ using Wiber.Testing;
 
 namespace Wiber.Trials.Corruptions;
 
-/// <summary>Seeded corruptions of every kind of file of one node. See docs/internals/corruption.md.</summary>
-internal sealed class CorruptionsTrial(BackupFile backup)
+/// <summary>Seeded corruptions of every kind of file of one or several nodes. See docs/internals/corruption.md.</summary>
+internal sealed class CorruptionsTrial(BackupFile backup, int victims)
 {
-    /// <summary>Consecutive seeds share a cluster, and every fifth cluster is a single node.</summary>
+    /// <summary>Consecutive seeds share a cluster. With one victim, every fifth cluster is a single node.</summary>
     private const int CasesPerCluster = 20;
 
     private const int InitialRounds = 12;
-    private const int LogLinesShown = 40;
 
     private static readonly LogOptions SmallSegments = new() { SegmentBytes = LogOptions.SegmentBytesMin };
 
@@ -24,17 +23,18 @@ internal sealed class CorruptionsTrial(BackupFile backup)
     private static readonly RaftOptions Relaxed = new() { HeartbeatMs = 200, ElectionTimeoutMsMin = 1_000, ElectionTimeoutMsMax = 2_000 };
 
     private readonly ConcurrentBag<(int Nodes, string Kind, Outcome Outcome)> _results = [];
+    private readonly ConcurrentDictionary<int, string> _failures = [];
 
     public static async Task<int> RunAsync(CorruptionsOptions options)
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("wiber-trial-");
         try
         {
-            var trial = new CorruptionsTrial(await CreateBackupAsync(Path.Combine(folder.FullName, "backup")));
+            var trial = new CorruptionsTrial(await CreateBackupAsync(Path.Combine(folder.FullName, "backup")), options.Victims);
             await Parallel.ForEachAsync(
                 Enumerable.Range(options.Seed, options.Cases).GroupBy(seed => seed / CasesPerCluster),
                 new ParallelOptions { MaxDegreeOfParallelism = options.Clusters },
-                async (seeds, _) => await trial.RunAsync(new Queue<int>(seeds), nodes: seeds.Key % 5 == 4 ? 1 : 3));
+                async (seeds, _) => await trial.RunAsync(new Queue<int>(seeds), nodes: options.Victims == 1 && seeds.Key % 5 == 4 ? 1 : 3));
             return trial.Report();
         }
         finally
@@ -66,7 +66,9 @@ internal sealed class CorruptionsTrial(BackupFile backup)
             TestCluster started = await TestCluster.StartAsync(
                 nodes, Relaxed, SmallSegments, prepare: config => new OfflineBackups(config).RestoreAsync(backup),
                 profile: TestProfile.Local);
-            await using var cluster = new CorruptedCluster(started, new Workload(InitialRounds));
+            await using CorruptedCluster cluster = victims == 1
+                ? new SingleVictimCluster(started, new Workload(InitialRounds))
+                : new MultiVictimCluster(started, new Workload(InitialRounds), victims);
             await started.WaitForEqualHashesAsync();
 
             // Without a checkpoint, a single node cannot rebuild its state store.
@@ -75,26 +77,26 @@ internal sealed class CorruptionsTrial(BackupFile backup)
             for (Outcome outcome = Outcome.Repaired; outcome is Outcome.Repaired or Outcome.Absorbed && seeds.TryDequeue(out int seed);)
             {
                 outcome = await RunCaseAsync(cluster, seed);
-                _results.Add((nodes, cluster.Corruption?.Kind ?? "none", outcome));
+                _results.Add((nodes, cluster.Kind, outcome));
             }
         }
     }
 
-    private static async Task<Outcome> RunCaseAsync(CorruptedCluster cluster, int seed)
+    private async Task<Outcome> RunCaseAsync(CorruptedCluster cluster, int seed)
     {
         try
         {
             // Random gives similar sequences for consecutive seeds.
             Outcome outcome = await cluster.RunAsync(new Random(BitConverter.ToInt32(SHA256.HashData(BitConverter.GetBytes(seed)))));
-            Console.WriteLine($"{seed}: {cluster.Situation}, {cluster.Corruption}: {outcome}");
+            Console.WriteLine($"{seed}: {cluster.Situation}: {outcome}");
             return outcome;
         }
-        catch (Exception error) when (error is FindingException or WiberApiException or NodeStartException or TimeoutException)
+        catch (Exception error) when (error is FindingException or WiberApiException or NodeStartException or TimeoutException
+            or InvalidOperationException or IOException)
         {
-            Console.WriteLine(
-                $"{seed}: {cluster.Situation}, {cluster.Corruption}: FAILED: {error.Message}\n"
-                + $"  replay: corruptions --seed {seed - (seed % CasesPerCluster)} --cases {(seed % CasesPerCluster) + 1}\n"
-                + string.Join('\n', cluster.Log.TakeLast(LogLinesShown).Select(line => $"  {line}")));
+            Console.WriteLine(_failures[seed] = $"{seed}: {cluster.Situation}: FAILED: {error.Message}\n"
+                + $"  replay: corruptions --victims {victims} --seed {seed - (seed % CasesPerCluster)} "
+                + $"--cases {(seed % CasesPerCluster) + 1}\n  logs: {cluster.SaveLogs(seed)}");
             return Outcome.Failed;
         }
     }
@@ -102,15 +104,16 @@ internal sealed class CorruptionsTrial(BackupFile backup)
     private int Report()
     {
         Outcome[] outcomes = Enum.GetValues<Outcome>();
-        Console.WriteLine($"\nNodes {"File",-18}{string.Concat(outcomes.Select(outcome => $"{outcome,10}"))}");
+        Console.WriteLine(
+            $"\nNodes {(victims == 1 ? "File" : "Victims"),-18}{string.Concat(outcomes.Select(outcome => $"{outcome,10}"))}");
         foreach (var row in _results.GroupBy(each => (each.Nodes, each.Kind), each => each.Outcome).OrderBy(row => row.Key))
         {
             IEnumerable<string> counts = outcomes.Select(outcome => $"{row.Count(each => each == outcome),10}");
             Console.WriteLine($"{row.Key.Nodes,5} {row.Key.Kind,-18}{string.Concat(counts)}");
         }
 
-        int failed = _results.Count(each => each.Outcome == Outcome.Failed);
-        Console.WriteLine($"{_results.Count} cases, {failed} failed");
-        return failed == 0 ? 0 : 1;
+        _failures.OrderBy(failure => failure.Key).ToList().ForEach(failure => Console.WriteLine(failure.Value));
+        Console.WriteLine($"{_results.Count} cases, {_failures.Count} failed");
+        return _failures.IsEmpty ? 0 : 1;
     }
 }

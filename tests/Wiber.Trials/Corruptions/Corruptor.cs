@@ -7,6 +7,9 @@ internal sealed class Corruptor(string folder)
     public const string Wal = "broker.db-wal";
     public const string CommitMark = "committed";
     public const string Spare = "spare";
+    public const string Manifest = "archive/manifest";
+    public const string Archive = "archive/*.archive";
+    public const string LastWrite = "last write";
 
     private const string SealedSegment = "sealed segment";
     private const int PageBytes = 4096;
@@ -16,14 +19,31 @@ internal sealed class Corruptor(string folder)
     /// <summary>Those with the most structure appear twice.</summary>
     private static readonly string[] Kinds =
     [
-        "identity", "vote", "members", "restored", "checkpoint", "archive/manifest", "archive/*.archive", CommitMark, Spare,
+        "identity", "vote", "members", "restored", "checkpoint", Manifest, Archive, CommitMark, Spare,
         "broker.db", "broker.db", Wal, Wal, ActiveSegment, ActiveSegment, SealedSegment, SealedSegment,
     ];
 
     private readonly List<Dictionary<string, byte[]>> _versions = [];
 
-    public void SaveVersions()
+    public static string DrawKind(Random random) => Kinds[random.Next(Kinds.Length)];
+
+    public static string[] List(string folder, string pattern)
     {
+        try
+        {
+            return [.. Directory.GetFiles(folder, pattern).Order(StringComparer.Ordinal)];
+        }
+        catch (DirectoryNotFoundException)
+        {
+            // A rebuild has moved it.
+            return [];
+        }
+    }
+
+    /// <summary>Saves the current files as older versions, and resets the repair count, which would mark the disk as unreliable.</summary>
+    public void BeginCase()
+    {
+        Array.ForEach(List(folder, "corrupt/repairs"), File.Delete);
         _versions.Add(Kinds.Except([Spare]).SelectMany(Find).Distinct().ToDictionary(path => path, Read));
         if (_versions.Count > VersionsMax)
         {
@@ -32,11 +52,15 @@ internal sealed class Corruptor(string folder)
     }
 
     /// <summary>Draws again if the folder has no such file, or if the file would not change.</summary>
-    public Corruption Corrupt(Random random)
+    public Corruption Corrupt(Random random, string? preferredKind = null)
     {
-        while (true)
+        if (preferredKind == LastWrite && LogSurvey.Of(folder).Records is [.., var last])
         {
-            string kind = Kinds[random.Next(Kinds.Length)];
+            return CorruptRecord(last, new Random(random.Next()));
+        }
+
+        for (string kind = preferredKind ?? DrawKind(random); ; kind = DrawKind(random))
+        {
             Damage damage = random.GetItems(Enum.GetValues<Damage>(), 1)[0];
             var details = new Random(random.Next());
             try
@@ -44,7 +68,7 @@ internal sealed class Corruptor(string folder)
                 if (Find(kind) is [_, ..] paths && paths[details.Next(paths.Length)] is var path
                     && Read(path) is [_, ..] content && TryApply(path, content, damage, details) is { } detail)
                 {
-                    return new Corruption(kind, damage, path, detail);
+                    return new Corruption(kind, damage, path, detail, content);
                 }
             }
             catch (FileNotFoundException)
@@ -54,9 +78,22 @@ internal sealed class Corruptor(string folder)
         }
     }
 
+    /// <summary>Zeros look like a write that never reached the disk.</summary>
+    private static Corruption CorruptRecord(SurveyedRecord record, Random random)
+    {
+        byte[] content = Read(record.Path);
+        bool isBit = random.Next(3) > 0;
+        using FileStream file = Open(record.Path);
+        int position = record.Position + (isBit ? random.Next(record.Bytes) : 0);
+        file.Position = position;
+        file.Write(isBit ? [(byte)(content[position] ^ 1)] : new byte[record.Bytes]);
+        string detail = isBit ? $"byte {position - record.Position} of entry {record.Index}" : $"zeros over entry {record.Index}";
+        return new Corruption(LastWrite, isBit ? Damage.Bit : Damage.Page, record.Path, detail, content);
+    }
+
     private static FileStream Open(string path) => new(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
 
-    private static byte[] Read(string path)
+    public static byte[] Read(string path)
     {
         try
         {
@@ -64,7 +101,7 @@ internal sealed class Corruptor(string folder)
             byte[] content = new byte[file.Length];
             return content[..file.ReadAtLeast(content, content.Length, throwOnEndOfStream: false)];
         }
-        catch (FileNotFoundException)
+        catch (IOException error) when (error is FileNotFoundException or DirectoryNotFoundException)
         {
             return [];
         }
@@ -74,7 +111,7 @@ internal sealed class Corruptor(string folder)
     {
         ActiveSegment => [.. Find("log/*.log").TakeLast(1)],
         SealedSegment => [.. Find("log/*.log").SkipLast(1)],
-        _ => [.. Directory.GetFiles(folder, kind).Order(StringComparer.Ordinal)],
+        _ => List(folder, kind),
     };
 
     private string? TryApply(string path, byte[] content, Damage damage, Random random)
@@ -132,7 +169,7 @@ internal sealed class Corruptor(string folder)
     }
 }
 
-internal sealed record Corruption(string Kind, Damage Damage, string Path, string Detail)
+internal sealed record Corruption(string Kind, Damage Damage, string Path, string Detail, byte[] Original)
 {
     public override string ToString() => $"{Kind}, {Damage}, {Detail}";
 }

@@ -11,6 +11,7 @@ internal sealed class Workload(int rounds)
     private const string Table = "table";
     private const string Jobs = "jobs";
     private const string Filler = "filler";
+    private const string Probes = "probes";
     private const string Group = "readers";
     private const string Queue = "workers";
     private const string Worker = "worker";
@@ -19,6 +20,8 @@ internal sealed class Workload(int rounds)
 
     /// <summary>Fills a segment in three rounds, and expires, so that the nodes keep archiving and writing checkpoints.</summary>
     private static readonly OutgoingMessage Padding = OutgoingMessage.Text(new string('x', 18_000));
+
+    private int _probes;
 
     public int Rounds { get; private set; } = rounds;
 
@@ -57,6 +60,9 @@ internal sealed class Workload(int rounds)
         Rounds++;
     }
 
+    /// <summary>Ends the log with a message. The loss of a round's last entry would not show in any response.</summary>
+    public async Task WriteProbeAsync(WiberClient client) => await client.PublishAsync(Probes, OutgoingMessage.Text($"{_probes++}"));
+
     /// <summary>Reads everything from one node. Returns false if the node is unavailable or lagging.</summary>
     /// <exception cref="FindingException">A response is wrong.</exception>
     public async Task<bool> TryVerifyAsync(WiberClient node)
@@ -71,6 +77,10 @@ internal sealed class Workload(int rounds)
                 "latest values",
                 Enumerable.Range(Rounds - Keys, Keys).Select(round => $"{round} {round % Keys} {round}"),
                 (await ReadAsync(node, Table)).TakeLast(Keys).Select(message => $"{message.Offset} {message.Key} {message.GetText()}"));
+            Require(
+                "probes",
+                Enumerable.Range(0, _probes).Select(number => $"{number}"),
+                _probes == 0 ? [] : (await ReadAsync(node, Probes)).Select(message => message.GetText()));
             foreach (string group in (string[])[Group, Queue])
             {
                 // This is a local read, which lags if the node has restarted since the reads above.

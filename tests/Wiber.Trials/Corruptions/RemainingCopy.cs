@@ -1,0 +1,51 @@
+using System.Buffers.Binary;
+
+namespace Wiber.Trials.Corruptions;
+
+/// <summary>
+/// What a node's files still hold after at most one corruption. The state survives that in either the state store or the checkpoint.
+/// </summary>
+internal sealed record RemainingCopy(LogSurvey Before, LogSurvey After, Corruption? Corruption)
+{
+    /// <summary>The position of the range of entries in the footer of an archive file.</summary>
+    private const int RangeBytesFromEnd = 48;
+
+    /// <summary>The vote has two slots, in different pages.</summary>
+    private bool CanVote => Corruption is not ({ Kind: "identity" } or { Kind: "vote", Damage: not (Damage.Bit or Damage.Page) });
+
+    /// <summary>Returns why the cluster may wait for an operator, or null if it must recover by itself.</summary>
+    public static string? FindExemption(IReadOnlyList<RemainingCopy> copies)
+    {
+        if (copies.Count(copy => copy.CanVote) <= copies.Count / 2)
+        {
+            return "a majority lost its identity or vote";
+        }
+
+        if (copies.All(copy => copy.Corruption is { Kind: "members", Damage: not (Damage.Bit or Damage.Page) }))
+        {
+            return "the membership has no intact copy";
+        }
+
+        // Any entry that a majority had may have been acknowledged.
+        long acknowledged = copies.Select(copy => copy.Before.Last).OrderDescending().ElementAt(copies.Count / 2);
+        for (long index = 1; index <= acknowledged; index++)
+        {
+            if (!copies.Any(copy => copy.Has(index)))
+            {
+                return $"entry {index} has no intact copy";
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>A corrupt archive file or manifest counts as lost completely.</summary>
+    private bool Has(long index) => index >= Before.First ? After.Records.Any(record => record.Index == index) : Corruption switch
+    {
+        { Kind: Corruptor.Manifest } => false,
+        { Kind: Corruptor.Archive, Original: { Length: >= RangeBytesFromEnd } file } =>
+            index <= BinaryPrimitives.ReadInt64LittleEndian(file.AsSpan(^RangeBytesFromEnd))
+            || index > BinaryPrimitives.ReadInt64LittleEndian(file.AsSpan(^(RangeBytesFromEnd - sizeof(long)))),
+        _ => true,
+    };
+}
