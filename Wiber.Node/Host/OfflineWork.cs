@@ -80,7 +80,7 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
     private async Task<BackupSummary> BackupAsync(BackupFile target, CancellationToken cancellationToken)
     {
         var disk = new PhysicalDisk(node.DataDirectory);
-        using LogStore log = LogStore.Open(disk, Recovery.LogOptionsOf(cluster, node, 0));
+        using LogStore log = LogStore.Open(disk, Recovery.LogOptionsOf(cluster, node, 0) with { RepairsFromPeers = true });
         using ArchiveStore archive = ArchiveStore.Open(disk, logStart: log.PreviousIndex);
         var identity = new BrokerStoreIdentity(cluster.Name, node.Id);
         using SqliteBrokerStore store = SqliteBrokerStore.Open(

@@ -39,6 +39,9 @@ internal sealed record PeerLog(string Cluster, NodeId Id, PlacedMembership Membe
     /// <summary>The requested entries, newest first.</summary>
     public IReadOnlyList<LogEntry> Entries { get; init; } = [];
 
+    /// <summary>Whether the node has entries in doubt, but no record that it has synced any of them.</summary>
+    public bool IsOnlyTorn => Possible > End && Synced <= End && Committed.Index <= End.Index;
+
     public bool Is(PeerTraits traits) => (Traits & traits) == traits;
 
     /// <summary>Whether the membership has a node. One whose identity is lost is recognized by its name.</summary>

@@ -90,7 +90,9 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, StoreFile
     {
         if (firsts.Count > 0)
         {
-            firsts.ForEach(first => disk.Delete(StorageLayout.SegmentPath(first)));
+            // A snapshot replaces segments only after their messages were fetched, but an interrupted repair has yet to fetch them.
+            Action<string> remove = UncertainEnd.IsRecorded(disk) ? path => ReplacedFolder.Move(disk, path) : disk.Delete;
+            firsts.ForEach(first => remove(StorageLayout.SegmentPath(first)));
             disk.SyncFolder(StorageLayout.LogFolder);
         }
     }

@@ -60,8 +60,8 @@ internal sealed partial class LogStore
         lock (_writer)
         {
             ThrowIfFailed();
-            SegmentSpan span = _log.View.Find(gap.First);
-            if (_suspects.ContainsKey(span.Segment) && span.Segment.Header == gap.Header && span.Last >= gap.Through)
+            SegmentSpan span = _log.View.Spans.FirstOrDefault(each => each.Segment.Header == gap.Header);
+            if (span.Segment is not null && _suspects.ContainsKey(span.Segment) && span.Last >= gap.Through)
             {
                 Rewrite(() => gap.Fill(span.Segment.File, entries));
             }
@@ -125,7 +125,13 @@ internal sealed partial class LogStore
                 : new GapEnd(own.Last, _log.Last.Checksum, _log.NextWrite, own.End);
         }
 
-        segment.Check();
-        return new GapSearch(segment.FullName, new TolerantFile(segment.File), segment.Header).Find(end);
+        // Before its first check, a segment's length may be wrong, which only the closed log can repair.
+        LogGap? gap = new GapSearch(segment.FullName, new TolerantFile(segment.File), segment.Header).Find(end);
+        if (gap is null || (gap.End == end && !gap.IsUnreadable))
+        {
+            segment.Check();
+        }
+
+        return gap;
     }
 }

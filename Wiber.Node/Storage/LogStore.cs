@@ -270,6 +270,11 @@ internal sealed partial class LogStore : IDisposable
         {
             // It was removed meanwhile.
         }
+        catch (StorageException e) when (e.IsCorruption)
+        {
+            Suspect(unread.Segment);
+            throw;
+        }
 
         return true;
     }
@@ -470,7 +475,10 @@ internal sealed partial class LogStore : IDisposable
             Follow(plan, change);
         }
 
-        _commitMark.Advance(_log.Last, _memberships.Current.Membership);
+        if (plan.Entries.Count > 0)
+        {
+            _commitMark.Advance(_log.Last, _memberships.Current.Membership);
+        }
     }
 
     /// <summary>Keeps track of the memberships in the log, to know which one to save when its front is removed.</summary>

@@ -31,6 +31,13 @@ internal sealed class FactFinder(RecoveryParts parts)
         return new Survey(self, asked, responses);
     }
 
+    /// <summary>Asks only the voters, so that a silent learner or former member delays no election.</summary>
+    public Survey SurveyVoters(PeerLog self)
+    {
+        Member[] voters = [.. self.Members.Membership.Members.Where(each => each.Role == MemberRole.Voter && NameOf(each) != self.Id.Value)];
+        return new Survey(self, voters, parts.Ask(voters, default));
+    }
+
     /// <summary>Decides on a fault. An operator's acceptance counts only for the loss that the rule would otherwise wait for.</summary>
     public Decision Decide(Fault? fault, PeerLog self, long nowMs)
     {

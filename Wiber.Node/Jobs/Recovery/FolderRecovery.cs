@@ -57,7 +57,7 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
             parts.Space.WriteMetadata(action, each => Apply(each, facts));
         }
 
-        _progress.NoteAction(action, nowMs);
+        _progress.NoteAction(action, nowMs, Fault is Fault.Entries && inspection.Report.IsOnlyTorn);
         return action;
     }
 

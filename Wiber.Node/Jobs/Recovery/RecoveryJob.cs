@@ -57,7 +57,9 @@ internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IJob
     private RecoveryAction.Wait? GuardVotes(long nowMs)
     {
         ReplicaStatus status = node.Status();
-        Survey? survey = node.Votes.NeedsSurvey(status) ? _finder.Survey(Describe(status), LogIndex.Zero) : null;
+        Survey? survey = node.Votes.Uncertain > status.DurableEnd ? _finder.Survey(Describe(status), LogIndex.Zero)
+            : node.Votes.MayBeReverted && !status.KnowsCommitIndex ? _finder.SurveyVoters(Describe(status))
+            : null;
         _surveyIntervalMs = survey is null ? RecoveryProgress.IntervalMsMax : RecoveryProgress.BackOff(_surveyIntervalMs);
         if (survey is not null)
         {

@@ -34,7 +34,8 @@ internal sealed class RecoveryProgress(RecoveryParts parts)
         _cause = fault?.Cause;
     }
 
-    public void NoteAction(RecoveryAction action, long nowMs)
+    /// <summary>The repair of a torn write is not counted, because a power cut says nothing about the disk.</summary>
+    public void NoteAction(RecoveryAction action, long nowMs, bool isTorn = false)
     {
         _waitingSinceMs = action is RecoveryAction.Wait ? _waitingSinceMs ?? nowMs : null;
         IntervalMs = action is RecoveryAction.Serve ? IntervalMsMax : _waitingSinceMs < nowMs ? BackOff(IntervalMs) : IntervalMsMin;
@@ -47,8 +48,11 @@ internal sealed class RecoveryProgress(RecoveryParts parts)
         _wait = wait;
         if (Describe(action) is { } repair)
         {
-            parts.Repairs.Record();
             parts.Logger.LogWarning("REPAIR -> {Repair}", repair);
+            if (!isTorn)
+            {
+                parts.Repairs.Record();
+            }
         }
     }
 

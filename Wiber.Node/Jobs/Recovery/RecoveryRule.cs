@@ -26,7 +26,7 @@ internal static class RecoveryRule
             Fault.Entries entries => RepairEntries(facts, entries),
             Fault.LogStart start => RepairStart(facts, start.Previous),
             Fault.Snapshot => new Refetch(StorageLayout.SnapshotFolder),
-            Fault.Manifest when facts.Survey.Peers.Any(each => each.Is(PeerTraits.Complete)) => new Refetch(StorageLayout.ArchiveFolder),
+            Fault.Manifest when HasArchiveSource(facts.Survey) => new Refetch(StorageLayout.ArchiveFolder),
             Fault.Conflict { Mark.Agreed: var agreed } => ResolveConflict(facts, agreed),
             _ => RebuildIfSafe(facts),
         };
@@ -70,6 +70,11 @@ internal static class RecoveryRule
                 : ResolveConflict(facts, gap.After.Index);
         }
 
+        if (RepairAmongOlderReleases(survey, gap) is { } action)
+        {
+            return action;
+        }
+
         if (facts.Fetched is not null || facts.IsGapTooLarge || HasNoSource(survey))
         {
             return RebuildIfSafe(facts);
@@ -78,6 +83,24 @@ internal static class RecoveryRule
         // After entries were applied, only a salvage keeps the later messages and their offsets.
         LogIndex? loss = survey.Committed <= gap.After.Index ? gap.After.Index : null;
         return loss is not null && loss == facts.AcceptedLoss ? new Cut(gap, default) : RecoveryText.NoCopy(survey, gap, loss);
+    }
+
+    private static bool HasArchiveSource(Survey survey) =>
+        survey.Peers.Any(each => each.Is(PeerTraits.Complete) && each.End.Index >= survey.Self.Committed.Index);
+
+    /// <summary>Older releases supply no entries, so these cases end as they did before the upgrade.</summary>
+    private static RecoveryAction? RepairAmongOlderReleases(Survey survey, LogGap gap)
+    {
+        PeerLog self = survey.Self;
+        if (self.IsOnlyTorn && FindSettledLeader(survey) is { } leader && leader.Is(PeerTraits.OlderRelease) && leader.Lists(self.Id))
+        {
+            return new Cut(gap, self.Possible);
+        }
+
+        // This only closes the leader's files. It decides again after the others have elected a successor.
+        IReadOnlyList<NodeId> voters = self.Members.Membership.Voters;
+        int older = survey.Responses.Count(each => voters.Contains(each.Id) && each.Is(PeerTraits.OlderRelease | PeerTraits.Healthy));
+        return self.Is(PeerTraits.Leader) && older > voters.Count / 2 ? new Rebuild() : null;
     }
 
     private static bool Differs(LogReset? other, GapEnd own) => other is not null && own.Checksum is { } checksum && other.Link.Checksum != checksum;

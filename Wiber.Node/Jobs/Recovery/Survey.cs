@@ -36,7 +36,7 @@ internal sealed record Survey(PeerLog Self, IReadOnlyList<Member> Asked, IReadOn
         }
 
         PeerLog longest = Longest;
-        if (Missing.Any() || longest.End.Index < Committed)
+        if (Missing.Any() || longest.End.Index < Committed || (longest.Members.Membership.IsUnknown && Self.Synced > longest.End))
         {
             return null;
         }

@@ -1,6 +1,5 @@
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
-using Wiber.Node.Replica;
 
 namespace Wiber.Node.Jobs.Recovery;
 
@@ -35,8 +34,8 @@ internal sealed class VoteGuard(PersistentState state, LogEnd uncertain, long el
         }
     }
 
-    /// <summary>Whether another survey can change the limit.</summary>
-    public bool NeedsSurvey(ReplicaStatus status) => Uncertain > status.DurableEnd || (WasMember(state) && !status.KnowsCommitIndex);
+    /// <summary>A new folder has nothing to forget.</summary>
+    public bool MayBeReverted => WasMember(state);
 
     /// <summary>Returns the limit. For any thread.</summary>
     /// <param name="hasCaughtUp">Whether the node has a committed entry of a leader that it has followed since startup.</param>

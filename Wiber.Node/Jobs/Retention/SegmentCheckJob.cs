@@ -9,7 +9,15 @@ internal sealed class SegmentCheckJob(LogStore log) : IJob
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        log.CheckOne();
+        try
+        {
+            log.CheckOne();
+        }
+        catch (StorageException exception) when (exception.IsCorruption)
+        {
+            // The log has recorded the segment for the recovery job.
+        }
+
         return [];
     }
 }

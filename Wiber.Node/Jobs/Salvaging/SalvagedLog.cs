@@ -2,14 +2,13 @@ using Wiber.Client.Backups;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Repair;
 
 namespace Wiber.Node.Jobs.Salvaging;
 
 /// <summary>Finds the intact records of a log. Unlike recovery, it continues after corruption.</summary>
 internal sealed class SalvagedLog(CancellationToken cancellationToken) : IDisposable
 {
-    private const int RecordAlignment = 8;
-
     private readonly List<IDiskFile> _files = [];
     private readonly List<SalvagedRecord> _records = [];
 
@@ -93,49 +92,20 @@ internal sealed class SalvagedLog(CancellationToken cancellationToken) : IDispos
     private LogIndex? Scan(IDiskFile file, long position, LogIndex next, LogIndex last)
     {
         var window = new FileWindow(file);
-        long expectedAt = position;
-        bool endsInGarbage = false;
-        while (next <= last && window.At(position, LogRecordHeader.Bytes) is { IsEmpty: false } bytes)
+        foreach (ScannedRecord record in new RecordScan(window, PeerProtocol.Group) { Last = last }.From(position, next, Newest))
         {
             cancellationToken.ThrowIfCancellationRequested();
-            if (LogRecordHeader.TryRead(bytes.Span, out LogRecordHeader header)
-                && header.Index <= last
-                && CanFollow(header, next, position - expectedAt))
+            if (record.IsIntact)
             {
-                int length = LogRecordHeader.RecordBytes(header.BodyBytes);
-                if (LogEntry.Read(window.At(position, length), out LogEntry? entry) > 0)
-                {
-                    _records.Add(new SalvagedRecord(header.Index, file, position, length));
-                }
-
-                if (header.Kind == EntryKind.Membership)
-                {
-                    Membership = entry is null ? Membership.Unknown : Membership.Of(entry);
-                }
-
-                expectedAt = position += length;
-                (Newest, next, endsInGarbage) = (header, header.Index.Next, false);
+                _records.Add(new SalvagedRecord(record.Header.Index, file, record.Position, record.Bytes));
             }
-            else
-            {
-                int zeros = bytes.Span.IndexOfAnyExcept((byte)0);
-                endsInGarbage |= zeros >= 0;
-                position += Math.Max(RecordAlignment, (zeros < 0 ? bytes.Length : zeros) / RecordAlignment * RecordAlignment);
-            }
+
+            (Newest, next, position) = (record.Header, record.Header.Index.Next, record.End);
         }
 
         // The active segment has unused space. One without any was truncated, or sealed for a successor.
-        return endsInGarbage || expectedAt >= file.Length ? null : next.Previous;
+        return position >= file.Length || (next <= last && !window.HasOnlyZerosFrom(position)) ? null : next.Previous;
     }
-
-    /// <summary>After a corrupt header, the scan crosses a payload, which can contain the records of any log.</summary>
-    private bool CanFollow(LogRecordHeader header, LogIndex next, long skippedBytes) =>
-        header.Group == PeerProtocol.Group
-        && header.Index >= next
-        && header.Index - next <= (ulong)skippedBytes / LogRecordHeader.Bytes
-        && (header.Index == Newest.Index.Next
-            ? header.Chain == Newest.Checksum
-            : header.Term >= Newest.Term && (header.HybridTime == 0 || header.HybridTime >= Newest.HybridTime));
 
     private int CountBefore(LogIndex index)
     {

@@ -16,11 +16,15 @@ internal sealed class LogSurgery(IDisk disk, uint group)
         gap.Fill(file, entries);
     }
 
-    /// <summary>Removes a gap and all later entries.</summary>
+    /// <summary>Sets a gap and all later entries aside.</summary>
     public void Cut(LogGap gap)
     {
+        List<SegmentFile> segments = SegmentFile.List(disk, StorageLayout.LogFolder);
+        Segment tail = Copy(segments.First(each => each.First == gap.First), gap.Position, new SegmentHeader(group, gap.After, FirstWrite: 0));
+        tail.Dispose();
+        ReplacedFolder.Move(disk, tail.Path + StorageLayout.TemporarySuffix, Path.GetFileName(tail.Path));
         CommitMark.Clear(disk);
-        SetAside(SegmentFile.List(disk, StorageLayout.LogFolder).Where(each => each.First > gap.First).Reverse());
+        SetAside(segments.Where(each => each.First > gap.First).Reverse());
         using IDiskFile file = disk.Open(StorageLayout.SegmentPath(gap.First));
         Truncate(file, gap);
         gap.Fill(file, []);

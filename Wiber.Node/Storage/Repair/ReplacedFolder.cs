@@ -6,11 +6,11 @@ internal static class ReplacedFolder
     public const string Name = "replaced";
 
     /// <summary>Moves a file there durably. An earlier file of the same name remains under another one.</summary>
-    public static void Move(IDisk disk, string path)
+    public static void Move(IDisk disk, string path, string? name = null)
     {
         disk.CreateFolder(Name);
         disk.SyncFolder("");
-        string target = $"{Name}/{Path.GetFileName(path)}";
+        string target = $"{Name}/{name ?? Path.GetFileName(path)}";
         if (disk.Exists(target))
         {
             disk.Rename(target, $"{target}.{disk.List(Name).Count}");

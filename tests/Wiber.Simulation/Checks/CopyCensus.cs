@@ -30,11 +30,15 @@ internal sealed class CopyCensus(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
     /// <summary>Whether a node has lost a committed entry that no other disk has either.</summary>
     public bool HasLostCommitted => FindLost(nodes.SelectMany(node => node.Record.Forgotten).Where(checker.IsCommitted)).Any();
 
+    /// <summary>Whether <see cref="CheckKept"/> has failed, which no fault excuses.</summary>
+    public bool WasViolated { get; private set; }
+
     /// <summary>Checks that a start or a repair has left a copy of each committed entry that the node had.</summary>
     public void CheckKept(SimulatedNode node, IEnumerable<LogEnd> before)
     {
         foreach (LogEnd lost in checker.IsForked ? [] : FindLost(before.Where(checker.IsCommitted)))
         {
+            WasViolated = true;
             throw new SimulationException($"{node.Name} gave up the last copy of committed entry {lost.Index}");
         }
     }

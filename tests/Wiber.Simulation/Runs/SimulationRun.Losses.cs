@@ -20,7 +20,7 @@ public sealed partial class SimulationRun
     /// <summary>From the drills on, no fault justifies a wait or a second history.</summary>
     private bool _isGuaranteed;
 
-    private bool MayHaveForked => !_isGuaranteed
+    private bool MayHaveForked => !_isGuaranteed && !_census.WasViolated
         && (_world.Events.NowUs - _checker.BlindSupportUs < BlindSupportUsMax || _census.HasLostCommitted);
 
     private void RunToAnyEnd()

@@ -1,5 +1,4 @@
 using Wiber.Node.Clock;
-using Wiber.Node.Host;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Simulation.Storage;
@@ -28,7 +27,7 @@ public sealed class ClockRecoveryTests
         }
 
         using LogStore log = LogStore.Open(disk, options);
-        HybridClock clock = Recovery.CreateClock(log, () => new ClockReading(0, null));
+        HybridClock clock = Node.Host.Recovery.CreateClock(log, () => new ClockReading(0, null));
         Assert.True(clock.NextTime().HybridTime >= future + HybridClock.TicksPerRecord);
     }
 

@@ -81,6 +81,16 @@ public sealed class FolderRecoveryTests : IDisposable
     }
 
     [Fact]
+    public void A_single_node_that_has_lost_its_only_membership_entry_keeps_its_log()
+    {
+        SimulatedDisk disk = _intact.Copy();
+        disk.Flip(Segments[0], 135, 1);
+        var alone = new RecoveryParts(disk, Own, (_, _) => [], new RepairHistory(disk, () => 0), NullLogger.Instance);
+
+        Assert.Throws<RecoveryStoppedException>(() => new FolderRecovery(alone, default).Step(0));
+    }
+
+    [Fact]
     public void Without_an_intact_copy_the_log_stays_unchanged()
     {
         SimulatedDisk disk = _intact.Copy();
