@@ -211,10 +211,15 @@ public sealed record NodeStatus
 
     /// <summary>
     /// Gets <c>ok</c>, or why the node is not a usable copy: <c>diverged</c>, <c>disk_full</c>, <c>disk_stalled</c>, <c>rebuilding</c>,
-    /// <c>catching_up</c>, <c>joining</c> or <c>retired</c>. Later releases may add reasons. The value is null from an older node.
+    /// <c>catching_up</c>, <c>joining</c>, <c>retired</c>, <c>repairing</c> or <c>disk_unreliable</c>. Later releases may add reasons.
+    /// The value is null from an older node.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Health { get; init; }
+
+    /// <summary>Gets what the recovery of the log waits for, what is at stake and the remedy, or null if it does not wait.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? RecoveryWait { get; init; }
 
     /// <summary>Gets the approximate duration of the fastest recent write to the log, or null from an idle or older node.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -121,7 +121,7 @@ public static class ClusterAddresses
             Exception? rejection = errors.FirstOrDefault(error => error is not WiberApiException { IsTransient: true });
             if (rejection is not null || Stopwatch.GetElapsedTime(start) >= options.CallTimeout)
             {
-                throw rejection ?? errors[0];
+                throw rejection ?? Array.Find(errors, error => error is WiberApiException { Code: "not_ready" }) ?? errors[0];
             }
 
             await Task.Delay(RetryInterval, cancellationToken).ConfigureAwait(false);

@@ -29,5 +29,12 @@ internal sealed class ClusterSurvey
 
     public string Name => Status.Cluster ?? "?";
 
+    /// <summary>The nodes that a start could bring back. One that returns a reason instead of its status is running.</summary>
+    public ClusterNodeStatus[] Down =>
+        [.. Status.Nodes.Where(node => node is { State: "down", Problem: null } && Responses.All(each => each.Node != node.Id))];
+
+    /// <summary>Whether a node may be waiting in recovery. Any data folder can then hold the last copy of a message.</summary>
+    public bool MayBeRecovering => Status.Nodes.Any(node => node.Problem is not null) || Responses.Any(node => node.RecoveryWait is not null);
+
     public string[] Joiners => [.. Members.Where(member => member.Role == "joining").Select(member => member.Id)];
 }

@@ -19,6 +19,11 @@ internal static class HealthFindings
     {
         string verdict = VerdictOf(node);
         string message = $"the node is unhealthy: {verdict.Replace('_', ' ')}";
+        if (node.RecoveryWait is { } wait)
+        {
+            yield return ClusterFinding.Error("Node", node.Node, wait, advice.ShowLog(node.Node));
+        }
+
         if (!CanWrite(node))
         {
             string remedy = verdict == "disk_full"
@@ -41,7 +46,7 @@ internal static class HealthFindings
                 + "corrupt/repairs in the node's data folder.";
             yield return ClusterFinding.Warning("Node", node.Node, message, Remedy);
         }
-        else if (verdict is not ("ok" or "joining"))
+        else if (verdict is not ("ok" or "joining") && node.RecoveryWait is null)
         {
             // The remedy for a joining node depends on the membership, so NodeCheck reports it.
             yield return ClusterFinding.Warning(
@@ -50,7 +55,7 @@ internal static class HealthFindings
 
         foreach (string job in node.FailingJobs ?? [])
         {
-            string caution = job == "scrub" ? "A file may be corrupt, so start all other voters before you restart this node. " : "";
+            string caution = job == "scrub" ? "A file may be corrupt, so restart this node only while all other voters are running. " : "";
             yield return job == "state_digest" ? Dispute(node, advice) : ClusterFinding.Warning(
                 "Node",
                 node.Node,

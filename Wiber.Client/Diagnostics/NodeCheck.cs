@@ -50,8 +50,8 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 node.Role != "waiting" || cluster.Joiners.Contains(node.Node)
                     ? "the node is joining, and cannot vote until it has caught up"
                     : "the node is a member but has lost its data or was restored, and cannot vote yet",
-                node.Role == "waiting"
-                    ? $"After a restore, stop each node that predates it and empty its data folder. Otherwise, wait; {advice.ShowLog(node.Node)}"
+                node.Role == "waiting" && !cluster.MayBeRecovering
+                    ? $"After a restore, stop each node that predates it and move its data folder away. Otherwise, wait; {advice.ShowLog(node.Node)}"
                     : $"Check again shortly; {advice.ShowLog(node.Node)}");
         }
 

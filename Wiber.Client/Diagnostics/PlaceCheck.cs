@@ -33,7 +33,7 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, ICluster
                         "Ports",
                         node.Id,
                         $"the node is running but not listening on {name} {known}",
-                        $"It may be starting or stopping. If the warning persists: {advice.Restart(node.Id)}")
+                        $"It may be starting, stopping or recovering. If the warning persists: {advice.ShowLog(node.Id)}")
                     : ClusterFinding.Error(
                         "Ports",
                         node.Id,

@@ -17,7 +17,8 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 cluster.Name,
                 "the cluster has no leader, so it cannot accept writes",
                 HasLostMajority() ? "Restore the cluster; see the finding Margin."
-                : cluster.Responses.Count > cluster.Status.Nodes.Count / 2
+                : cluster.MayBeRecovering ? "Fix the problems reported for the nodes."
+                : cluster.Status.Nodes.Count - cluster.Down.Length > cluster.Status.Nodes.Count / 2
                     ? "A majority is running. Check again shortly; if this persists, check the network between the nodes."
                     : "Start nodes until a majority is up.")
             : leaders.Length > 1
@@ -58,8 +59,8 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
         NodeStatus[] copies =
             [.. usable.Where(node => HealthFindings.IsHealthy(node) && node.Storage is not { IsComplete: false } && !AwaitsLeader(node))];
         int spare = Math.Min(usable.Length - majority, Math.Max(0, cluster.Links.CountTolerableFailures(usable, majority)));
-        string action = up.Length == voters.Length
-            ? "All voters are running; fix the problems reported for them."
+        string action = up.Length == voters.Length ? "All voters are running; fix the problems reported for them."
+            : cluster.Down.Length == 0 ? "Fix the problems reported for the nodes."
             : $"Start the nodes that are down: {advice.StartCluster}";
         if (spare >= 0 && copies.Length < usable.Length && copies.Length <= majority)
         {
@@ -125,7 +126,7 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
     private bool HasLostMajority()
     {
         int voters = cluster.Members.Count(member => member.Role == "voter");
-        return cluster.Status.Leader is null && LostVoters().Length is > 0 and var lost
+        return cluster.Status.Leader is null && !cluster.MayBeRecovering && LostVoters().Length is > 0 and var lost
             && lost < cluster.Responses.Count && voters - lost <= voters / 2;
     }
 }

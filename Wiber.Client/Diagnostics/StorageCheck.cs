@@ -64,7 +64,8 @@ internal sealed class StorageCheck(ClusterSurvey cluster, IClusterAdvice advice)
                     "Archive",
                     node.Node,
                     $"{message}, but no running node has a complete archive",
-                    $"Start all nodes: {advice.StartCluster}. If no node has the messages, restore a backup, delete "
+                    (cluster.Down.Length > 0 ? $"Start all nodes: {advice.StartCluster}. " : "")
+                        + "If no node has the messages, restore a backup, delete "
                         + "the topics that cannot be read, or save the rest with wiber backup FILE --salvage.");
         }
 

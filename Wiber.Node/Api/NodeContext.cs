@@ -74,9 +74,13 @@ internal sealed record NodeContext(
     /// <summary>Whether this node is a usable copy.</summary>
     public HealthVerdict Health => Loop.Status.JudgeHealth(Self, Applier.AppliedIndex, Archiver.Status.LacksRange) switch
     {
+        not (HealthVerdict.Retired or HealthVerdict.Diverged) when RecoveryWait() is not null => HealthVerdict.Repairing,
         HealthVerdict.Ok when Repairs.IsUnreliable => HealthVerdict.DiskUnreliable,
         var verdict => verdict,
     };
+
+    /// <summary>Returns what the recovery waits for, what is at stake and the remedy; null if it does not wait. For any thread.</summary>
+    public Func<string?> RecoveryWait { get; init; } = () => null;
 
     /// <inheritdoc cref="RepairHistory"/>
     public required RepairHistory Repairs { get; init; }
@@ -124,8 +128,9 @@ internal sealed record NodeContext(
             .Where(id => id != Self.Value));
 
     /// <summary>Whether a voter does not count as margin, even if it replicates.</summary>
-    public bool IsUnreliable(NodeId voter) =>
-        voter == Self ? Repairs.IsUnreliable : Digests.IsPeerDiverged(voter) || Disk.IsUnreliable(voter);
+    public bool IsUnreliable(NodeId voter) => voter == Self
+        ? Repairs.IsUnreliable || RecoveryWait() is not null
+        : Digests.IsPeerDiverged(voter) || Disk.IsUnreliable(voter);
 
     /// <summary>Stops the node if what went wrong shows damage in it or on its disk, whatever protocol it shows in.</summary>
     public void StopIfDamaged(Exception exception)

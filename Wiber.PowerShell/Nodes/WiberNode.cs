@@ -65,7 +65,8 @@ public sealed class WiberNode
     public NodeSlowdown? Slowdown { get; init; }
 
     /// <summary>
-    /// The health verdict: ok, retired, diverged, disk_full, disk_stalled, rebuilding, catching_up or joining; null if unknown.
+    /// The health verdict: ok, retired, diverged, repairing, disk_full, disk_stalled, rebuilding, catching_up, joining or
+    /// disk_unreliable; null if unknown.
     /// </summary>
     public string? Health { get; init; }
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Diagnostics;
 using Wiber.Tui.CommandLine;
@@ -45,6 +46,14 @@ internal static class DoctorVerb
         {
             Print(context, [ClusterFinding.Error("Config", "cluster.toml", error.Message, "Fix the file, or create one with wiber init.")]);
             return ExitCode.Usage;
+        }
+        catch (WiberApiException error) when (error.Code == "not_ready")
+        {
+            // Nodes that wait in recovery cannot describe their cluster, but they report why.
+            using WiberClient waiting = await context.ConnectAsync();
+            ClusterStatus status = await waiting.GetClusterStatusAsync(context.CancellationToken);
+            Print(context, [.. new ClusterCheck(status, [], new ConsoleAdvice()).Run()]);
+            return ExitCode.Failed;
         }
 
         using WiberClient client = context.Connect(config);

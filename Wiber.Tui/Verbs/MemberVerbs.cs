@@ -27,6 +27,7 @@ internal static class MemberVerbs
         verb.Subcommands.Add(CreateAdd(runner));
         verb.Subcommands.Add(CreateRemove(runner));
         verb.Subcommands.Add(CreateList(runner));
+        verb.Subcommands.Add(AcceptLossVerb.Create(runner));
         return verb;
     }
 

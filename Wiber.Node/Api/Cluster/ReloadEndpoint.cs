@@ -137,7 +137,7 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
 
     private void RequireUsableCopy()
     {
-        if (node.Health is var health && !health.ServesCopies())
+        if (node.Loop.Status.ReplicaHealth is var health && !health.ServesCopies())
         {
             throw new ProblemException(Problem.NotReady(
                 $"{health.Describe()}; back up another node; if no node has an intact copy, stop this one and add --offline --salvage"));

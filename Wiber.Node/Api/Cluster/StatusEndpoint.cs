@@ -82,6 +82,11 @@ internal sealed class StatusEndpoint(NodeContext node)
     private void WriteHealth(Utf8JsonWriter json)
     {
         json.WriteString("health"u8, node.Health.Code());
+        if (node.RecoveryWait() is { } wait)
+        {
+            json.WriteString("recoveryWait"u8, wait);
+        }
+
         if (node.FastestWriteMs() is { } writeMs)
         {
             json.WriteNumber("logWriteMs"u8, writeMs);

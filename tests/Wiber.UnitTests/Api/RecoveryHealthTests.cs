@@ -1,4 +1,5 @@
 using System.Net;
+using Wiber.Node.Api;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Testing;
@@ -25,6 +26,14 @@ public sealed class RecoveryHealthTests(SingleNode node) : IClassFixture<SingleN
         Assert.True(node.Context.IsUnreliable(node.Context.Self));
         folder.Delete(recursive: true);
         await WaitForAsync(HealthVerdict.Ok);
+    }
+
+    [Fact]
+    public void A_waiting_node_is_neither_ready_nor_margin()
+    {
+        NodeContext waiting = node.Context with { RecoveryWait = () => "entry 7 is corrupt" };
+
+        Assert.Equal(("repairing", false, true), (waiting.Health.Code(), waiting.Health.IsReady(), waiting.IsUnreliable(waiting.Self)));
     }
 
     private Task WaitForAsync(HealthVerdict verdict) =>

@@ -46,6 +46,20 @@ public sealed class ClusterCheckTests
         Assert.Equal(("n3", $"the node is unhealthy: {reason}", severity), (bad[0].Target, bad[0].Message, bad[0].Severity));
     }
 
+    [Theory]
+    [InlineData(true, "up", "follower")]
+    [InlineData(false, "up", "follower")]
+    [InlineData(false, "down", "waiting")]
+    public void A_recovery_wait_is_an_error_and_no_advice_starts_a_node_or_touches_a_folder(bool serves, string state, string otherRole)
+    {
+        var waiting = new NodeAnswer("n2", "follower") { IsThere = serves, State = state, Health = "repairing", RecoveryWait = "at stake" };
+
+        WiberFinding[] bad = Bad([new("n1", otherRole), waiting, waiting with { Id = "n3" }]);
+
+        Assert.Equal(["n2", "n3"], bad.Where(each => each is { Message: "at stake", Severity: FindingSeverity.Error }).Select(each => each.Target));
+        Assert.All(bad, finding => Assert.DoesNotMatch("(?i)start|folder|automatically", finding.RecommendedAction ?? ""));
+    }
+
     [Fact]
     public void A_retired_host_that_only_the_nodes_know_is_named_once()
     {
@@ -446,6 +460,7 @@ public sealed class ClusterCheckTests
                 Id = node.Id,
                 Url = $"http://{node.Id}:9101",
                 State = node.State,
+                Problem = node.IsThere ? null : node.RecoveryWait,
                 Role = node.IsThere ? node.Role : null,
                 CommitIndex = node.IsThere ? node.Commit : null,
                 AppliedIndex = node.IsThere ? node.Applied : null,
@@ -466,6 +481,7 @@ public sealed class ClusterCheckTests
         Version = node.Version,
         Disk = node.Disk,
         Health = node.Health,
+        RecoveryWait = node.RecoveryWait,
         LogWriteMs = node.LogWriteMs,
         FailingJobs = node.FailingJobs,
         OvertakenGroups = node.OvertakenGroups,
@@ -506,6 +522,8 @@ public sealed class ClusterCheckTests
         public long? LogWriteMs { get; init; }
 
         public string? Health { get; init; }
+
+        public string? RecoveryWait { get; init; }
 
         public IReadOnlyList<string>? OvertakenGroups { get; init; }
 

@@ -1,9 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
+using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Configuration;
 using Wiber.Client.Diagnostics;
 using Wiber.Client.Processes;
+using Wiber.Node.Api;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Doctor;
 
@@ -38,6 +40,33 @@ public sealed class DoctorTests : IDisposable
         Assert.Contains("is writable", MessageOf(report, "ok", "Folder", _nodes[1].Id));
         Assert.Equal("the node has never been started", MessageOf(report, "ok", "Log", _nodes[2].Id));
         Assert.Equal(before, Directory.GetFileSystemEntries(_directory));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_reason_of_a_node_that_cannot_open_its_data_is_shown_in_full(bool usesAddresses)
+    {
+        string reason = string.Join("; ", Enumerable.Repeat("acknowledged messages are at stake", 40));
+        await using IAsyncDisposable server =
+            await UnavailableServer.StartAsync([IPAddress.Loopback], _nodes[1].Port, tls: null, reason, NullLogger.Instance);
+
+        ConsoleRun run = await ConsoleRun.OfAsync(
+            ["doctor", "--timeout", "3", "--config", usesAddresses ? $"{_nodes[0].ClientUri},{_nodes[1].ClientUri}" : _config]);
+
+        Assert.Equal(ExitCode.Failed, run.ExitCode);
+        Assert.Matches($"(?m)^fail +Node .*{reason}", run.Output);
+    }
+
+    [Theory]
+    [InlineData("repairs", "ok")]
+    [InlineData("vote", "warn")]
+    public async Task The_files_that_a_rebuild_has_left_cause_a_warning_but_the_count_of_repairs_does_not(string file, string result)
+    {
+        DirectoryInfo folder = Directory.CreateDirectory(Path.Combine(_directory, "data", _nodes[0].Id, "corrupt"));
+        await File.WriteAllTextAsync(Path.Combine(folder.FullName, file), "");
+
+        Assert.NotEmpty(MessageOf((await RunAsync("--machine")).Report, result, "Folder", _nodes[0].Id));
     }
 
     [Fact]
@@ -78,15 +107,6 @@ public sealed class DoctorTests : IDisposable
         File.Delete(folder);
         Assert.Equal(ExitCode.Failed, exitCode);
         Assert.Contains("is not writable", MessageOf(report, "fail", "Folder", _nodes[0].Id));
-    }
-
-    [Fact]
-    public async Task The_files_that_a_rebuild_has_left_cause_a_warning()
-    {
-        Directory.CreateDirectory(Path.Combine(_directory, "data", "n1", Node.Storage.CorruptFolder.Name));
-        (int exitCode, JsonElement report) = await RunAsync("--machine");
-        Assert.Equal(ExitCode.Done, exitCode);
-        Assert.Contains("corrupt data", MessageOf(report, "warn", "Folder", "n1"));
     }
 
     [Fact]
