@@ -224,6 +224,7 @@ internal sealed class NodeServices : IAsyncDisposable
             RetiredPeers = new RetiredPeers(_logger),
             Digests = digests,
             Recovery = recovery,
+            RecoveryWait = () => recovery.Wait?.Reason,
             Jobs = _jobs,
             DiskDelay = _storage.Delay,
             FastestWriteMs = () => _storage.FastestWriteMs,
