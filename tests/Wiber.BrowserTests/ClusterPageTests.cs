@@ -173,7 +173,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
 
         await card.GetByText("Start", new() { Exact = true }).ClickAsync();
 
-        await card.GetByText("the node's data is corrupt").WaitForAsync();
+        await card.GetByText("its data is corrupt").WaitForAsync();
     }
 
     [BrowserFact]

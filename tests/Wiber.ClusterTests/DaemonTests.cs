@@ -169,11 +169,11 @@ public sealed class DaemonTests : IDisposable
 
         using var http = new HttpClient();
         using HttpResponseMessage answer = await http.GetAsync(new Uri(cluster.Address("n1").ClientUri, "/v1/topics/t/messages"));
-        Assert.Equal(HttpStatusCode.InternalServerError, answer.StatusCode);
-        Assert.Contains("internal_error", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, answer.StatusCode);
+        Assert.Contains("archive_unavailable", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         await TestCluster.WaitUntilAsync(
             () => Task.FromResult(cluster.Node("n1").GetState().State == NodeRunState.Down), "the node to stop");
-        Assert.Contains(cluster.LogLines("n1", "STOPS"), line => line.Contains(segment, StringComparison.Ordinal));
+        Assert.Contains(cluster.LogLines("n1", "ENDS"), line => line.Contains(segment, StringComparison.Ordinal));
     }
 
     [Theory]

@@ -41,22 +41,26 @@ internal sealed class DiskEvents(Hosts hosts, EnduranceCluster cluster, ClientFl
         File.Delete(aside);
     }
 
-    /// <summary>Flips a bit in a segment header. The node cannot reach its peers at first, so it must wait and report why.</summary>
+    /// <summary>Flips a bit in a log record. The node cannot reach its peers at first, so it must wait and report why.</summary>
     public async Task CorruptLogAsync(Member member)
     {
-        string aside = Path.Combine(member.DataDirectory, "corrupt");
+        const int FirstRecordVersion = 68;
+        string repairs = Path.Combine(member.DataDirectory, "corrupt", "repairs");
         await member.Process.KillAsync();
-        FlipBit(Directory.GetFiles(Path.Combine(member.DataDirectory, "log"), "*.log").Max(StringComparer.Ordinal)!, 24);
+        ResetRepairCount(member);
+        string segment = Directory.GetFiles(Path.Combine(member.DataDirectory, "log"), "*.log")
+            .OrderDescending(StringComparer.Ordinal)
+            .First(path => File.ReadAllBytes(path).ElementAtOrDefault(FirstRecordVersion) != 0);
+        FlipBit(segment, FirstRecordVersion);
         foreach (Member other in cluster.Members.Except([member]))
         {
             hosts.Network.CutOneWay(member.Host, other.Host);
         }
 
-        Task repair = faults.RepairAsync(member, () => Directory.Exists($"{aside}/log") ? null : $"{member.Id} has not set its log aside");
+        Task repair = faults.RepairAsync(member, () => File.Exists(repairs) ? null : $"{member.Id} has not repaired its log");
         await faults.HoldAsync(TimeSpan.Zero, Symptom.Corrupt, member);
         hosts.Network.Heal();
         await repair;
-        Directory.Delete(aside, recursive: true);
     }
 
     /// <summary>Takes a snapshot of a running follower's folder, as of a VM, and reverts to it after more acknowledgements.</summary>

@@ -1,4 +1,3 @@
-using Wiber.Node;
 using Wiber.Node.Raft;
 using Wiber.UnitTests.Raft.Harness;
 
@@ -42,7 +41,10 @@ public sealed class TruncationTests
         List<LogEntry> log = TestLog.OfTerms(1, 2);
         group.Forge(2, 1, Append(1, 2, 1, [], commit: 2));
 
-        Assert.Throws<InvariantException>(() => group.Forge(3, 1, Append(2, 1, 1, log[1..])));
+        group.Forge(3, 1, Append(2, 1, 1, log[1..]));
+
+        Assert.NotNull(group[1].Core.Conflict);
+        Assert.Equal([1ul, 1], group[1].LogTerms);
     }
 
     [Fact]
@@ -112,13 +114,15 @@ public sealed class TruncationTests
     }
 
     [Fact]
-    public void Entries_with_equal_index_and_term_that_differ_stop_the_node()
+    public void Entries_with_equal_index_and_term_that_differ_are_a_conflict()
     {
         RaftGroup group = RaftGroup.Of(3);
         group.Forge(2, 1, Append(1, 0, 0, TestLog.OfTerms(1)));
 
         LogEntry other = TestLog.Next([], new Term(1), bodyBytes: 99);
-        Assert.Throws<InvariantException>(() => group.Forge(2, 1, Append(1, 0, 0, [other])));
+        group.Forge(2, 1, Append(1, 0, 0, [other]));
+
+        Assert.NotNull(group[1].Core.Conflict);
     }
 
     private static AppendEntries Append(

@@ -117,7 +117,7 @@ public sealed class SimulationTests
 
     [Theory]
     [InlineData(Mutant.FolderSwapUnnoticed, 3, "has changed a folder that is not its own")]
-    [InlineData(Mutant.CorruptTakenForAbsent, 7, "gave up the last copy")]
+    [InlineData(Mutant.CorruptTakenForAbsent, 7, "Leader Completeness")]
     [InlineData(Mutant.CutWriteForgotten, 11, "Leader Completeness")]
     [InlineData(Mutant.VotesBeforeAskingPeers, 15, "Leader Completeness")]
     [InlineData(Mutant.RebuildIgnoresArchives, 16, "no majority has all archived messages")]

@@ -166,8 +166,8 @@ public sealed class DamageTests
     [Theory]
     [InlineData("n1", false, true)]
     [InlineData("n1", true, false)]
-    [InlineData("n1 n2 n3", false, false)]
-    public void The_only_member_reports_a_corrupt_last_write_that_it_has_committed(string members, bool isMarkCorrupt, bool isReported)
+    [InlineData("n1 n2 n3", false, true)]
+    public void A_member_reports_a_corrupt_last_write_that_it_has_synced(string members, bool isMarkCorrupt, bool isReported)
     {
         LogEntry membership = _log.AppendMembership(1, members.Split(' '));
         LogStoreOptions options = OneSegment with { NewDisk = Membership.Of(membership).Members[0].Id.Disk };
@@ -182,13 +182,13 @@ public sealed class DamageTests
         FlipLastUsedByte(FirstSegment);
         if (isMarkCorrupt)
         {
-            FlipLastUsedByte(StorageLayout.CommitMark);
+            disk.Flip(StorageLayout.CommitMark, 0, 1);
         }
 
         if (isReported)
         {
             byte[] before = disk.ReadAll(FirstSegment);
-            Assert.Contains("entry 2 was committed", Assert.Throws<StorageException>(() => LogStore.Open(disk, options)).Message);
+            Assert.Contains("entry 2 was synced", Assert.Throws<StorageException>(() => LogStore.Open(disk, options)).Message);
             Assert.Equal(before, disk.ReadAll(FirstSegment));
         }
         else
