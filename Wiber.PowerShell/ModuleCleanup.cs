@@ -1,5 +1,4 @@
 using System.Management.Automation;
-using System.Management.Automation.Runspaces;
 using Wiber.PowerShell.Cluster;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Handlers;
@@ -8,10 +7,18 @@ using Wiber.PowerShell.Pipeline;
 namespace Wiber.PowerShell;
 
 /// <summary>
-/// Leaves nothing behind when the module is removed from a session: no handler, none of its ephemeral clusters, no connection.
+/// Checks the engine when the module is imported. Removes the session's handlers, ephemeral clusters and connections with the module.
 /// </summary>
-public sealed class ModuleCleanup : IModuleAssemblyCleanup
+public sealed class ModuleCleanup : IModuleAssemblyInitializer, IModuleAssemblyCleanup
 {
+    void IModuleAssemblyInitializer.OnImport()
+    {
+        foreach (string obstacle in Enum.GetValues<EngineFeatures>().Select(EngineInternals.FindObstacle).OfType<string>())
+        {
+            FindCaller()?.WriteWarning(obstacle);
+        }
+    }
+
     /// <summary>Called by PowerShell when the module is removed.</summary>
     public void OnRemove(PSModuleInfo psModuleInfo)
     {
@@ -40,9 +47,5 @@ public sealed class ModuleCleanup : IModuleAssemblyCleanup
     }
 
     /// <summary>Returns the running Import-Module or Remove-Module, whose -WarningAction and redirections apply to a warning.</summary>
-    private static Cmdlet? FindCaller()
-    {
-        string[] path = ["ExecutionContext", "CurrentCommandProcessor", "Command"];
-        return path.Aggregate((object?)Runspace.DefaultRunspace, DownstreamCommands.Read) as Cmdlet;
-    }
+    private static Cmdlet? FindCaller() => EngineInternals.CurrentCommand as Cmdlet;
 }

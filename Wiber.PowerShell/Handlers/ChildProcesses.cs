@@ -4,12 +4,13 @@ using System.Management.Automation.Runspaces;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Wiber.Client.Processes;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>
 /// The processes that a runspace starts; create it on the runspace's thread. When a pipeline is stopped, PowerShell kills a native command
-/// but not its descendants. Linux lists all children of a thread. Elsewhere, they are known from <see cref="NativeCommands"/> and
+/// but not its descendants. Linux lists all children of a thread. Elsewhere, they are known from <see cref="EngineInternals"/> and
 /// <see cref="StartProcessProxy"/>.
 /// </summary>
 internal sealed class ChildProcesses : IDisposable
@@ -34,7 +35,7 @@ internal sealed class ChildProcesses : IDisposable
     public ChildProcesses(Runspace runspace)
     {
         (_runspace, _ofThread) = (runspace, this);
-        _watch = OperatingSystem.IsWindows() ? new Timer(_ => AddNativeCommands(), null, WatchMs, WatchMs) : null;
+        _watch = OperatingSystem.IsWindows() ? new Timer(_ => AddNativeCommands(), null, Timeout.Infinite, Timeout.Infinite) : null;
     }
 
     /// <summary>Whether the system lists the children of a thread.</summary>
@@ -48,7 +49,11 @@ internal sealed class ChildProcesses : IDisposable
     {
         _earlier = Read();
         TakeTree()?.Dispose();
+        _watch?.Change(WatchMs, WatchMs);
     }
+
+    /// <summary>Stops polling for native commands until the next attempt.</summary>
+    public void StopWatching() => _watch?.Change(Timeout.Infinite, Timeout.Infinite);
 
     public void Dispose()
     {
@@ -59,10 +64,10 @@ internal sealed class ChildProcesses : IDisposable
 
     /// <summary>Stops the process trees that the thread has started since <see cref="KeepExisting"/>. Call it on another thread.</summary>
     /// <param name="notice">The time between SIGTERM or Ctrl+Break and the kill.</param>
-    public void StopNew(Func<TimeSpan> notice) => NativeCommands.HoldAndStop(_runspace, isHeld =>
+    public void StopNew(Func<TimeSpan> notice) => EngineInternals.HoldAndStop(_runspace, () =>
     {
         // Each tick would block a pool thread while the script is held.
-        _watch?.Dispose();
+        StopWatching();
         AddNativeCommands();
         using ProcessTree tree = TakeTree() ?? new ProcessTree();
         foreach (string pid in Read().Except(_earlier))
@@ -71,12 +76,12 @@ internal sealed class ChildProcesses : IDisposable
         }
 
         bool wasRunning = tree.IsRunning;
-        if (isHeld && !OperatingSystem.IsWindows())
+        if (!OperatingSystem.IsWindows())
         {
             tree.Terminate();
             tree.WaitForExit(notice);
         }
-        else if (isHeld && tree.TryBreak())
+        else if (tree.TryBreak())
         {
             tree.WaitForExit(notice);
         }
@@ -85,7 +90,7 @@ internal sealed class ChildProcesses : IDisposable
         return wasRunning;
     });
 
-    private void AddNativeCommands() => Array.ForEach(NativeCommands.Of(_runspace), Add);
+    private void AddNativeCommands() => Array.ForEach(EngineInternals.FindPrograms(_runspace), Add);
 
     private void Add(Process process)
     {

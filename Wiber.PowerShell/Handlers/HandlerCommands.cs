@@ -1,8 +1,8 @@
 using System.Management.Automation;
-using System.Management.Automation.Runspaces;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
+using Wiber.Client.Services;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -16,12 +16,12 @@ namespace Wiber.PowerShell.Handlers;
 /// <remarks>
 /// The script block runs once for each message, which is available as $_. It runs in a separate runspace, with this module imported and in
 /// the current directory. Use $using:name to access variables of the session, and $PSScriptRoot for the folder of the script that
-/// defines the block. Get-WiberHandler shows its recent output and warnings. Every message starts with the same location and preference
-/// variables.
+/// defines the block. Get-WiberHandler shows its recent output and warnings. Every message starts with the same location, culture
+/// and preference variables, and without $LASTEXITCODE or $Error. -Verbose and -Debug enable those streams in the script block.
 ///
-/// A message succeeds if the script block completes without an error, or runs exit 0. It fails after an error, exit with another
-/// code, a non-zero exit code from a native command or from a script that is called last, or -TimeLimit. To accept a script's
-/// exit code, check $LASTEXITCODE or $? after the call. A failed message is retried after a backoff, which blocks its partition.
+/// A message succeeds if the script block completes, or runs exit 0. It fails after an error, exit with another code, -TimeLimit, or a
+/// nonzero exit code from any program or script that it calls. To accept a script's exit code, read $LASTEXITCODE, test $? in the next
+/// statement, or use ||. A failed message is retried after a backoff, which blocks its partition.
 /// With -Attempts, a message that fails that many times is moved to the dead-letter topic. See Get-WiberDeadLetter.
 ///
 /// With -Group, each partition is assigned to one handler. With -Queue, any number of handlers share the messages, even of one
@@ -29,7 +29,7 @@ namespace Wiber.PowerShell.Handlers;
 /// of the attempt. In a queue, call $_.Postpone('5m') and return to run the job again later without using an attempt. See Get-WiberJob.
 ///
 /// A handler processes one message at a time, unless you specify -Parallel. It survives node failures, and runs until you call
-/// Unregister-WiberHandler, remove or reload the module, or end the session.
+/// Unregister-WiberHandler, remove or reload the module, or end the session. In a worker script, add -Wait to the last handler.
 /// </remarks>
 /// <example>
 /// <code>Register-WiberHandler orders { $_.Payload | Add-Content orders.txt } -Group billing</code>
@@ -51,6 +51,8 @@ namespace Wiber.PowerShell.Handlers;
 [OutputType(typeof(WiberHandler))]
 public sealed class RegisterWiberHandlerCommand : ClusterCommand
 {
+    private ForegroundWorker? _foreground;
+
     /// <summary>Specifies the topic to consume.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(TopicCompleter))]
@@ -134,8 +136,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public object SessionTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Specifies how long running script blocks may continue after Unregister-WiberHandler or the end of the session, up to 7d. They
-    /// are then stopped, and their messages are redelivered.
+    /// Specifies how long running script blocks may continue after Unregister-WiberHandler, SIGTERM or the end of the session, up to
+    /// 7d. They are then stopped, and their messages are redelivered.
     /// </summary>
     [Parameter]
     [DurationTransformation]
@@ -161,8 +163,34 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [Parameter]
     public SwitchParameter AsJson { get; set; }
 
-    internal override void ProcessInput() => Guard(Topic, () =>
+    /// <summary>
+    /// Specifies a script block that runs once in each runspace, to import modules, define functions and variables, or log in. If it
+    /// fails, the handler is not registered.
+    /// </summary>
+    [Parameter]
+    [ValidateNotNull]
+    public ScriptBlock? InitializationScript { get; set; }
+
+    /// <summary>
+    /// Runs all handlers of the session in the foreground, and logs their output and failures to standard error. Ctrl+C, SIGTERM or a
+    /// handler that cannot continue stops them all, within their -ShutdownGrace.
+    /// </summary>
+    [Parameter]
+    public SwitchParameter Wait { get; set; }
+
+    internal override void ProcessInput() => Guard(Topic, Register, isEnd: Wait);
+
+    internal override void End() => _foreground?.Run(StopToken);
+
+    internal override void DisposeConnections()
     {
+        Interlocked.Exchange(ref _foreground, null)?.Dispose();
+        base.DisposeConnections();
+    }
+
+    private void Register()
+    {
+        EngineInternals.Require(EngineFeatures.Handlers);
         if (Queue is not null)
         {
             ConsumerRules.RequireQueueStart((FetchStart)From);
@@ -175,15 +203,20 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
             return;
         }
 
-        if (ScriptSwitches.ReadOwn(this, ScriptSwitches.WhatIf) is null
-            && new ScriptSwitches(ScriptBlock.Ast, ScriptSwitches.WhatIf, this).FindCommands().FirstOrDefault() is { } command)
+        if (CallerPreferences.FindWhatIf(this) is { } caller)
         {
-            throw CommandException.InvalidArgument(
-                $"the script block calls {command} with -WhatIf, but the handler would commit its messages; for a dry run, pipe "
-                + "Receive-WiberMessage -WhatIf into ForEach-Object",
-                "To register the handler anyway, add -WhatIf:$false to Register-WiberHandler.");
+            WriteWarning($"No handler is registered, because {caller} has -WhatIf. To register it anyway, add -WhatIf:$false.");
+            return;
         }
 
+        bool allowsWhatIf = ScriptSwitches.ReadOwn(this, ScriptSwitches.WhatIf) is false;
+        if (!allowsWhatIf && new ScriptSwitches(ScriptBlock.Ast, ScriptSwitches.WhatIf, this).FindCommands().FirstOrDefault() is { } name)
+        {
+            throw HandlerScript.DryRunError(name);
+        }
+
+        // A service waits for the handlers itself, after its script has ended.
+        _foreground ??= Wait && !ServiceLink.IsOpen ? new ForegroundWorker() : null;
         var failures = new HandlerFailures();
         var idle = new PendingWarning(ConsumerRules.NoPartitionsWarning(Group, Topic));
         var options = new GroupConsumerOptions
@@ -210,38 +243,39 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
                 DeadLetterTopic = DeadLetterTopic,
             },
         };
-        var source = new HandlerSource(ScriptBlock, SessionState.PSVariable);
-        foreach (string name in source.Undefined)
+        var source = new HandlerSource(ScriptBlock, InitializationScript, SessionState);
+        foreach (string warning in source.Warnings)
         {
-            WriteWarning($"$using:{name} is null in the handler, because this session has no variable ${name}.");
+            WriteWarning(warning);
         }
 
-        PSDriveInfo[] drives = [.. SessionState.Drive.GetAllForProvider("FileSystem")];
-        HandlerScript script = HandlerScript.Open(source, CurrentFolder, drives, Token);
+        var script = new HandlerScript(source, new RunspaceTemplate(this), allowsWhatIf);
         WiberClient client = connection.Reopen();
         HandlerRun run;
         try
         {
-            for (int slot = 0; slot < Parallel && !Stopping; slot++)
+            for (int slot = 0; slot < Parallel; slot++)
             {
-                script.AddRunspace();
+                Await(script.AddRunspaceAsync);
             }
 
             var settings = new HandlerSettings(Parallel, AsJson, (TimeSpan)ShutdownGrace);
             GroupConsumer consumer = Await(token => GroupConsumer.JoinAsync(client, Queue ?? Group, options, token));
-            run = HandlerList.Add(id => new HandlerRun(id, Topic, Target, client, consumer, script, failures, settings) { Idle = idle });
+            run = HandlerList.Add(
+                id => new HandlerRun(id, Topic, Target, client, consumer, script, failures, settings) { Idle = idle },
+                hasConsole: Host.Name == "ConsoleHost");
         }
         catch
         {
             client.Dispose();
-            script.Dispose();
+            script.CloseAsync().GetAwaiter().GetResult();
             throw;
         }
 
         // The handler goes on, whatever the pipeline does with this.
         run.Idle.WriteOnce(this);
         WriteObject(Await(run.DescribeAsync));
-    });
+    }
 }
 
 /// <summary>Gets the handlers of the current session, with their throughput, failures, lag and recent output.</summary>
@@ -352,76 +386,4 @@ public sealed class UnregisterWiberHandlerCommand : WiberCommand
 
     /// <summary>Stops them together, so that none starts new messages during the grace of another.</summary>
     internal override void End() => Await(token => Task.WhenAll(_chosen.Select(run => HandlerList.RemoveAsync(run, token))));
-}
-
-/// <summary>The handlers of all sessions of this process. They end with their session, or with the process.</summary>
-internal static class HandlerList
-{
-    private static readonly object Sync = new();
-    private static readonly List<(Guid Session, HandlerRun Run)> Runs = [];
-    private static int _lastId;
-
-    /// <summary>Begins a handler of this session.</summary>
-    public static HandlerRun Add(Func<int, HandlerRun> begin)
-    {
-        HandlerRun run;
-        lock (Sync)
-        {
-            if (_lastId == 0)
-            {
-                AppDomain.CurrentDomain.ProcessExit += (_, _) => RemoveAll(session: null);
-            }
-
-            run = begin(++_lastId);
-            Runs.Add((Session.Id, run));
-        }
-
-        if (Runspace.DefaultRunspace is { } session)
-        {
-            session.StateChanged += (_, change) =>
-            {
-                if (change.RunspaceStateInfo.State is RunspaceState.Closing or RunspaceState.Closed or RunspaceState.Broken)
-                {
-                    RemoveAll(session.InstanceId);
-                }
-            };
-        }
-
-        return run;
-    }
-
-    public static IReadOnlyList<HandlerRun> Find(Guid session)
-    {
-        lock (Sync)
-        {
-            return [.. Runs.Where(each => each.Session == session).Select(each => each.Run)];
-        }
-    }
-
-    /// <summary>Ends a handler, unless somebody else does already.</summary>
-    public static Task RemoveAsync(HandlerRun run, CancellationToken endGrace)
-    {
-        lock (Sync)
-        {
-            if (Runs.RemoveAll(each => each.Run == run) == 0)
-            {
-                return Task.CompletedTask;
-            }
-        }
-
-        return run.StopAsync(endGrace);
-    }
-
-    /// <summary>Ends those of a session.</summary>
-    /// <param name="session">The session; null for all.</param>
-    public static void RemoveAll(Guid? session)
-    {
-        HandlerRun[] runs;
-        lock (Sync)
-        {
-            runs = [.. Runs.Where(each => session is null || each.Session == session).Select(each => each.Run)];
-        }
-
-        Task.WhenAll(runs.Select(run => RemoveAsync(run, CancellationToken.None))).GetAwaiter().GetResult();
-    }
 }

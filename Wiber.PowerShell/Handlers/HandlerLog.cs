@@ -10,10 +10,10 @@ public sealed class WiberHandlerLogEntry
     /// <summary>When the script block wrote it.</summary>
     public DateTimeOffset Time { get; internal init; }
 
-    /// <summary>The partition of the message that was being processed.</summary>
+    /// <summary>The partition of the message that was being processed, or -1 in the initialization script.</summary>
     public int Partition { get; internal init; }
 
-    /// <summary>The offset of the message that was being processed.</summary>
+    /// <summary>The offset of the message that was being processed, or -1 in the initialization script.</summary>
     public long Offset { get; internal init; }
 
     /// <summary>The text, truncated to 1,000 characters.</summary>
@@ -32,7 +32,7 @@ internal sealed class HandlerLog
     private readonly Queue<WiberHandlerLogEntry> _entries = new();
 
     /// <summary>Adds a value that the script block wrote while it processed a message. Null is skipped.</summary>
-    public void Add(WiberMessage message, object? value)
+    public void Add(WiberMessage? message, object? value)
     {
         if (value is null)
         {
@@ -42,8 +42,8 @@ internal sealed class HandlerLog
         var entry = new WiberHandlerLogEntry
         {
             Time = DateTimeOffset.Now,
-            Partition = message.Partition,
-            Offset = message.Offset,
+            Partition = message?.Partition ?? -1,
+            Offset = message?.Offset ?? -1,
             Text = Truncate(Describe(PSObject.AsPSObject(value))),
         };
         WorkerSession.Log(entry.Text);

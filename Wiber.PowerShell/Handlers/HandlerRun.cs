@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Processes;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Messages;
 
 namespace Wiber.PowerShell.Handlers;
@@ -27,11 +28,13 @@ internal sealed class HandlerRun
     private readonly HandlerFailures _failures;
     private readonly HandlerSettings _settings;
     private readonly Task _handling;
+    private volatile CommandException? _fatal;
+    private volatile bool _isInterrupted;
 
     /// <summary>Begins to handle messages.</summary>
     /// <param name="id">Its number.</param>
     /// <param name="topic">The topic.</param>
-    /// <param name="cluster">The cluster, which the script block means too where it names none.</param>
+    /// <param name="cluster">The cluster.</param>
     /// <param name="client">Its client; it is this one's now, as the others.</param>
     /// <param name="consumer">The member.</param>
     /// <param name="script">What to run.</param>
@@ -108,6 +111,14 @@ internal sealed class HandlerRun
         };
     }
 
+    /// <summary>Starts no more messages, and stops counting failures, because the block's programs may have received the signal.</summary>
+    public void Interrupt()
+    {
+        _isInterrupted = true;
+        _ = _ending.CancelAsync();
+        WorkerSession.Log($"wiber: stopping the handler of {Topic} after its running messages");
+    }
+
     /// <summary>
     /// Lets the script block finish within the shutdown grace, and commits the finished messages. Call it once.
     /// </summary>
@@ -122,8 +133,7 @@ internal sealed class HandlerRun
         _client.Dispose();
         if (_handling.IsCompleted)
         {
-            _script.Dispose();
-            _ending.Dispose();
+            await _script.CloseAsync().ConfigureAwait(false);
             _stopping.Dispose();
         }
     }
@@ -138,13 +148,30 @@ internal sealed class HandlerRun
         {
             // What was not done comes again, to whoever is in the group then.
         }
+
+        if (_fatal is { } error)
+        {
+            // Leaving releases the messages to other workers.
+            await _consumer.CloseAsync(ClosePatience).ConfigureAwait(false);
+            throw error;
+        }
     }
 
     private async Task RunScriptAsync(Message message, CancellationToken cancellationToken)
     {
         object? payload = PayloadReader.Read(message, _settings.AsJson);
         var given = new WiberGroupMessage(message, payload, _cluster.ToString(), _consumer.Group, _consumer.Member, commit: null);
-        await _script.RunAsync(given, _cluster, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await _script.RunAsync(given, _ending.Token, cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception error) when (error is CommandException || (error is MessageFailedException && _isInterrupted))
+        {
+            _fatal ??= error as CommandException;
+            await _ending.CancelAsync().ConfigureAwait(false);
+            throw new AttemptInterruptedException();
+        }
+
         if (message.Job?.Postponement is null)
         {
             _rate.Count();

@@ -1,37 +1,65 @@
 using System.Management.Automation;
 using System.Management.Automation.Language;
-using Wiber.PowerShell.Parameters;
+using Wiber.PowerShell.Messages;
 
 namespace Wiber.PowerShell.Handlers;
 
-/// <summary>A handler's script block, rewritten to run in another runspace, and the session variables that it captures.</summary>
+/// <summary>A handler's script blocks, rewritten to run in another runspace, and the session variables that they capture.</summary>
 internal sealed class HandlerSource
 {
     private readonly PSVariableIntrinsics _session;
     private readonly Dictionary<string, object?> _variables = new(StringComparer.OrdinalIgnoreCase);
     private readonly SortedSet<string> _undefined = new(StringComparer.OrdinalIgnoreCase);
+    private readonly PassedBlocks _passed;
 
-    /// <param name="block">The script block. It is parsed again, because it is bound to the session's runspace.</param>
-    /// <param name="session">The variables of the registering session.</param>
-    public HandlerSource(ScriptBlock block, PSVariableIntrinsics session)
+    /// <exception cref="Errors.CommandException">A <c>$using:</c> value cannot be used in another runspace.</exception>
+    public HandlerSource(ScriptBlock block, ScriptBlock? initialization, SessionState session)
     {
-        _session = session;
-
-        // Errors then have the line numbers of the block's file.
-        string padding = new('\n', Math.Max(0, ((block.Ast as FunctionDefinitionAst)?.Body ?? block.Ast).Extent.StartLineNumber - 1));
-        Block = Parser.ParseInput(padding + CaptureUsing(AssignMessage(block.ToString())), block.File, out _, out _).GetScriptBlock();
+        _session = session.PSVariable;
+        _passed = new PassedBlocks(session.Module, CaptureForBlock);
+        Block = Parse(block, text => CaptureUsing(AssignMessage(text)));
+        Initialization = Parse(initialization ?? ScriptBlock.Create(""), CaptureUsing);
     }
 
-    /// <summary>The rewritten block. Its caller must define <c>$wiberMessage</c>.</summary>
+    /// <summary>The rewritten block. Call <see cref="SetMessage"/> before it runs.</summary>
     public ScriptBlock Block { get; }
+
+    public ScriptBlock Initialization { get; }
 
     public UsingValues Using { get; } = [];
 
     /// <summary>The variables to define in the block's runspace.</summary>
     public IReadOnlyDictionary<string, object?> Variables => _variables;
 
-    /// <summary>The <c>$using:</c> variables that the session does not have.</summary>
-    public IReadOnlyCollection<string> Undefined => _undefined;
+    /// <summary>The warnings about <c>$using:</c> variables.</summary>
+    public IEnumerable<string> Warnings =>
+    [
+        .. _undefined.Select(name => $"$using:{name} is null in the handler, because this session has no variable ${name}."),
+        .. _passed.BoundClasses.Select(name => $"The methods of class {name} run in this session, where concurrent calls share their "
+            + "variables. Add [NoRunspaceAffinity()] to the class, or create the object in -InitializationScript."),
+    ];
+
+    /// <summary>Parses a block again, because it is bound to the session's runspace.</summary>
+    public static ScriptBlock Parse(ScriptBlock block, Func<string, string> rewrite)
+    {
+        // Errors then have the line numbers of the block's file.
+        string padding = new('\n', Math.Max(0, ((block.Ast as FunctionDefinitionAst)?.Body ?? block.Ast).Extent.StartLineNumber - 1));
+        string text = block.ToString();
+        if (block.IsFilter && Parser.ParseInput(text, out _, out _) is { EndBlock.Unnamed: true } filter)
+        {
+            text = text.Insert(filter.ParamBlock?.Extent.EndOffset ?? 0, " process {") + "\n}";
+        }
+
+        return Parser.ParseInput(padding + rewrite(text), block.File, out _, out _).GetScriptBlock();
+    }
+
+    /// <summary>Defines the variables from which the block takes its message. Default values of parameters inherit <c>$_</c>.</summary>
+    public static void SetMessage(PSVariableIntrinsics globals, WiberMessage message)
+    {
+        globals.Set("_", message);
+        globals.Set("wiberMessage", message);
+        globals.Set("wiberInput", new object[] { message }.GetEnumerator());
+    }
 
     /// <summary>
     /// An inherited <c>$_</c> is null in a <c>process</c> block, and after a <c>switch</c> or <c>catch</c>, which restore only the
@@ -40,17 +68,13 @@ internal sealed class HandlerSource
     private static string AssignMessage(string text)
     {
         ScriptBlockAst ast = Parser.ParseInput(text, out _, out _);
-        bool readsInput = ast.Find(IsInput, searchNestedScriptBlocks: false) is not null;
-        string assignments = "$_ = $wiberMessage; " + (readsInput ? "$input = @($_).GetEnumerator(); " : "");
+        const string Assignments = "$_ = $wiberMessage; $input = $wiberInput; ";
         return ((NamedBlockAst?[])[ast.BeginBlock, ast.ProcessBlock, ast.EndBlock])
             .Select(named => named?.Statements.FirstOrDefault()?.Extent.StartOffset)
             .OfType<int>()
             .OrderDescending()
-            .Aggregate(text, (result, start) => result.Insert(start, assignments));
+            .Aggregate(text, (result, start) => result.Insert(start, Assignments));
     }
-
-    private static bool IsInput(Ast ast) =>
-        ast is VariableExpressionAst variable && variable.VariablePath.UserPath.Equals("input", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Whether an expression is in an inner script block, which a command may run in yet another runspace.</summary>
     private static bool IsNested(Ast ast) =>
@@ -91,7 +115,7 @@ internal sealed class HandlerSource
         {
             VariableExpressionAst variable = UsingExpressionAst.ExtractUsingVariable(expression);
             VariablePath path = variable.VariablePath;
-            object? value = _session.GetValue(path.UserPath);
+            object? value = Read(path);
             bool mayRunElsewhere = IsNested(expression) && (!hasModule || IsInRemoting(expression));
             if (mayRunElsewhere)
             {
@@ -111,19 +135,28 @@ internal sealed class HandlerSource
             {
                 _undefined.Add(path.UserPath);
             }
-
-            CaptureForBlock(value);
         }
 
         return text;
     }
 
-    private void CaptureForBlock(object? value)
+    private object? Read(VariablePath path) => _passed.Unbind(_session.GetValue(path.UserPath), path.UserPath);
+
+    /// <summary>A block that is passed by <c>$using:</c> leaves the session, so the session variables that it names go with it.</summary>
+    private void CaptureForBlock(Ast block)
     {
-        // As in ForEach-Object -Parallel $using:work.
-        foreach (UsingExpressionAst inner in Argument.Base(value) is ScriptBlock block ? FindUsing(block.Ast) : [])
+        foreach (UsingExpressionAst inner in FindUsing(block))
         {
-            CaptureUnderOwnName(UsingExpressionAst.ExtractUsingVariable(inner).VariablePath);
+            Using.Capture(inner, Read(UsingExpressionAst.ExtractUsingVariable(inner).VariablePath));
+        }
+
+        VariableExpressionAst[] uses =
+            [.. block.FindAll(ast => ast is VariableExpressionAst, searchNestedScriptBlocks: true).Cast<VariableExpressionAst>()];
+        IEnumerable<string> own = uses.Where(use => (use.Parent as ParameterAst)?.Name == use).Select(use => use.VariablePath.UserPath)
+            .Concat(["_", "PSItem", "args", "input", "this", "Matches", "PSBoundParameters", "PSCmdlet"]);
+        foreach (VariableExpressionAst use in uses.ExceptBy(own, each => each.VariablePath.UserPath, StringComparer.OrdinalIgnoreCase))
+        {
+            CaptureUnderOwnName(use.VariablePath);
         }
     }
 
@@ -132,7 +165,7 @@ internal sealed class HandlerSource
     {
         if (path.IsVariable && _session.Get(path.UserPath) is { } variable)
         {
-            _variables[variable.Name] = variable.Value;
+            _variables[variable.Name] = Read(path);
         }
     }
 }

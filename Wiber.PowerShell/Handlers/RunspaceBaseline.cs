@@ -1,11 +1,13 @@
 using System.Collections;
+using System.Globalization;
 using System.Management.Automation;
+using Wiber.PowerShell.Connection;
 
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>
-/// The location and preferences with which every attempt in a runspace starts. Other global variables remain, because handlers use
-/// them as caches.
+/// The location, culture, cluster and preferences with which every attempt in a runspace starts. Other global variables remain,
+/// because handlers use them as caches.
 /// </summary>
 internal sealed class RunspaceBaseline
 {
@@ -19,6 +21,9 @@ internal sealed class RunspaceBaseline
         "PSSessionConfigurationName", "PSSessionOption", "VerbosePreference", "WarningPreference", "WhatIfPreference",
     ];
 
+    private readonly (CultureInfo, CultureInfo) _cultures = (CultureInfo.CurrentCulture, CultureInfo.CurrentUICulture);
+    private readonly ClusterTarget? _cluster = Session.Current;
+    private readonly IList _errors;
     private readonly PathIntrinsics _paths;
     private readonly string _location;
     private readonly List<(PSVariable Variable, object? Value)> _preferences = [];
@@ -28,6 +33,7 @@ internal sealed class RunspaceBaseline
     /// <summary>Records the current state. The current scope must be the global one.</summary>
     public RunspaceBaseline(SessionState session)
     {
+        _errors = (IList)session.PSVariable.GetValue("Error");
         _paths = session.Path;
         _location = _paths.CurrentLocation.Path;
         foreach (string name in PreferenceNames)
@@ -41,7 +47,7 @@ internal sealed class RunspaceBaseline
             _preferences.Add((variable, variable.Value));
         }
 
-        _defaults = (Hashtable)session.PSVariable.GetValue(DefaultsName);
+        _defaults = session.PSVariable.GetValue(DefaultsName) as Hashtable ?? [];
         _defaultEntries = [.. _defaults.Cast<DictionaryEntry>()];
     }
 
@@ -49,6 +55,9 @@ internal sealed class RunspaceBaseline
     /// <exception cref="ItemNotFoundException">The location no longer exists.</exception>
     public void Restore()
     {
+        (CultureInfo.CurrentCulture, CultureInfo.CurrentUICulture) = _cultures;
+        Session.Current = _cluster;
+        _errors.Clear();
         foreach ((PSVariable variable, object? value) in _preferences)
         {
             if (!ReferenceEquals(variable.Value, value))

@@ -1,99 +1,104 @@
 using System.Management.Automation;
-using System.Management.Automation.Language;
-using System.Management.Automation.Runspaces;
 using Wiber.Client.Processes;
 using Wiber.Client.Text;
-using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Messages;
+using Shell = System.Management.Automation.PowerShell;
 
 namespace Wiber.PowerShell.Handlers;
 
-/// <summary>
-/// One run of a handler's script block. PowerShell returns normally from a pipeline that was stopped or left with <c>exit 1</c>, so the
-/// block is invoked from within the pipeline, where each way to end is visible. The attempt has failed unless success was observed.
-/// </summary>
-internal sealed class ScriptAttempt(
-    BlockInvoker block,
-    WiberMessage message,
-    ClusterTarget cluster,
-    HandlerLog output,
-    CancellationToken cancellationToken)
+/// <summary>One run of a handler's script block, or of its initialization script. It has failed unless success was observed.</summary>
+/// <param name="message">The message, or null for the initialization script.</param>
+/// <param name="cancellationToken">Canceled before <see cref="Stop"/> is called.</param>
+internal sealed class ScriptAttempt(WiberMessage? message, CancellationToken cancellationToken)
 {
     private const string Stopped = "the script block was stopped before it finished";
-    private const string LastExitCode = "LASTEXITCODE";
-    private const string ExitLocation = "Wiber.Location";
 
-    // PowerShell catches the exit of a called script itself, and leaves no trace that tells it from a native error that the block caught.
-    [ThreadStatic]
-    private static ExitException? _lastExit;
+    /// <summary>How many frames to keep at each end of a call stack.</summary>
+    private const int EndFrames = 4;
 
-    private readonly TaskCompletionSource<string?> _outcome = new();
-    private string? _failure = Stopped;
+    private readonly object _gate = new();
     private string? _location;
     private LastText? _standardError;
-    private (System.Management.Automation.PowerShell Shell, ChildProcesses Children)? _running;
+    private (Shell Shell, ChildProcesses Children)? _running;
     private Task? _stopping;
 
-    static ScriptAttempt() => AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
-    {
-        if (thrown.Exception is ExitException exit && LastReceived.IsInHandler)
-        {
-            // The exception has no script position, and the call stack is shorter each time it is rethrown.
-            exit.Data[ExitLocation] ??= Runspace.DefaultRunspace.Debugger?.GetCallStack().FirstOrDefault()?.ToString();
-            _lastExit = exit;
-        }
-    };
+    public WiberMessage? Message => message;
 
-    public WiberMessage Message => message;
-
-    /// <summary>The script and line of the error, and the end of its programs' standard error.</summary>
+    /// <summary>The call stack of the error, and the end of its programs' standard error.</summary>
     public string Detail => $"{_location}\n{_standardError}".Trim();
 
-    /// <summary>Completes with null if the attempt succeeded, otherwise with the reason.</summary>
-    public Task<string?> Outcome => _outcome.Task;
+    /// <summary>A command that skipped its work because of -WhatIf, or null.</summary>
+    public string? SkippedCommand { get; set; }
 
-    /// <summary>Runs the block on the pipeline's thread. Blocking pool threads would delay heartbeats.</summary>
-    /// <returns>Whether it succeeded.</returns>
-    public bool Invoke(System.Management.Automation.PowerShell shell, EngineIntrinsics engine, ChildProcesses children)
+    /// <summary>Completes with null if the attempt succeeded, otherwise with the reason. Continuations run inline.</summary>
+    public TaskCompletionSource<string?> Outcome { get; } = new();
+
+    /// <summary>Runs the command on the calling thread.</summary>
+    /// <returns>Null if the pipeline completed, otherwise the reason.</returns>
+    public string? Invoke(Shell shell, IList<PSObject> output, ChildProcesses children)
     {
-        Session.Current = cluster;
         children.KeepExisting();
-        lock (_outcome)
-        {
-            _running = (shell, children);
-        }
 
-        string? failure;
+        // PowerShell ignores a stop before the start, so the attempt becomes stoppable only then.
+        shell.InvocationStateChanged += (_, change) =>
+        {
+            if (change.InvocationStateInfo.State == PSInvocationState.Running)
+            {
+                lock (_gate)
+                {
+                    _running = (shell, children);
+                }
+
+                _ = cancellationToken.IsCancellationRequested ? Stop() : null;
+            }
+        };
         try
         {
-            failure = cancellationToken.IsCancellationRequested ? Stopped : InvokeBlock(engine.SessionState.PSVariable);
+            if (!cancellationToken.IsCancellationRequested)
+            {
+                shell.Invoke(null, output);
+            }
+
+            // A command that was interrupted can return as if it had finished.
+            return shell.InvocationStateInfo.State == PSInvocationState.Completed && !cancellationToken.IsCancellationRequested
+                ? null
+                : Stopped;
+        }
+        catch (RuntimeException error)
+        {
+            return error is PipelineStoppedException ? Stopped : Describe($"{error.ErrorRecord}", error.ErrorRecord.ScriptStackTrace);
         }
         finally
         {
-            lock (_outcome)
+            lock (_gate)
             {
                 _running = null;
             }
 
             _stopping?.Wait(CancellationToken.None);
+            children.StopWatching();
         }
+    }
 
-        // A command that was interrupted can return as if it had finished.
-        _failure = cancellationToken.IsCancellationRequested ? Stopped : failure;
-        return _failure is null;
+    /// <summary>Records where the attempt failed, and returns the reason.</summary>
+    public string Describe(string reason, string? stackTrace)
+    {
+        string[] frames = stackTrace?.Split('\n', StringSplitOptions.TrimEntries) ?? [];
+        _location = string.Join('\n', frames.Length > 2 * EndFrames ? [.. frames[..EndFrames], "...", .. frames[^EndFrames..]] : frames);
+        return reason;
     }
 
     /// <summary>Stops a canceled attempt's programs and then its pipeline, on a new thread, because programs take time to exit.</summary>
     public Task Stop()
     {
-        lock (_outcome)
+        lock (_gate)
         {
-            return _stopping = _running is not var (shell, children) ? Task.CompletedTask : Task.Factory.StartNew(
+            return _running is not var (shell, children) ? Task.CompletedTask : _stopping ??= Task.Factory.StartNew(
                 () =>
                 {
                     try
                     {
-                        children.StopNew(() => message.Stored.Job?.StopNotice ?? ProcessTree.Notice);
+                        children.StopNew(() => message?.Stored.Job?.StopNotice ?? ProcessTree.Notice);
                     }
                     finally
                     {
@@ -113,82 +118,5 @@ internal sealed class ScriptAttempt(
         {
             (_standardError ??= new LastText()).Add($"{line.Exception.Message}\n");
         }
-    }
-
-    /// <summary>Reports the outcome, unless that has happened. Its continuations run on the calling thread.</summary>
-    /// <param name="error">The exception that ended the pipeline, or null.</param>
-    public void End(Exception? error) => _ = error switch
-    {
-        null or PipelineStoppedException => _outcome.TrySetResult(_failure),
-        RuntimeException failure => _outcome.TrySetResult(Describe(failure)),
-        _ => _outcome.TrySetException(error),
-    };
-
-    private string Describe(RuntimeException error)
-    {
-        _location = error.ErrorRecord?.ScriptStackTrace?.Split('\n')[0].Trim();
-        return error.ErrorRecord is { } record ? $"{record}" : error.Message;
-    }
-
-    private string? DescribeExit(ExitException exit)
-    {
-        _location = exit.Data[ExitLocation] as string;
-        return exit.Argument is 0 ? null : $"exit code {exit.Argument}";
-    }
-
-    private static bool IsExitStatus(Ast ast) => ast is VariableExpressionAst { VariablePath.UserPath: var name }
-        && (name == "?" || name.EndsWith(LastExitCode, StringComparison.OrdinalIgnoreCase));
-
-    private static bool MayCallScript(Ast ast) =>
-        ast is CommandAst { CommandElements: [not ScriptBlockExpressionAst, ..] } command
-        && (command.GetCommandName() is not { } name
-            || name.EndsWith(".ps1", StringComparison.OrdinalIgnoreCase)
-            || name.AsSpan().ContainsAny('/', '\\'));
-
-    /// <summary>Whether the last statement reads the exit status after its last call of a script.</summary>
-    private bool ChecksLastStatus()
-    {
-        if (block.Ast is not ScriptBlockAst { EndBlock.Statements: [.., var last] })
-        {
-            return false;
-        }
-
-        int callsEnd = last.FindAll(MayCallScript, searchNestedScriptBlocks: true)
-            .Select(call => call.Extent.EndOffset).DefaultIfEmpty().Max();
-        return last.FindAll(IsExitStatus, searchNestedScriptBlocks: true).Any(read => read.Extent.StartOffset >= callsEnd);
-    }
-
-    private string? InvokeBlock(PSVariableIntrinsics variables)
-    {
-        bool lastSucceeded;
-        _lastExit = null;
-        try
-        {
-            lastSucceeded = block.Invoke(message, variables, value => output.Add(message, value));
-        }
-        catch (ExitException exit)
-        {
-            return DescribeExit(exit);
-        }
-        catch (LoopFlowException)
-        {
-            // Outside a loop, break and continue end a script successfully.
-            return null;
-        }
-        catch (PipelineStoppedException)
-        {
-            return Stopped;
-        }
-        catch (RuntimeException error)
-        {
-            return Describe(error);
-        }
-
-        // As with pwsh -Command, a script that is called last decides the outcome, unless the block checks its status afterwards.
-        bool endsWithFailedScript = _lastExit is not null
-            && !lastSucceeded
-            && Equals(variables.GetValue($"global:{LastExitCode}"), _lastExit.Argument)
-            && !ChecksLastStatus();
-        return endsWithFailedScript ? DescribeExit(_lastExit!) : null;
     }
 }

@@ -43,7 +43,7 @@ public sealed class WiberHandler
     public IReadOnlyList<WiberHandlerLogEntry> Warnings { get; internal init; } = [];
 
     /// <summary>
-    /// The last 100 objects that the script block wrote, oldest first: its output, Write-Host, and errors that it allowed.
+    /// The last 100 objects that the script block wrote, oldest first: all streams except warnings and progress.
     /// </summary>
     public IReadOnlyList<WiberHandlerLogEntry> Output { get; internal init; } = [];
 

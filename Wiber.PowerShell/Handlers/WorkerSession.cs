@@ -39,10 +39,10 @@ public static class WorkerSession
         return ended < runs.Count ? 1 : 0;
     }
 
-    /// <summary>Writes to the log of the service, because Get-WiberHandler cannot reach its session. Does nothing elsewhere.</summary>
+    /// <summary>Logs a line in a service or a foreground worker, because Get-WiberHandler cannot reach their sessions.</summary>
     internal static void Log(string line)
     {
-        if (ServiceLink.IsOpen)
+        if (ServiceLink.IsOpen || ForegroundWorker.IsLogging)
         {
             Console.Error.WriteLine(line);
         }

@@ -1,6 +1,5 @@
 using System.Management.Automation;
 using System.Management.Automation.Language;
-using System.Reflection;
 using Wiber.Client.Api;
 using Wiber.PowerShell.Pipeline;
 
@@ -9,14 +8,11 @@ namespace Wiber.PowerShell.Messages;
 /// <summary>Recognizes a pipeline that takes a message without processing it, so that the consumer does not commit it.</summary>
 internal sealed class CommitGuard
 {
-    /// <summary>The user's last response to a command's confirmation prompt. Null on an engine with other internals.</summary>
-    private static readonly FieldInfo? Response = typeof(PSCmdlet).Assembly.GetType("System.Management.Automation.MshCommandRuntime")
-        ?.GetField("lastShouldProcessContinueStatus", BindingFlags.Instance | BindingFlags.NonPublic);
-
     private readonly PSCmdlet _consumer;
     private readonly PSCmdlet[] _downstream;
     private readonly Ast? _loop;
     private readonly Ast[] _scripts;
+    private readonly List<ScriptSwitches> _blocks;
     private readonly List<PSCmdlet> _prompting;
     private readonly int _skipsAtStart;
     private readonly bool _ignoresWhatIf;
@@ -29,18 +25,18 @@ internal sealed class CommitGuard
         _consumer = consumer;
         _ignoresWhatIf = ScriptSwitches.ReadOwn(consumer, ScriptSwitches.WhatIf) is false;
         _skipsAtStart = SkipCount;
-        _downstream = [.. DownstreamCommands.All(consumer.CommandRuntime).OfType<PSCmdlet>()];
+        _downstream = [.. EngineInternals.FindDownstream(consumer.CommandRuntime)];
         _loop = CallSite.FindLoop(consumer.MyInvocation);
-        _scripts =
+        _scripts = [.. _downstream.SelectMany(BlocksOf).Append(_loop).OfType<Ast>()];
+        _blocks =
         [
-            .. _downstream.SelectMany(command => command.MyInvocation.BoundParameters.Values)
-                .SelectMany(value => value as ScriptBlock[] ?? (value is ScriptBlock block ? [block] : []))
-                .Select(block => block?.Ast).Append(_loop).OfType<Ast>(),
+            .. _downstream.Where(_ => !_ignoresWhatIf).SelectMany(
+                BlocksOf, (command, block) => new ScriptSwitches(block, ScriptSwitches.WhatIf, command) { HasRun = true }),
         ];
         _prompting = [.. _downstream];
 
         // An earlier No to the calling function was about something else.
-        if (consumer.GetVariableValue("PSCmdlet") is PSCmdlet caller && ReadResponse(caller) != "No")
+        if (consumer.GetVariableValue("PSCmdlet") is PSCmdlet caller && !EngineInternals.WasDeclined(caller))
         {
             _prompting.Add(caller);
         }
@@ -58,16 +54,19 @@ internal sealed class CommitGuard
 
     private int SkipCount => _ignoresWhatIf ? WiberCommand.DeclineCount : WiberCommand.SkipCount;
 
-    /// <summary>Returns a command that processes the messages with -WhatIf, unless the consumer has -WhatIf:$false.</summary>
+    /// <summary>Returns a caller or a later command that has -WhatIf, unless the consumer has -WhatIf:$false.</summary>
     public string? FindWhatIfCommand() => _ignoresWhatIf
         ? null
-        : _downstream.Where(each => ScriptSwitches.ReadOwn(each, ScriptSwitches.WhatIf) is true).Select(NameOf)
-            .Concat(FindInScripts(ScriptSwitches.WhatIf)).FirstOrDefault();
+        : CallerPreferences.FindWhatIf(_consumer)
+            ?? _downstream.Where(each => ScriptSwitches.ReadOwn(each, ScriptSwitches.WhatIf) is true).Select(NameOf)
+                .Concat(FindInScripts(ScriptSwitches.WhatIf)).FirstOrDefault();
 
     /// <summary>Whether a message that the pipeline has just taken may be committed. Warns if it may not.</summary>
     public bool Allows(Message message)
     {
-        bool isSkipped = SkipCount != _skipsAtStart || _prompting.Exists(each => ReadResponse(each) is "No" or "NoToAll");
+        bool isSkipped = SkipCount != _skipsAtStart
+            || _blocks.Exists(block => block.IsSetByVariable())
+            || _prompting.Exists(each => EngineInternals.WasDeclined(each) || EngineInternals.WasDeclinedForAll(each));
         if (!isSkipped && (!_asks || _consumer.ShouldContinue($"Commit {Describe()}?", "Confirm", ref _yesToAll, ref _noToAll)))
         {
             return true;
@@ -81,7 +80,9 @@ internal sealed class CommitGuard
         string Describe() => $"message {message.Topic}[{message.Partition}]@{message.Offset}";
     }
 
-    private static string? ReadResponse(PSCmdlet command) => Response?.GetValue(command.CommandRuntime)?.ToString();
+    private static IEnumerable<Ast> BlocksOf(PSCmdlet command) => command.MyInvocation.BoundParameters.Values
+        .SelectMany(value => value as ScriptBlock[] ?? (value is ScriptBlock block ? [block] : []))
+        .Select(block => block?.Ast).OfType<Ast>();
 
     private static string NameOf(PSCmdlet command) => command.MyInvocation.MyCommand.Name;
 

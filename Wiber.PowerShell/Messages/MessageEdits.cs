@@ -1,6 +1,5 @@
 using System.Collections;
 using System.Management.Automation;
-using System.Reflection;
 using System.Text;
 using System.Text.Json;
 using Wiber.Client.Api;
@@ -12,10 +11,6 @@ namespace Wiber.PowerShell.Messages;
 /// <summary>Finds the changes that a script made to a received message: in place, by assignment, or with Add-Member -Force.</summary>
 internal static class MessageEdits
 {
-    /// <summary>Whether Add-Member may have extended an object. This internal check is much cheaper than looking up a property.</summary>
-    private static readonly MethodInfo? HasInstanceMembers =
-        typeof(PSObject).GetMethod(nameof(HasInstanceMembers), BindingFlags.Static | BindingFlags.NonPublic);
-
     /// <summary>Returns the message as the script sees it. A changed message has no ID.</summary>
     public static Message Apply(WiberMessage message)
     {
@@ -38,13 +33,14 @@ internal static class MessageEdits
     /// <summary>Like <see cref="Apply"/>, but only for the payload.</summary>
     public static Message ApplyPayload(WiberMessage message)
     {
-        bool isPlain = HasInstanceMembers?.Invoke(null, [message, null]) is false;
-        if (isPlain && !message.MayBeEdited)
+        // Add-Member replaces the property with another kind.
+        PSPropertyInfo property = PSObject.AsPSObject(message).Properties[nameof(message.Payload)];
+        if (property is PSProperty && !message.MayBeEdited)
         {
             return message.Stored;
         }
 
-        object? payload = isPlain ? message.Payload : PSObject.AsPSObject(message).Properties[nameof(message.Payload)].Value;
+        object? payload = property.Value;
         if (HasSamePayload(payload, message.Stored))
         {
             return message.Stored;

@@ -184,6 +184,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             return;
         }
 
+        EngineInternals.Require(EngineFeatures.Consumers);
         RequireNoFilter();
         if (Queue is not null)
         {
@@ -295,7 +296,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
     private GroupConsumer Join(ClusterConnection connection)
     {
-        if (DownstreamCommands.RunInParallel(CommandRuntime) && !ManualCommit && !AtMostOnce)
+        if (EngineInternals.FindParallel(CommandRuntime) is not null && !ManualCommit && !AtMostOnce)
         {
             WriteWarning(
                 "ForEach-Object -Parallel takes messages before it processes them, so they are committed too early and are lost if the "
@@ -361,7 +362,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     private void ReceiveInGroup()
     {
         LeaveLingering();
-        bool isParallel = DownstreamCommands.RunInParallel(CommandRuntime);
+        bool isParallel = EngineInternals.FindParallel(CommandRuntime) is not null;
         ClusterConnection connection = Connect();
         GroupConsumer consumer = Join(connection);
         ManualCommits? commits = ManualCommit ? new ManualCommits(consumer, connection.Reopen, isParallel) : null;
@@ -412,7 +413,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
                 LastReceived.Note(shown);
                 WriteObject(shown);
             }
-            catch (PipelineStoppedException) when (PipelineEnd.IsWanted(CommandRuntime))
+            catch (PipelineStoppedException) when (EngineInternals.IsSatisfied(CommandRuntime))
             {
                 if (guard?.Allows(message) != false)
                 {

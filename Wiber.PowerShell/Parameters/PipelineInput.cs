@@ -1,6 +1,7 @@
 using System.Management.Automation;
 using System.Reflection;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Parameters;
 
@@ -10,10 +11,6 @@ namespace Wiber.PowerShell.Parameters;
 /// </summary>
 internal sealed class PipelineInput
 {
-    /// <summary>A hidden parameter would also receive the object, but then every object would bind to every cmdlet.</summary>
-    private static readonly PropertyInfo? CurrentObject =
-        typeof(PSCmdlet).GetProperty("CurrentPipelineObject", BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public);
-
     private readonly PSCmdlet _cmdlet;
     private readonly HashSet<string> _arguments;
     private readonly PropertyInfo? _selector;
@@ -22,6 +19,7 @@ internal sealed class PipelineInput
     /// <summary>Must be called before the first object is bound.</summary>
     public PipelineInput(PSCmdlet cmdlet)
     {
+        EngineInternals.Require(EngineFeatures.PipelineInput);
         _cmdlet = cmdlet;
         _arguments = [.. cmdlet.MyInvocation.BoundParameters.Keys];
         PropertyInfo? selector = cmdlet.GetType().GetProperties().Where(IsSelector).MaxBy(each => ParameterOf(each)!.Position == 0);
@@ -29,7 +27,7 @@ internal sealed class PipelineInput
         _default = _selector?.GetValue(cmdlet);
     }
 
-    public PSObject? Current => (PSObject?)CurrentObject?.GetValue(_cmdlet);
+    public PSObject? Current => EngineInternals.PipedObjectOf(_cmdlet);
 
     /// <summary>The kind of the current object, or Other if the command line specifies the selector.</summary>
     public ObjectKind Kind { get; private set; }

@@ -4,23 +4,54 @@ using System.Runtime.CompilerServices;
 
 namespace Wiber.PowerShell.Pipeline;
 
-/// <summary>Inspects the script around the call of a cmdlet.</summary>
+/// <summary>Inspects the script around the call of a command.</summary>
 internal static class CallSite
 {
     /// <summary>The result for each call, so that a cmdlet in a loop parses its script once.</summary>
     private static readonly ConditionalWeakTable<IScriptExtent, Ast?> Loops = [];
 
     /// <summary>Finds a loop over the cmdlet's output that starts only after the cmdlet has ended.</summary>
-    /// <returns>The loop, or null if there is none or the engine has other internals.</returns>
+    /// <returns>The loop, or null if there is none.</returns>
     public static Ast? FindLoop(InvocationInfo invocation) =>
-        DownstreamCommands.Read(invocation, "ScriptPosition") is IScriptExtent call ? Loops.GetValue(call, FindLoop) : null;
+        EngineInternals.PositionOf(invocation) is { } call ? Loops.GetValue(call, FindLoop) : null;
 
-    private static Ast? FindLoop(IScriptExtent call)
+    /// <summary>
+    /// Whether <c>||</c> or <c>$?</c> tests the status of a call. PowerShell compiles both to the read of a field, which cannot be
+    /// observed at run time.
+    /// </summary>
+    public static bool IsStatusTested(InvocationInfo invocation) =>
+        EngineInternals.PositionOf(invocation) is { } call && FindPipeline(call) is { } pipeline && IsStatusTested(pipeline);
+
+    private static bool IsStatusTested(Ast node) => node.Parent switch
     {
-        ScriptBlockAst script = Parser.ParseInput(call.StartScriptPosition.GetFullScript() ?? "", out _, out _);
-        Ast? command = script.Find(ast => ast is CommandAst && ast.Extent.StartOffset == call.StartOffset, searchNestedScriptBlocks: true);
-        return command?.Parent is PipelineAst pipeline ? FindLoopOver(pipeline) : null;
-    }
+        NamedBlockAst block => block.Statements.SkipWhile(each => each != node).Skip(1).Take(1).Any(StartsWithStatus),
+        StatementBlockAst block when block.Statements.SkipWhile(each => each != node).ElementAtOrDefault(1) is { } next =>
+            StartsWithStatus(next),
+        LoopStatementAst loop and (DoUntilStatementAst or DoWhileStatementAst) => loop.Body == node && StartsWithStatus(loop.Condition),
+        TryStatementAst { Finally: { Statements: [var first, ..] } last } when last != node => StartsWithStatus(first),
+        IfStatementAst or TryStatementAst or CatchClauseAst => node is not PipelineBaseAst && IsStatusTested(node.Parent),
+        PipelineAst { PipelineElements.Count: 1 } or StatementBlockAst or AssignmentStatementAst or CommandExpressionAst
+            or ParenExpressionAst or ArrayExpressionAst or SubExpressionAst => IsStatusTested(node.Parent),
+
+        // The reference assembly predates this type.
+        { } chain when chain.GetType().Name == "PipelineChainAst" =>
+            (PSObject.AsPSObject(chain).Properties["Operator"].Value is TokenKind.OrOr && node.Extent.EndOffset < chain.Extent.EndOffset)
+            || IsStatusTested(chain),
+        _ => false,
+    };
+
+    /// <summary>Whether a statement reads <c>$?</c> before another command overwrites it.</summary>
+    private static bool StartsWithStatus(Ast statement) =>
+        statement.Find(ast => ast is VariableExpressionAst { VariablePath.UserPath: "?" }, searchNestedScriptBlocks: false) is { } read
+        && statement.Find(ast => ast is CommandAst && ast.Extent.EndOffset <= read.Extent.StartOffset, searchNestedScriptBlocks: false)
+            is null;
+
+    private static PipelineAst? FindPipeline(IScriptExtent call) =>
+        Parser.ParseInput(call.StartScriptPosition.GetFullScript() ?? "", out _, out _)
+            .Find(ast => ast is CommandAst && ast.Extent.StartOffset == call.StartOffset, searchNestedScriptBlocks: true)
+            ?.Parent as PipelineAst;
+
+    private static Ast? FindLoop(IScriptExtent call) => FindPipeline(call) is { } pipeline ? FindLoopOver(pipeline) : null;
 
     private static Ast? FindLoopOver(Ast value) => value.Parent switch
     {

@@ -1,5 +1,4 @@
 using System.Management.Automation;
-using System.Reflection;
 
 namespace Wiber.PowerShell.Pipeline;
 
@@ -21,24 +20,19 @@ internal sealed class ParallelThrottle
     public bool IsIdle => Unfinished == 0;
 
     /// <summary>After -TimeoutSeconds, the collection is closed and the script blocks in it never start.</summary>
-    private int Unfinished => DownstreamCommands.Read(_tasks, "IsOpen") is false ? 0 : Volatile.Read(ref _unfinished);
+    private int Unfinished => ReadProperty(_tasks, "IsOpen") is false ? 0 : Volatile.Read(ref _unfinished);
 
-    /// <summary>
-    /// Starts counting. Returns null without ForEach-Object -Parallel, with -AsJob, and on an engine with other internals.
-    /// </summary>
+    /// <summary>Starts counting. Returns null without ForEach-Object -Parallel, and with -AsJob.</summary>
     public static ParallelThrottle? Attach(ICommandRuntime runtime)
     {
-        object? command = DownstreamCommands.FindParallel(runtime);
-        FieldInfo? field = command?.GetType().GetField("_taskCollection", BindingFlags.Instance | BindingFlags.NonPublic);
-        if (field?.GetValue(command) is not { } tasks
-            || tasks.GetType().GetEvent("DataAdding") is not { } adding
-            || DownstreamCommands.Read(command, "ThrottleLimit") is not int limit)
+        if (EngineInternals.FindParallel(runtime) is not { } command || EngineInternals.TasksOf(command) is not { } tasks)
         {
             return null;
         }
 
-        var throttle = new ParallelThrottle(tasks, limit);
-        adding.AddEventHandler(tasks, new EventHandler<DataAddingEventArgs>((_, added) => throttle.Track(added.ItemAdded)));
+        var throttle = new ParallelThrottle(tasks, (int)ReadProperty(command, "ThrottleLimit"));
+        tasks.GetType().GetEvent(nameof(PSDataCollection<>.DataAdding))!
+            .AddEventHandler(tasks, new EventHandler<DataAddingEventArgs>((_, added) => throttle.Track(added.ItemAdded)));
         return throttle;
     }
 
@@ -59,13 +53,13 @@ internal sealed class ParallelThrottle
         }
     }
 
+    /// <summary>Reads a public property of a type that the reference assembly cannot name.</summary>
+    private static object ReadProperty(object owner, string name) => owner.GetType().GetProperty(name)!.GetValue(owner)!;
+
     private void Track(object task)
     {
-        if (task.GetType().GetEvent("StateChanged") is { } changed)
-        {
-            Interlocked.Increment(ref _unfinished);
-            changed.AddEventHandler(task, new EventHandler<PSInvocationStateChangedEventArgs>(OnStateChanged));
-        }
+        Interlocked.Increment(ref _unfinished);
+        EngineInternals.WatchTask(task, OnStateChanged);
     }
 
     private void OnStateChanged(object? task, PSInvocationStateChangedEventArgs change)

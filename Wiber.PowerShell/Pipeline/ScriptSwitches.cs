@@ -15,6 +15,11 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
     public const string WhatIf = "WhatIf";
     public const string Confirm = "Confirm";
 
+    private Ast[]? _arguments;
+
+    /// <summary>Whether the block has just run in the cmdlet's scope, so the variables that it assigns have their real values.</summary>
+    public bool HasRun { get; init; }
+
     /// <summary>Returns the value of a switch of the cmdlet itself, or null if it is not specified.</summary>
     public static bool? ReadOwn(PSCmdlet cmdlet, string name) =>
         cmdlet.MyInvocation.BoundParameters.TryGetValue(name, out object? value) ? LanguagePrimitives.IsTrue(value) : null;
@@ -30,6 +35,18 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
             .GroupBy(call => call.CommandElements[0].Extent.Text, StringComparer.OrdinalIgnoreCase)
             .Where(calls => calls.All(call => call.CommandElements.Any(Sets)) && calls.Any(call => call.CommandElements.Any(Applies)))
             .Select(calls => calls.Key);
+
+    /// <summary>Whether $WhatIfPreference, a splat or an argument currently sets the switch. Cheap enough for each message.</summary>
+    public bool IsSetByVariable()
+    {
+        _arguments ??=
+        [
+            .. script.FindAll(
+                ast => ast is CommandParameterAst { Argument: not null } or VariableExpressionAst { Splatted: true },
+                searchNestedScriptBlocks: true),
+        ];
+        return IsWhatIf(cmdlet) || (Array.Exists(_arguments, Sets) && FindCommands().Any());
+    }
 
     private static bool Matches(string text, string other) => text.Equals(other, StringComparison.OrdinalIgnoreCase);
 
@@ -51,7 +68,7 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
         // Handlers and parallel runspaces do not inherit default parameter values.
         if (cmdlet.GetVariableValue("PSDefaultParameterValues") is not IDictionary defaults
             || cmdlet.MyInvocation.BoundParameters.ContainsKey(nameof(ScriptBlock))
-            || DownstreamCommands.RunInParallel(cmdlet.CommandRuntime)
+            || EngineInternals.FindParallel(cmdlet.CommandRuntime) is not null
             || LanguagePrimitives.IsTrue(defaults["Disabled"])
             || call.Extent.Text.Contains($"-{name}:", StringComparison.OrdinalIgnoreCase))
         {
@@ -125,10 +142,10 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
     };
 
     /// <summary>The session's value of such a variable is left from an outer pipeline or an earlier run.</summary>
-    private bool Varies(string variable) => variable == "_" || Matches(variable, "PSItem") || script.Find(
+    private bool Varies(string variable) => variable == "_" || Matches(variable, "PSItem") || (!HasRun && script.Find(
         ast => ((ast as AssignmentStatementAst)?.Left ?? (ast.Parent as ForEachStatementAst)?.Variable) is VariableExpressionAst target
             && Matches(target.VariablePath.UserPath, variable),
-        searchNestedScriptBlocks: true) is not null;
+        searchNestedScriptBlocks: true) is not null);
 
     private static object? ReadProperty(PSObject owner, string property)
     {

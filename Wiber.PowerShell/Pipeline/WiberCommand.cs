@@ -58,7 +58,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     /// <inheritdoc/>
     protected sealed override void BeginProcessing()
     {
-        Piped = MyInvocation.ExpectingInput ? new PipelineInput(this) : null;
+        Guard(null, () => Piped = MyInvocation.ExpectingInput ? new PipelineInput(this) : null, isEnd: true);
         Guard(null, Begin, isEnd: true);
     }
 

@@ -78,9 +78,10 @@ Describe 'A handler' {
     It 'commits a message only if the script block succeeds, however it ends' {
         $failing = Join-Path $TestDrive 'failing.ps1'
         Set-Content $failing 'try { throw 1 } catch { exit 4 }'
-        $succeeding = 'end', 'return', 'exit', 'break', 'continue', 'caught', 'ignored', 'skipped'
+        $succeeding = 'end', 'return', 'exit', 'break', 'continue', 'caught', 'ignored'
         $reasons = [ordered]@{
             exit3 = 'exit code 3'; nested = 'exit code 5'; script = 'exit code 4'; throw = 'no'; error = 'bad'; stop = '*stopped*'
+            skipped = 'exit code 4'
         }
         $succeeding + $reasons.Keys | Send-WiberMessage endings
         Register-WiberHandler endings {
@@ -164,10 +165,6 @@ Describe 'A handler' {
             Get-HandlerOutput $Name $Block | Should -Be "a $shared $PID", "b $shared $PID"
         }
 
-        It 'calls a plain block without a command around it' {
-            Get-HandlerOutput plain { "$($args[0]) $(Test-Path variable:wiberBlock)" } | Should -Be 'a False', 'b False'
-        }
-
         It 'leaves $using: to a remote Invoke-Command' {
             $own = 'hidden'
             $block = { function Invoke-Command { "$($args[0])" }; Invoke-Command { $using:own } -Session s }
@@ -214,24 +211,6 @@ Describe 'A handler' {
 
         Wait-Until { $state.Runspace.RunspaceStateInfo.State -eq 'Closed' } -For 'the runspace to close'
         $state.Runspace.RunspaceAvailability | Should -Be None
-    }
-
-    It 'accepts the exit code of the last script only if the block checks it afterwards' {
-        $failing = Join-Path $TestDrive 'charge.ps1'
-        Set-Content $failing 'exit 4'
-        $blocks = [ordered]@{
-            before = { if ($LASTEXITCODE -gt 4) { throw 'no' }; & $using:failing }
-            around = { if ($LASTEXITCODE -ne 9) { & $using:failing } }
-            named = { end { & $using:failing } }
-            advanced = { [CmdletBinding()] param() $_.Payload.Trim() }
-            after = { & $using:failing; if ($LASTEXITCODE -gt 4) { throw 'no' } }
-        }
-        'x' | Send-WiberMessage checked
-        $blocks.Keys | ForEach-Object { Register-WiberHandler checked $blocks[$_] -Group "check-$_" -Attempts 1 } | Out-Null
-        Wait-Until { @(Get-WiberHandler checked | Where-Object Lag -EQ 0).Count -eq $blocks.Count } -For 'all handlers'
-        Unregister-WiberHandler checked
-
-        (Get-WiberDeadLetter checked.dead).Group | Sort-Object | Should -Be 'check-around', 'check-before', 'check-named'
     }
 
     It 'leaves a message that Unregister-WiberHandler interrupts to the group, without counting an attempt' {

@@ -311,8 +311,8 @@ Describe 'A job' {
         $jobs = 'function', 'script' | Send-WiberMessage exited -PassThru | Wait-WiberJob exited -Timeout 60 | Sort-Object Offset
         Unregister-WiberHandler exited
 
-        $jobs[0].LastError | Should -BeLike "exit code 3*Queues.Tests.ps1: line $($block.StartPosition.StartLine + 1)"
-        $jobs[1].LastError | Should -BeLike 'exit code 4*called.ps1: line 2'
+        $jobs[0].LastError | Should -BeLike "exit code 3*Queues.Tests.ps1: line $($block.StartPosition.StartLine + 1)`n*: line $($block.StartPosition.StartLine + 3)"
+        $jobs[1].LastError | Should -BeLike "exit code 4*called.ps1: line 2`n*: line $($block.StartPosition.StartLine + 2)"
     }
 
     It 'notifies its program before the kill, and does not continue after it' -Skip:$IsWindows {

@@ -1,0 +1,111 @@
+using System.Management.Automation;
+using System.Management.Automation.Runspaces;
+using System.Runtime.ExceptionServices;
+using Wiber.PowerShell.Pipeline;
+
+namespace Wiber.PowerShell.Handlers;
+
+/// <summary>
+/// The <c>$LASTEXITCODE</c> of a handler's runspace. It finds a nonzero <c>exit</c> whose code is never read. Create it on the
+/// runspace's thread.
+/// </summary>
+/// <remarks>
+/// PowerShell catches a script's exit itself, and sets the variable as it does for a program, whose error the block may have caught.
+/// Only the first-chance exception distinguishes the two, and has the call stack.
+/// </remarks>
+internal sealed class ExitCodeVariable : PSVariable, IDisposable
+{
+    private readonly int _thread = Environment.CurrentManagedThreadId;
+
+    /// <summary>Exits that have not set the variable yet. A <c>finally</c> block can run other scripts meanwhile.</summary>
+    private readonly Stack<ScriptExit> _unwinding = new();
+
+    private ScriptExit? _unread;
+    private ScriptExit? _overwritten;
+    private object? _writer;
+
+    public ExitCodeVariable()
+        : base("LASTEXITCODE") => AppDomain.CurrentDomain.FirstChanceException += OnException;
+
+    /// <summary>The exit that fails the attempt, or null. The block's own exit never sets the variable, and takes precedence.</summary>
+    public ScriptExit? Failure => _unwinding.FirstOrDefault(exit => exit.Code is not 0) ?? _overwritten ?? _unread;
+
+    public override object? Value
+    {
+        get
+        {
+            // In Constrained Language Mode, PowerShell itself reads each value that it assigns.
+            if (_unread is not null && EngineInternals.CurrentCommand != _writer)
+            {
+                _unread = null;
+            }
+
+            return base.Value;
+        }
+
+        set
+        {
+            (_overwritten, _unread) = (_overwritten ?? _unread, null);
+            if (_unwinding.TryPeek(out ScriptExit? exit) && exit.Code.Equals(value) && exit.HasLeftScript)
+            {
+                _unwinding.Pop();
+                _unread = exit.Code is 0 || CallSite.IsStatusTested(exit.Call!) ? null : exit;
+                _writer = EngineInternals.CurrentCommand;
+            }
+
+            base.Value = value;
+        }
+    }
+
+    /// <summary>Clears the variable, and installs it if it is new or a script has replaced it.</summary>
+    public void Reset(PSVariableIntrinsics globals)
+    {
+        _unwinding.Clear();
+        (_unread, _overwritten, _writer, base.Value) = (null, null, null, null);
+        if (globals.Get(Name) != this)
+        {
+            globals.Remove(Name);
+            globals.Set(this);
+        }
+    }
+
+    public void Dispose() => AppDomain.CurrentDomain.FirstChanceException -= OnException;
+
+    private void OnException(object? sender, FirstChanceExceptionEventArgs thrown)
+    {
+        // The exception is rethrown at each level, with a shorter call stack.
+        if (thrown.Exception is ExitException exception && Environment.CurrentManagedThreadId == _thread
+            && !_unwinding.Any(each => each.Exception == exception))
+        {
+            var exit = new ScriptExit(exception);
+
+            // A script can exit again in its finally block, which replaces the code.
+            if (_unwinding.TryPeek(out ScriptExit? earlier) && earlier.Call == exit.Call)
+            {
+                _unwinding.Pop();
+            }
+
+            _unwinding.Push(exit);
+        }
+    }
+}
+
+/// <summary>An <c>exit</c> statement that is running on the calling thread.</summary>
+internal sealed class ScriptExit(ExitException exception)
+{
+    private readonly CallStackFrame[] _frames = [.. CallStack];
+
+    public ExitException Exception => exception;
+
+    public object Code => exception.Argument;
+
+    /// <summary>The call of the script file that exits, or null for the handler's own block.</summary>
+    public InvocationInfo? Call =>
+        _frames.Select(frame => frame.InvocationInfo).FirstOrDefault(call => call?.MyCommand is ExternalScriptInfo);
+
+    public bool HasLeftScript => Call is { } call && CallStack.All(frame => frame.InvocationInfo != call);
+
+    public string StackTrace => string.Join('\n', _frames.AsEnumerable());
+
+    private static IEnumerable<CallStackFrame> CallStack => Runspace.DefaultRunspace.Debugger.GetCallStack();
+}

@@ -1,0 +1,102 @@
+using System.Collections.ObjectModel;
+using System.Globalization;
+using System.Management.Automation;
+using System.Management.Automation.Host;
+using System.Security;
+
+namespace Wiber.PowerShell.Handlers;
+
+/// <summary>The host of a handler's runspace. PowerShell reports an action that -WhatIf skips only to the host.</summary>
+/// <param name="writeLine">Receives each line that is written to the host.</param>
+internal sealed class HandlerHost(Action<string> writeLine) : PSHost
+{
+    /// <summary>The code with which a script has asked the host to exit, or 0.</summary>
+    public int ExitCode { get; set; }
+
+    public override string Name => "Wiber";
+
+    public override Version Version => typeof(PSHost).Assembly.GetName().Version!;
+
+    public override Guid InstanceId { get; } = Guid.NewGuid();
+
+    public override CultureInfo CurrentCulture => CultureInfo.CurrentCulture;
+
+    public override CultureInfo CurrentUICulture => CultureInfo.CurrentUICulture;
+
+    public override PSHostUserInterface UI { get; } = new UserInterface(writeLine);
+
+    public override void EnterNestedPrompt() => throw CannotPrompt();
+
+    public override void ExitNestedPrompt() => throw CannotPrompt();
+
+    public override void NotifyBeginApplication()
+    {
+    }
+
+    public override void NotifyEndApplication()
+    {
+    }
+
+    public override void SetShouldExit(int exitCode) => ExitCode = exitCode;
+
+    private static HostException CannotPrompt() =>
+        new("a handler cannot prompt for input; specify all mandatory parameters, and -Confirm:$false");
+
+    private sealed class UserInterface(Action<string> writeLine) : PSHostUserInterface
+    {
+        public override PSHostRawUserInterface? RawUI => null;
+
+        public override void WriteLine(string value) => writeLine(value);
+
+        public override string ReadLine() => throw CannotPrompt();
+
+        public override SecureString ReadLineAsSecureString() => throw CannotPrompt();
+
+        public override Dictionary<string, PSObject> Prompt(string caption, string message, Collection<FieldDescription> descriptions) =>
+            throw CannotPrompt();
+
+        public override int PromptForChoice(string caption, string message, Collection<ChoiceDescription> choices, int defaultChoice) =>
+            throw CannotPrompt();
+
+        public override PSCredential PromptForCredential(string caption, string message, string userName, string targetName) =>
+            throw CannotPrompt();
+
+        public override PSCredential PromptForCredential(
+            string caption,
+            string message,
+            string userName,
+            string targetName,
+            PSCredentialTypes allowedCredentialTypes,
+            PSCredentialUIOptions options) =>
+            throw CannotPrompt();
+
+        // The rest also arrives through the streams.
+        public override void Write(string value)
+        {
+        }
+
+        public override void Write(ConsoleColor foregroundColor, ConsoleColor backgroundColor, string value)
+        {
+        }
+
+        public override void WriteDebugLine(string message)
+        {
+        }
+
+        public override void WriteErrorLine(string value)
+        {
+        }
+
+        public override void WriteProgress(long sourceId, ProgressRecord record)
+        {
+        }
+
+        public override void WriteVerboseLine(string message)
+        {
+        }
+
+        public override void WriteWarningLine(string message)
+        {
+        }
+    }
+}

@@ -1,0 +1,134 @@
+using System.Collections.ObjectModel;
+using System.Management.Automation;
+using System.Management.Automation.Language;
+using System.Management.Automation.Runspaces;
+using Wiber.PowerShell.Messages;
+using Wiber.PowerShell.Pipeline;
+using Shell = System.Management.Automation.PowerShell;
+
+namespace Wiber.PowerShell.Handlers;
+
+/// <summary>
+/// A runspace in which a handler's script block is a function. Each attempt is one call of it, after a reset. Only the thread that
+/// creates the runspace may use it.
+/// </summary>
+internal sealed class HandlerRunspace : IDisposable
+{
+    private const string BlockName = "WiberHandler";
+    private const string InitializationName = "WiberInitialization";
+
+    private readonly HandlerSource _source;
+    private readonly HandlerLog _output;
+    private readonly HandlerLog _warnings;
+    private readonly HandlerHost _host;
+    private readonly Runspace _runspace;
+    private readonly SessionState _session;
+    private readonly ChildProcesses _children;
+    private readonly ExitCodeVariable _exitCode;
+    private RunspaceBaseline? _baseline;
+    private (ScriptAttempt Attempt, SkippedCommands Skipped)? _current;
+
+    public HandlerRunspace(RunspaceTemplate template, HandlerSource source, HandlerLog output, HandlerLog warnings)
+    {
+        (_source, _output, _warnings) = (source, output, warnings);
+        _host = new HandlerHost(OnHostLine);
+        _runspace = template.Open(_host);
+        _session = ((EngineIntrinsics)_runspace.SessionStateProxy.GetVariable("ExecutionContext")).SessionState;
+
+        // Automatic variables, such as $PID, keep their values.
+        foreach ((string name, object? value) in source.Variables.Where(each => _session.PSVariable.Get(each.Key) is null))
+        {
+            _session.PSVariable.Set(name, value);
+        }
+
+        Define(BlockName, source.Block);
+        Define(InitializationName, source.Initialization);
+        _children = new ChildProcesses(_runspace);
+        _exitCode = new ExitCodeVariable();
+    }
+
+    public bool IsOpen => _runspace.RunspaceStateInfo.State == RunspaceState.Opened;
+
+    /// <summary>Runs an attempt. The first one is the initialization, whose result is the baseline of all others.</summary>
+    /// <returns>Null if it succeeded, otherwise the reason.</returns>
+    public string? Run(ScriptAttempt attempt)
+    {
+        using var shell = Shell.Create();
+        shell.Runspace = _runspace;
+        if (attempt.Message is not { } message)
+        {
+            string? failure = Invoke(shell.AddCommand(InitializationName, useLocalScope: false), attempt);
+            RunspaceTemplate.StopOnErrors(_session.PSVariable);
+            _baseline = new RunspaceBaseline(_session);
+            return failure;
+        }
+
+        _baseline!.Restore();
+        LastReceived.Note(message, _runspace);
+        HandlerSource.SetMessage(_session.PSVariable, message);
+        shell.AddCommand(BlockName, useLocalScope: true);
+
+        // [CmdletBinding()] param() rejects arguments.
+        bool takesArgument = _source.Block.Ast is not ScriptBlockAst { ParamBlock: { Attributes.Count: > 0, Parameters.Count: 0 } };
+        return Invoke(takesArgument ? shell.AddArgument(message) : shell, attempt);
+    }
+
+    public void Dispose()
+    {
+        _exitCode.Dispose();
+        _children.Dispose();
+        _runspace.Dispose();
+    }
+
+    private void Define(string name, ScriptBlock block) =>
+        ((FunctionInfo)_session.InvokeProvider.Item.Set($"function:{name}", block)[0].BaseObject).Options = ScopedItemOptions.ReadOnly;
+
+    private string? Invoke(Shell shell, ScriptAttempt attempt)
+    {
+        shell.AddParameter(UsingValues.Parameter, _source.Using);
+        Forward(shell.Streams.Warning, _warnings);
+        Forward(shell.Streams.Information, _output);
+        Forward(shell.Streams.Error, _output);
+        Forward(shell.Streams.Verbose, _output);
+        Forward(shell.Streams.Debug, _output);
+        Forward(shell.Streams.Progress, null);
+
+        using var skipped = new SkippedCommands(_session.InvokeCommand);
+        _current = (attempt, skipped);
+        _host.ExitCode = 0;
+        _exitCode.Reset(_session.PSVariable);
+        string? failure = attempt.Invoke(shell, new Output(value => _output.Add(attempt.Message, value)), _children);
+        _current = null;
+        attempt.SkippedCommand = skipped.First;
+        ScriptExit? exit = _exitCode.Failure;
+        object code = exit?.Code ?? _host.ExitCode;
+        return failure ?? (code is 0 ? null : attempt.Describe($"exit code {code}", exit?.StackTrace));
+
+        void Forward<T>(PSDataCollection<T> stream, HandlerLog? log) => stream.DataAdded += (_, _) =>
+        {
+            foreach (T record in stream.ReadAll())
+            {
+                attempt.KeepStandardError(record);
+                log?.Add(attempt.Message, record);
+            }
+        };
+    }
+
+    private void OnHostLine(string line)
+    {
+        // Write-Host and Write-Information also write to the information stream.
+        if (_current is var (attempt, skipped) && Runspace.DefaultRunspace == _runspace
+            && EngineInternals.CurrentCommand is PSCmdlet command
+            && command.MyInvocation.MyCommand.Name is not ("Write-Host" or "Write-Information"))
+        {
+            skipped.Observe(command);
+            _output.Add(attempt.Message, line);
+        }
+    }
+
+    /// <summary>Passes each object on instead of storing it, so the output of a block that fails or hangs is kept.</summary>
+    private sealed class Output(Action<PSObject?> write) : Collection<PSObject>
+    {
+        protected override void InsertItem(int index, PSObject item) => write(item);
+    }
+}

@@ -1,0 +1,136 @@
+using System.Collections;
+using System.Management.Automation;
+using System.Management.Automation.Language;
+using System.Reflection;
+using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Parameters;
+
+namespace Wiber.PowerShell.Handlers;
+
+/// <summary>
+/// Replaces the script blocks in a <c>$using:</c> value with unbound copies, which run in the runspace that calls them. The originals
+/// would share the session's scopes among all runspaces. Containers are changed in place, because they may also hold shared state.
+/// </summary>
+/// <param name="caller">The module that registers the handler, or null.</param>
+/// <param name="found">Receives the syntax tree of each block.</param>
+internal sealed class PassedBlocks(PSModuleInfo? caller, Action<Ast> found)
+{
+    private readonly Dictionary<object, object> _visited = new(ReferenceEqualityComparer.Instance);
+
+    /// <summary>The PowerShell classes that were found whose methods stay bound to the session.</summary>
+    public SortedSet<string> BoundClasses { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Returns the value, or its replacement if it is itself a script block or function.</summary>
+    /// <exception cref="CommandException">A block cannot be replaced.</exception>
+    public object? Unbind(object? value, string name)
+    {
+        object? plain = Argument.Base(value) is PSCustomObject ? value : Argument.Base(value);
+        if (plain is null or string or ValueType)
+        {
+            return value;
+        }
+
+        if (_visited.TryAdd(plain, plain))
+        {
+            Visit(plain, name);
+        }
+
+        return _visited[plain] == plain ? value : _visited[plain];
+    }
+
+    private static CommandException Reject(string name, string problem) => CommandException.InvalidArgument(
+        $"$using:{name} has a script block that cannot run in the handler's runspace, because {problem}; "
+        + "define it or import its module in -InitializationScript",
+        "Use -InitializationScript.");
+
+    private void Visit(object value, string name)
+    {
+        switch (value)
+        {
+            case ScriptBlock block when block.Module is { } module && module.SessionState != caller?.SessionState:
+                throw Reject(name, "it is a closure or belongs to a module");
+            case ScriptBlock block:
+                _visited[value] = HandlerSource.Parse(block, text => text);
+                found(block.Ast);
+                break;
+            case FunctionInfo function:
+                _visited[value] = new PSModuleInfo(linkToGlobal: false).SessionState.InvokeProvider.Item
+                    .Set($"function:{function.Name}", Unbind(function.ScriptBlock, name))[0].BaseObject;
+                break;
+            case IDictionary table:
+                foreach (object key in Copy(table, table.Keys))
+                {
+                    Replace(table[key], name, table.IsReadOnly ? null : copy => table[key] = copy);
+                }
+
+                break;
+            case ICollection items when value.GetType().GetElementType() is not { IsValueType: true }:
+                foreach ((object item, int index) in Copy(items, items).Select((each, index) => (each, index)))
+                {
+                    Replace(item, name, items is IList { IsReadOnly: false } list ? copy => list[index] = copy : null);
+                }
+
+                break;
+            case PSObject custom:
+                VisitMembers(custom, name);
+                break;
+            case not Delegate when value.GetType().Assembly.IsDynamic:
+                VisitClass(value, name);
+                break;
+        }
+    }
+
+    /// <summary>Another handler may be changing a synchronized collection.</summary>
+    private static object[] Copy(ICollection owner, IEnumerable items)
+    {
+        lock (owner.IsSynchronized ? owner.SyncRoot : owner)
+        {
+            return [.. items.Cast<object>()];
+        }
+    }
+
+    private void VisitMembers(PSObject owner, string name)
+    {
+        const PSMemberTypes Kinds = PSMemberTypes.NoteProperty | PSMemberTypes.ScriptMethod | PSMemberTypes.ScriptProperty;
+        foreach (PSMemberInfo member in owner.Members.Match("*", Kinds).Where(each => each.IsInstance))
+        {
+            switch (member)
+            {
+                case PSScriptMethod method:
+                    owner.Members.Add(new PSScriptMethod(member.Name, CopyOf(method.Script)));
+                    break;
+                case PSScriptProperty property:
+                    owner.Members.Add(new PSScriptProperty(member.Name, CopyOf(property.GetterScript), CopyOf(property.SetterScript)));
+                    break;
+                default:
+                    Replace(member.Value, name, copy => member.Value = copy);
+                    break;
+            }
+        }
+
+        ScriptBlock? CopyOf(ScriptBlock? block) => (ScriptBlock?)Unbind(block, name);
+    }
+
+    private void VisitClass(object instance, string name)
+    {
+        Type type = instance.GetType();
+        foreach (PropertyInfo property in type.GetProperties().Where(each => each.DeclaringType!.Assembly.IsDynamic))
+        {
+            Replace(property.GetValue(instance), name, copy => property.SetValue(instance, copy));
+        }
+
+        if (type.GetMethods().Any(each => each is { IsSpecialName: false, IsStatic: false, DeclaringType.Assembly.IsDynamic: true })
+            && !type.CustomAttributes.Any(each => each.AttributeType.Name == "NoRunspaceAffinityAttribute"))
+        {
+            BoundClasses.Add(type.Name);
+        }
+    }
+
+    private void Replace(object? value, string name, Action<object?>? assign)
+    {
+        if (Unbind(value, name) is var copy && copy != value)
+        {
+            (assign ?? throw Reject(name, "its collection is not a writable list or dictionary"))(copy);
+        }
+    }
+}

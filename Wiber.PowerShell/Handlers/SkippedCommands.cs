@@ -1,0 +1,27 @@
+using System.Management.Automation;
+using Wiber.PowerShell.Pipeline;
+
+namespace Wiber.PowerShell.Handlers;
+
+/// <summary>The commands of an attempt whose last call ran with -WhatIf. A rehearsal before the real call is not a dry run.</summary>
+internal sealed class SkippedCommands(CommandInvocationIntrinsics commands) : IDisposable
+{
+    private readonly HashSet<string> _names = [];
+
+    public string? First => _names.FirstOrDefault();
+
+    /// <summary>Call it when a command writes to the host, as each does for an action that it skips.</summary>
+    public void Observe(PSCmdlet command)
+    {
+        if (ScriptSwitches.IsWhatIf(command) && _names.Add(command.MyInvocation.MyCommand.Name))
+        {
+            commands.PostCommandLookupAction -= OnCall;
+            commands.PostCommandLookupAction += OnCall;
+        }
+    }
+
+    public void Dispose() => commands.PostCommandLookupAction -= OnCall;
+
+    private void OnCall(object? sender, CommandLookupEventArgs call) =>
+        _names.Remove(((call.Command as AliasInfo)?.ResolvedCommand ?? call.Command).Name);
+}
