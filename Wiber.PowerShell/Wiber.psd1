@@ -15,6 +15,7 @@
         'Add-WiberNode'
         'Backup-WiberCluster'
         'Clear-WiberUsage'
+        'Complete-WiberMessage'
         'Connect-WiberCluster'
         'Connect-WiberNode'
         'Disconnect-WiberCluster'
@@ -84,6 +85,7 @@
         'Stop-WiberNode'
         'Stop-WiberTransaction'
         'Suspend-WiberConsumerGroup'
+        'Suspend-WiberMessage'
         'Suspend-WiberNode'
         'Suspend-WiberSchedule'
         'Sync-WiberMirror'
@@ -104,8 +106,15 @@
     )
     FunctionsToExport    = @()
     VariablesToExport    = @()
-    # The prefix of the verb, as Get-Verb has it, and the first letters of the noun.
+    # A short alias is the prefix of the verb, as Get-Verb has it, and the first letters of the noun.
     AliasesToExport      = @(
+        'Get-WiberQueue'
+        'Remove-WiberQueue'
+        'Reset-WiberQueue'
+        'Resume-WiberQueue'
+        'Set-WiberQueue'
+        'Suspend-WiberQueue'
+        'Wait-WiberQueue'
         'gwc'
         'gwm'
         'gwn'

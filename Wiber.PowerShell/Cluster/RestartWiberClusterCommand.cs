@@ -49,6 +49,7 @@ public sealed class RestartWiberClusterCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(1_000, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
+    [Alias("Timeout")]
     public object NodeTimeout { get; set; } = TimeSpan.FromMinutes(2);
 
     /// <summary>Returns the restarted nodes.</summary>

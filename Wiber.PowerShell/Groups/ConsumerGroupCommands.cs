@@ -30,11 +30,12 @@ namespace Wiber.PowerShell.Groups;
 /// </example>
 [Cmdlet(VerbsCommon.Get, "WiberConsumerGroup")]
 [OutputType(typeof(WiberConsumerGroup))]
+[Alias("Get-WiberQueue")]
 public sealed class GetWiberConsumerGroupCommand : ClusterCommand
 {
-    /// <summary>Specifies the group names. Wildcards are permitted. Default: all groups, or those of a piped topic.</summary>
+    /// <summary>Specifies the groups or queues. Wildcards are permitted. Default: all groups, or those of a piped topic.</summary>
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
-    [Alias("Name")]
+    [Alias("Name", "Queue")]
     [ArgumentCompleter(typeof(GroupCompleter))]
     [ValidateNotNullOrEmpty]
     public string[]? Group { get; set; }
@@ -92,11 +93,12 @@ public sealed class GetWiberConsumerGroupCommand : ClusterCommand
 /// Shows which groups would be deleted.
 /// </example>
 [Cmdlet(VerbsCommon.Remove, "WiberConsumerGroup", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.High)]
+[Alias("Remove-WiberQueue")]
 public sealed class RemoveWiberConsumerGroupCommand : ClusterCommand
 {
-    /// <summary>Specifies the group names.</summary>
+    /// <summary>Specifies the names of the groups or queues.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
-    [Alias("Name")]
+    [Alias("Name", "Queue")]
     [ArgumentCompleter(typeof(GroupCompleter))]
     [ValidateNotNullOrEmpty]
     public string[] Group { get; set; } = [];
@@ -137,14 +139,15 @@ public sealed class RemoveWiberConsumerGroupCommand : ClusterCommand
     ConfirmImpact = ConfirmImpact.High,
     DefaultParameterSetName = ToPlace)]
 [OutputType(typeof(WiberConsumerGroup))]
+[Alias("Reset-WiberQueue")]
 public sealed class ResetWiberConsumerGroupCommand : ClusterCommand
 {
     private const string ToPlace = "Place";
     private const string ToTime = "Time";
 
-    /// <summary>Specifies the group.</summary>
+    /// <summary>Specifies the group or queue.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
-    [Alias("Name")]
+    [Alias("Name", "Queue")]
     [ArgumentCompleter(typeof(GroupCompleter))]
     [ValidateNotNullOrEmpty]
     public string Group { get; set; } = "";
@@ -177,6 +180,9 @@ public sealed class ResetWiberConsumerGroupCommand : ClusterCommand
     /// <summary>Returns the updated group, once for each topic.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
+
+    /// <summary>A piped position is valid if it also supplies the new offset, as with <c>-To { $_.Offset }</c>.</summary>
+    internal override ObjectKind? RelatedKind => To is not null && Piped?.IsArgument(nameof(To)) is false ? ObjectKind.Message : null;
 
     internal override void ProcessInput() => Array.ForEach(Topic, Reset);
 

@@ -21,6 +21,7 @@ namespace Wiber.PowerShell.Groups;
 /// </example>
 [Cmdlet(VerbsLifecycle.Suspend, "WiberConsumerGroup", SupportsShouldProcess = true)]
 [OutputType(typeof(WiberConsumerGroup))]
+[Alias("Suspend-WiberQueue")]
 public sealed class SuspendWiberConsumerGroupCommand : GroupPauseCommand
 {
     internal override string Operation => "Pause";
@@ -41,6 +42,7 @@ public sealed class SuspendWiberConsumerGroupCommand : GroupPauseCommand
 /// </example>
 [Cmdlet(VerbsLifecycle.Resume, "WiberConsumerGroup", SupportsShouldProcess = true)]
 [OutputType(typeof(WiberConsumerGroup))]
+[Alias("Resume-WiberQueue")]
 public sealed class ResumeWiberConsumerGroupCommand : GroupPauseCommand
 {
     internal override string Operation => "Resume";

@@ -17,6 +17,7 @@ namespace Wiber.PowerShell.Groups;
 /// </example>
 [Cmdlet(VerbsCommon.Set, "WiberConsumerGroup", SupportsShouldProcess = true)]
 [OutputType(typeof(WiberConsumerGroup))]
+[Alias("Set-WiberQueue")]
 public sealed class SetWiberConsumerGroupCommand : GroupPauseCommand
 {
     /// <summary>Specifies the maximum number of running jobs, or 0 for no limit.</summary>

@@ -33,6 +33,7 @@ namespace Wiber.PowerShell.Groups;
 /// </example>
 [Cmdlet(VerbsLifecycle.Wait, "WiberConsumerGroup")]
 [OutputType(typeof(WiberConsumerGroup))]
+[Alias("Wait-WiberQueue")]
 public sealed class WaitWiberConsumerGroupCommand : ClusterCommand
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);

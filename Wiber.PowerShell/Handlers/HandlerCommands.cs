@@ -17,7 +17,7 @@ namespace Wiber.PowerShell.Handlers;
 /// The script block runs once for each message, which is available as $_. It runs in a separate runspace, with this module imported and in
 /// the current directory. Use $using:name to access variables of the session, and $PSScriptRoot for the folder of the script that
 /// defines the block. Get-WiberHandler shows its recent output and warnings. Every message starts with the same location, culture
-/// and preference variables, and without $LASTEXITCODE or $Error. -Verbose and -Debug enable those streams in the script block.
+/// and preference variables, and without $LASTEXITCODE or $Error. -Verbose also enables verbose output in the script block.
 ///
 /// A message succeeds if the script block completes, or runs exit 0. It fails after an error, exit with another code, -TimeLimit, or a
 /// nonzero exit code from any program or script that it calls. To accept a script's exit code, read $LASTEXITCODE, test $? in the next

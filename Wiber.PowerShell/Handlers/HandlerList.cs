@@ -90,7 +90,7 @@ internal static class HandlerList
 
     private static void EndSession(Guid session, bool hasConsole)
     {
-        if (hasConsole && Find(session) is { Count: > 0 } runs)
+        if (hasConsole && Find(session).Where(run => !run.HasFinishedBatch()).ToArray() is [_, ..] runs)
         {
             Console.Error.WriteLine(
                 "WARNING: The end of the session stops the handlers of these topics: "

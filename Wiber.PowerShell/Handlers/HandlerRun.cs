@@ -111,6 +111,20 @@ internal sealed class HandlerRun
         };
     }
 
+    /// <summary>Whether the handler has processed messages and none is left, so that stopping it interrupts nothing.</summary>
+    public bool HasFinishedBatch()
+    {
+        using var timeout = new CancellationTokenSource(ClosePatience);
+        try
+        {
+            return _rate.Total + _failures.DeadLetters > 0 && DescribeAsync(timeout.Token).GetAwaiter().GetResult().Lag == 0;
+        }
+        catch (Exception error) when (error is OperationCanceledException or ObjectDisposedException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Starts no more messages, and stops counting failures, because the block's programs may have received the signal.</summary>
     public void Interrupt()
     {

@@ -93,7 +93,7 @@ internal sealed class HandlerRunspace : IDisposable
         Forward(shell.Streams.Debug, _output);
         Forward(shell.Streams.Progress, null);
 
-        using var skipped = new SkippedCommands(_session.InvokeCommand);
+        using var skipped = new SkippedCommands(_session);
         _current = (attempt, skipped);
         _host.ExitCode = 0;
         _exitCode.Reset(_session.PSVariable);

@@ -72,9 +72,9 @@ internal sealed class RunspaceBaseline
             Array.ForEach(_defaultEntries, each => _defaults[each.Key] = each.Value);
         }
 
+        EmptyLocationStack();
         if (_paths.CurrentLocation.Path != _location)
         {
-            EmptyLocationStack();
             _paths.SetLocation(WildcardPattern.Escape(_location));
         }
     }

@@ -11,13 +11,11 @@ namespace Wiber.PowerShell.Handlers;
 /// <summary>The settings that a handler's runspaces inherit from the registering session.</summary>
 internal sealed class RunspaceTemplate(ClusterCommand cmdlet)
 {
-    private static readonly string[] OptionalStreams = ["Verbose", "Debug"];
-
     private readonly string _folder = cmdlet.CurrentFolder;
     private readonly PSDriveInfo[] _drives = [.. cmdlet.SessionState.Drive.GetAllForProvider("FileSystem")];
     private readonly bool _isConstrained = cmdlet.SessionState.LanguageMode != PSLanguageMode.FullLanguage;
     private readonly (CultureInfo, CultureInfo) _cultures = (CultureInfo.CurrentCulture, CultureInfo.CurrentUICulture);
-    private readonly string[] _streams = Array.FindAll(OptionalStreams, name => ScriptSwitches.ReadOwn(cmdlet, name) is true);
+    private readonly bool _isVerbose = ScriptSwitches.ReadOwn(cmdlet, "Verbose") is true;
     private readonly SecureString? _token = cmdlet.Token;
 
     /// <summary>It includes the token, because default parameter values do not reach modules or parallel blocks.</summary>
@@ -50,7 +48,7 @@ internal sealed class RunspaceTemplate(ClusterCommand cmdlet)
         AddDrives(session);
         session.Path.SetLocation(WildcardPattern.Escape(_folder));
         StopOnErrors(session.PSVariable);
-        Array.ForEach(_streams, name => session.SetVariable($"{name}Preference", ActionPreference.Continue));
+        session.SetVariable("VerbosePreference", _isVerbose ? ActionPreference.Continue : ActionPreference.SilentlyContinue);
         if (_token is not null)
         {
             session.SetVariable("PSDefaultParameterValues", new DefaultParameterDictionary { [ClusterCommand.TokenDefault] = _token });

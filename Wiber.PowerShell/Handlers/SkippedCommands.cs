@@ -4,7 +4,7 @@ using Wiber.PowerShell.Pipeline;
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>The commands of an attempt whose last call ran with -WhatIf. A rehearsal before the real call is not a dry run.</summary>
-internal sealed class SkippedCommands(CommandInvocationIntrinsics commands) : IDisposable
+internal sealed class SkippedCommands(SessionState session) : IDisposable
 {
     private readonly HashSet<string> _names = [];
 
@@ -15,13 +15,19 @@ internal sealed class SkippedCommands(CommandInvocationIntrinsics commands) : ID
     {
         if (ScriptSwitches.IsWhatIf(command) && _names.Add(command.MyInvocation.MyCommand.Name))
         {
-            commands.PostCommandLookupAction -= OnCall;
-            commands.PostCommandLookupAction += OnCall;
+            session.InvokeCommand.PostCommandLookupAction -= OnCall;
+            session.InvokeCommand.PostCommandLookupAction += OnCall;
         }
     }
 
-    public void Dispose() => commands.PostCommandLookupAction -= OnCall;
+    public void Dispose() => session.InvokeCommand.PostCommandLookupAction -= OnCall;
 
-    private void OnCall(object? sender, CommandLookupEventArgs call) =>
-        _names.Remove(((call.Command as AliasInfo)?.ResolvedCommand ?? call.Command).Name);
+    private void OnCall(object? sender, CommandLookupEventArgs call)
+    {
+        // In a dry run, a later call with -WhatIf:$false writes a log, and does not make up for the skipped one.
+        if (!LanguagePrimitives.IsTrue(session.PSVariable.GetValue("WhatIfPreference")))
+        {
+            _names.Remove(((call.Command as AliasInfo)?.ResolvedCommand ?? call.Command).Name);
+        }
+    }
 }

@@ -1,8 +1,8 @@
 using System.Management.Automation;
-using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Jobs;
@@ -10,7 +10,7 @@ namespace Wiber.PowerShell.Jobs;
 /// <summary>Gets the jobs of queues with their state, attempts, worker, next retry and last error.</summary>
 /// <remarks>
 /// By default, the cmdlet returns the unfinished jobs. With -Key or -Id, it also returns jobs that have ended. Pipe the jobs to
-/// Stop-WiberJob, Restart-WiberJob or Wait-WiberJob.
+/// Stop-WiberJob, Restart-WiberJob or Wait-WiberJob. A piped job, message or publish result selects only its own job.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberJob render -First 20</code>
@@ -27,6 +27,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
     private const string ByFilter = "Filter";
     private const string ByPosition = "Position";
 
+    private readonly RecreatedTopicCheck _check = new();
     private long _count;
 
     /// <summary>Specifies the queue names. Wildcards are permitted. Default: all queues.</summary>
@@ -94,25 +95,41 @@ public sealed class GetWiberJobCommand : ClusterCommand
 
     private void WriteJobs(ClusterConnection connection, string queue)
     {
+        foreach (QueueJob job in Find(connection, queue))
+        {
+            _count++;
+            WriteObject(new WiberJob(job, connection.ConfigOrAddresses));
+        }
+    }
+
+    private IEnumerable<QueueJob> Find(ClusterConnection connection, string queue)
+    {
         if (Topic is not null)
         {
-            JobRange[] position = [new() { Topic = Topic, Partition = Partition, Offset = Offset }];
-            Write(Await(token => connection.Client.SendJobsAsync(queue, "status", position, token)));
-            return;
+            return ReadOne(new() { Topic = Topic, Partition = Partition, Offset = Offset });
         }
 
-        foreach (string? state in State?.Distinct().Select(each => (string?)each.ToString().ToLowerInvariant()) ?? [null])
+        if (Piped?.Message is { Position: var (topic, partition, offset) })
         {
-            for (JobPage? page = null; _count != First && page is not { Next: null };)
-            {
-                int limit = (int)Math.Min(First - _count ?? long.MaxValue, WiberClient.JobsPerRequest);
-                page = Await(token => connection.Client.GetJobsAsync(queue, state, Key, Id, page?.Next, limit, token));
-                _count += page.Jobs.Count;
-                Write(page.Jobs);
-            }
+            _check.Run(this, topic, partition, offset);
+            int? number = LanguagePrimitives.ConvertTo<int?>(Piped.Find(nameof(WiberJob.TopicNumber)));
+            return ReadOne(new() { Topic = topic, TopicNumber = number, Partition = partition, Offset = offset }).Where(Matches);
         }
 
-        void Write(IEnumerable<QueueJob> jobs) =>
-            WriteObject(jobs.Select(job => new WiberJob(job, connection.ConfigOrAddresses)), enumerateCollection: true);
+        return State?.Distinct().SelectMany(state => List(queue, state)) ?? List(queue, null);
+
+        IReadOnlyList<QueueJob> ReadOne(JobRange job) => Await(token => connection.Client.SendJobsAsync(queue, "status", [job], token));
+    }
+
+    private bool Matches(QueueJob job) =>
+        _count != First && (Key ?? job.Key) == job.Key && (Id ?? job.Id) == job.Id && State?.Contains(WiberJob.StateOf(job)) != false;
+
+    private IEnumerable<QueueJob> List(string queue, WiberJobState? state)
+    {
+        IEnumerable<QueueJob> jobs = JobList.Read(this, queue, state, Key, Id, First - _count ?? long.MaxValue);
+
+        // A dead job that the pipeline retries gets a later offset, where a later page would find it again.
+        bool mayBeDead = state is null ? (Key ?? Id) is not null : state == WiberJobState.Dead;
+        return mayBeDead ? [.. jobs] : jobs;
     }
 }

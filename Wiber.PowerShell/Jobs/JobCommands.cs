@@ -22,7 +22,7 @@ namespace Wiber.PowerShell.Jobs;
 /// <code>Get-WiberJob render | Stop-WiberJob -PassThru | Wait-WiberJob</code>
 /// Cancels all unfinished jobs, and waits until the running ones have stopped.
 /// </example>
-[Cmdlet(VerbsLifecycle.Stop, "WiberJob", SupportsShouldProcess = true)]
+[Cmdlet(VerbsLifecycle.Stop, "WiberJob", SupportsShouldProcess = true, DefaultParameterSetName = ByPosition)]
 [OutputType(typeof(WiberJob))]
 public sealed class StopWiberJobCommand : JobCommand
 {
@@ -51,7 +51,7 @@ public sealed class StopWiberJobCommand : JobCommand
 /// <code>Get-WiberJob render -State Dead | Restart-WiberJob -PassThru | Wait-WiberJob</code>
 /// Runs the dead jobs again, and returns their outcomes.
 /// </example>
-[Cmdlet(VerbsLifecycle.Restart, "WiberJob", SupportsShouldProcess = true)]
+[Cmdlet(VerbsLifecycle.Restart, "WiberJob", SupportsShouldProcess = true, DefaultParameterSetName = ByPosition)]
 [OutputType(typeof(WiberJob))]
 public sealed class RestartWiberJobCommand : JobCommand
 {
@@ -81,7 +81,7 @@ public sealed class RestartWiberJobCommand : JobCommand
 /// <code>Wait-WiberJob render -Topic videos -Offset 0 -Timeout 10m</code>
 /// Waits up to ten minutes for one job.
 /// </example>
-[Cmdlet(VerbsLifecycle.Wait, "WiberJob")]
+[Cmdlet(VerbsLifecycle.Wait, "WiberJob", DefaultParameterSetName = ByPosition)]
 [OutputType(typeof(WiberJob))]
 public sealed class WaitWiberJobCommand : JobCommand
 {
@@ -99,6 +99,8 @@ public sealed class WaitWiberJobCommand : JobCommand
 /// <summary>The base class of the cmdlets that act on given jobs. It collects them first, so that they share requests.</summary>
 public abstract class JobCommand : ClusterCommand
 {
+    private protected const string ByPosition = "Position";
+
     private readonly List<(ClusterConnection Connection, string Queue, JobRange Job)> _jobs = [];
     private readonly RecreatedTopicCheck _check = new();
 
@@ -109,22 +111,38 @@ public abstract class JobCommand : ClusterCommand
     public string Queue { get; set; } = "";
 
     /// <summary>Specifies the topic of the job.</summary>
-    [Parameter(Mandatory = true, ValueFromPipelineByPropertyName = true)]
+    [Parameter(Mandatory = true, ParameterSetName = ByPosition, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [ValidateNotNullOrEmpty]
     public string Topic { get; set; } = "";
 
     /// <summary>Specifies the partition of the job.</summary>
-    [Parameter(ValueFromPipelineByPropertyName = true)]
+    [Parameter(ParameterSetName = ByPosition, ValueFromPipelineByPropertyName = true)]
     [ValidateRange(0, int.MaxValue)]
     [NotBlank]
     public int Partition { get; set; }
 
     /// <summary>Specifies the offset of the job.</summary>
-    [Parameter(Mandatory = true, ValueFromPipelineByPropertyName = true)]
+    [Parameter(Mandatory = true, ParameterSetName = ByPosition, ValueFromPipelineByPropertyName = true)]
     [ValidateRange(0, long.MaxValue)]
     [NotBlank]
     public long Offset { get; set; }
+
+    /// <summary>Selects the job with this message ID.</summary>
+    [Parameter(Mandatory = true, ParameterSetName = nameof(Id))]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? Id { get; set; }
+
+    /// <summary>Selects the jobs with this key. Stop-WiberJob and Restart-WiberJob skip those that they cannot change.</summary>
+    [Parameter(Mandatory = true, ParameterSetName = nameof(Key))]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? Key { get; set; }
+
+    internal override ObjectKind? RelatedKind => ObjectKind.Message;
 
     /// <summary>The action to confirm, or null if the cmdlet changes nothing.</summary>
     internal virtual string? Operation => null;
@@ -136,6 +154,12 @@ public abstract class JobCommand : ClusterCommand
     internal override void ProcessInput()
     {
         ClusterConnection connection = ConnectToLeader();
+        if ((Id ?? Key) is not null)
+        {
+            AddMatches(connection);
+            return;
+        }
+
         if (Piped?.Find("DeliverAt") is not null)
         {
             throw CommandException.InvalidArgument(
@@ -143,12 +167,8 @@ public abstract class JobCommand : ClusterCommand
         }
 
         _check.Run(this, Topic, Partition, Offset);
-        if (Operation is null
-            || ShouldProcess($"job {Topic}[{Partition}]@{Offset} of queue {Queue}, cluster of {connection.ConfigOrAddresses}", Operation))
-        {
-            int? topicNumber = LanguagePrimitives.ConvertTo<int?>(Piped?.Find(nameof(WiberJob.TopicNumber)));
-            _jobs.Add((connection, Queue, new() { Topic = Topic, TopicNumber = topicNumber, Partition = Partition, Offset = Offset }));
-        }
+        int? topicNumber = LanguagePrimitives.ConvertTo<int?>(Piped?.Find(nameof(WiberJob.TopicNumber)));
+        Add(connection, new() { Topic = Topic, TopicNumber = topicNumber, Partition = Partition, Offset = Offset });
     }
 
     internal override void End()
@@ -156,6 +176,38 @@ public abstract class JobCommand : ClusterCommand
         foreach (var jobs in _jobs.GroupBy(each => (each.Connection, each.Queue), each => each.Job))
         {
             Guard(jobs.Key.Queue, () => Apply(jobs.Key.Connection, jobs.Key.Queue, [.. jobs]));
+        }
+    }
+
+    private void AddMatches(ClusterConnection connection)
+    {
+        if (Piped?.Message is { } piped)
+        {
+            throw piped.Reject($"-{ParameterSetName} would search its queue");
+        }
+
+        QueueJob[] jobs = [.. JobList.Read(this, Queue, state: null, Key, Id, long.MaxValue)];
+        if (jobs.Length == 0 && Id is not null)
+        {
+            throw new CommandException(
+                new Failure("UnknownMessage", ErrorCategory.ObjectNotFound, "Run Get-WiberJob to list the jobs."),
+                $"queue {Queue} has no job with the ID \"{Id}\"",
+                Id);
+        }
+
+        foreach (QueueJob job in jobs.Where(each => Operation is null || Id is not null
+            || WiberJob.StateOf(each) is not (WiberJobState.Done or WiberJobState.Cancelled or WiberJobState.Expired)))
+        {
+            Add(connection, job.ToRange());
+        }
+    }
+
+    private void Add(ClusterConnection connection, JobRange job)
+    {
+        string position = $"{job.Topic}[{job.Partition}]@{job.Offset}";
+        if (Operation is null || ShouldProcess($"job {position} of queue {Queue}, cluster of {connection.ConfigOrAddresses}", Operation))
+        {
+            _jobs.Add((connection, Queue, job));
         }
     }
 

@@ -11,7 +11,7 @@ public sealed class WiberJob
     internal WiberJob(QueueJob job, string config) => (_job, Config) = (job, config);
 
     /// <summary>The state of the job.</summary>
-    public WiberJobState State => Enum.TryParse(_job.State, ignoreCase: true, out WiberJobState state) ? state : WiberJobState.Unknown;
+    public WiberJobState State => StateOf(_job);
 
     /// <summary>The queue.</summary>
     public string Queue => _job.Queue;
@@ -57,6 +57,9 @@ public sealed class WiberJob
 
     /// <summary>Returns the position, such as videos[0]@41.</summary>
     public override string ToString() => JobControl.PositionOf(_job);
+
+    internal static WiberJobState StateOf(QueueJob job) =>
+        Enum.TryParse(job.State, ignoreCase: true, out WiberJobState state) ? state : WiberJobState.Unknown;
 }
 
 /// <summary>The state of a job.</summary>

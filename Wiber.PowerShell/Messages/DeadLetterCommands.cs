@@ -13,7 +13,7 @@ namespace Wiber.PowerShell.Messages;
 /// Dead letters are stored in a separate topic, by default the name of the original topic followed by .dead. Each contains the original
 /// message, the failure reason and the original position. Use Restore-WiberDeadLetter to republish them.
 ///
-/// A piped topic, group, queue or handler selects its own dead letters in the default dead-letter topics.
+/// A piped topic, group, queue, handler, job or message selects its own dead letters in the default dead-letter topics.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberDeadLetter orders.dead</code>
@@ -38,6 +38,10 @@ public sealed class GetWiberDeadLetterCommand : MessageReadCommand
         if (Piped is { Kind: ObjectKind.Topic or ObjectKind.Group or ObjectKind.Handler })
         {
             WriteLettersOf(Piped, connection);
+        }
+        else if (Piped?.Message is { } message)
+        {
+            WriteLetterOf(message.Position, (Piped.Find("Queue") ?? Piped.Find("Group")) as string, connection);
         }
         else if (!WriteLetters(connection, group: null) && FindDeadTopics(connection, [Topic]) is [var deadTopic])
         {
@@ -65,19 +69,31 @@ public sealed class GetWiberDeadLetterCommand : MessageReadCommand
         }
     }
 
+    private void WriteLetterOf((string, int, long) position, string? group, ClusterConnection connection)
+    {
+        if (!Piped!.IsArgument(nameof(Topic)) && Piped.Find(nameof(WiberDeadLetter.Source)) is null
+            && FindDeadTopics(connection, [Topic]) is [var deadTopic])
+        {
+            Topic = deadTopic;
+        }
+
+        WriteLetters(connection, group, letter => position == (letter.Topic, letter.Partition, letter.Offset)
+            || position == (letter.Message.Topic, letter.Message.Partition, letter.Message.Offset));
+    }
+
     private string[] FindDeadTopics(ClusterConnection connection, string[] topics) =>
     [
         .. topics.Select(topic => topic + DeadLetter.TopicSuffix)
             .Intersect(Await(connection.Client.GetTopicsAsync).Select(each => each.Topic)),
     ];
 
-    private bool WriteLetters(ClusterConnection connection, string? group)
+    private bool WriteLetters(ClusterConnection connection, string? group, Predicate<DeadLetter>? matches = null)
     {
         bool isFound = false;
         foreach (Message message in Enumerate(token => OpenReader(connection).ReadAsync(Start(FetchStart.Earliest), token)))
         {
             // Others may publish there too.
-            if (DeadLetter.Find(message) is { } letter && (group is null || letter.Group == group))
+            if (DeadLetter.Find(message) is { } letter && (group is null || letter.Group == group) && matches?.Invoke(letter) != false)
             {
                 isFound = true;
                 WriteObject(new WiberDeadLetter(letter, PayloadReader.Read(message, AsJson), connection.ConfigOrAddresses));
@@ -114,6 +130,8 @@ public sealed class RestoreWiberDeadLetterCommand : ClusterCommand
     /// <summary>Returns the new position of each message.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
+
+    internal override ObjectKind? RelatedKind => ObjectKind.Message;
 
     internal override void ProcessInput()
     {

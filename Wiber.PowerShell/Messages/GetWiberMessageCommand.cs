@@ -13,7 +13,7 @@ namespace Wiber.PowerShell.Messages;
 /// <remarks>
 /// Reads from the first message to the end of the topic as of the start of the search, or only the last messages with -Last. The nodes
 /// apply the filters, and a message must match all of them. Messages are returned as they are found, so Select-Object -First stops the
-/// search early.
+/// search early. A piped job, message or publish result selects only its own message.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberMessage chat -Last 10</code>
@@ -46,6 +46,8 @@ public sealed class GetWiberMessageCommand : MessageReadCommand
     [NotBlank]
     public long? Offset { get; set; }
 
+    private readonly RecreatedTopicCheck _check = new();
+
     private static readonly string[] Search =
     [
         nameof(Last), nameof(From), nameof(Since), nameof(Until), nameof(Sender), nameof(Recipient), nameof(Key), nameof(Id),
@@ -73,7 +75,20 @@ public sealed class GetWiberMessageCommand : MessageReadCommand
         ClusterConnection connection = ConnectToLeader();
         if (Offset is { } offset)
         {
-            WriteObject(Show(Await(token => FindAsync(connection, offset, token)), connection));
+            WriteObject(Show(Await(token => FindAsync(connection, Partition ?? 0, offset, token)), connection));
+            return;
+        }
+
+        if (Piped?.Message is { } piped && piped.Topic == Topic)
+        {
+            if (Search.Append(nameof(Partition)).FirstOrDefault(IsGiven) is { } filter)
+            {
+                throw piped.Reject($"-{filter} would search its topic");
+            }
+
+            (_, int partition, long own) = piped.Position;
+            _check.Run(this, Topic, partition, own);
+            WriteObject(Show(Await(token => FindAsync(connection, partition, own, token)), connection));
             return;
         }
 
@@ -85,17 +100,17 @@ public sealed class GetWiberMessageCommand : MessageReadCommand
         }
     });
 
-    private async Task<Message> FindAsync(ClusterConnection connection, long offset, CancellationToken cancellationToken)
+    private async Task<Message> FindAsync(ClusterConnection connection, int partition, long offset, CancellationToken cancellationToken)
     {
         FetchAnswer answer = await connection.Client.FetchPageAsync(
             Topic,
             new(FetchStart.At(offset), Limit: 1),
-            partition: Partition ?? 0,
+            partition: partition,
             consistency: Consistency,
             cancellationToken: cancellationToken).ConfigureAwait(false);
         return answer.Messages is [var found] && found.Offset == offset
             ? found
-            : throw new WiberApiException("unknown_message", 404, $"message {Topic}[{Partition ?? 0}]@{offset} does not exist");
+            : throw new WiberApiException("unknown_message", 404, $"message {Topic}[{partition}]@{offset} does not exist");
     }
 }
 

@@ -28,15 +28,17 @@ internal sealed class LoopRouter(WiberClient client)
             }
         }
 
+        // The partition of a delayed message is selected at its delivery, so a new producer would not affect it.
+        if (message is not { Delay: null, DeliverAt: null })
+        {
+            return await client.PublishAsync(topic, message, acks, null, token).ConfigureAwait(false);
+        }
+
         client.RenewProducerId();
         PublishAnswer result = await client.PublishAsync(topic, message, acks, null, token).ConfigureAwait(false);
 
-        // The result of a delayed message or a duplicate does not name the partition that the node selected.
-        if (message is { Delay: null, DeliverAt: null } && !result.Duplicate)
-        {
-            _partitions[topic] = result.Partition;
-        }
-
+        // A duplicate names the partition of its original, in which a repeated loop continues.
+        _partitions[topic] = result.Partition;
         return result;
     }
 }

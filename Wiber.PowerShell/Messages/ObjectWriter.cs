@@ -47,13 +47,16 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
     private void Write(Utf8JsonWriter writer, object? value, int depth)
     {
         object? plain = value is PSObject wrapped && wrapped.BaseObject is not PSCustomObject ? wrapped.BaseObject : value;
-        if (TryWriteScalar(writer, plain))
+        OpaqueValues.RequireNoSecret(plain);
+        if (TryWriteScalar(writer, OpaqueValues.FindXml(plain) ?? plain))
         {
             return;
         }
 
         bool isData = plain is PSObject or IEnumerable;
-        int left = isData ? depth : Math.Min(depth, objectDepth);
+
+        // The string form of a table has none of its data, so -Depth does not cut it.
+        int left = OpaqueValues.IsTable(plain) ? Math.Max(depth, 1) : isData ? depth : Math.Min(depth, objectDepth);
         if (left <= 0 || _around.Contains(plain!, ReferenceEqualityComparer.Instance))
         {
             FirstCut ??= string.Concat(_path.Reverse()).TrimStart('.');
@@ -67,8 +70,20 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
             case IDictionary table:
                 WriteMembers(writer, ReadTable(table), left - 1);
                 break;
+            case DataSet set:
+                WriteMembers(writer, set.Tables.Cast<DataTable>().Select(each => (each.TableName, (object?)each)), left - 1);
+                break;
+            case DataTable table:
+                WriteItems(writer, table.Rows.Cast<DataRow>().Where(row => row.RowState != DataRowState.Deleted), left - 1);
+                break;
             case DataRow row:
-                WriteMembers(writer, row.Table.Columns.Cast<DataColumn>().Select(each => (each.ColumnName, (object?)row[each])), left - 1);
+                WriteMembers(writer, ReadColumns(row.Table, index => row[index]), left - 1);
+                break;
+            case DataRowView row:
+                WriteMembers(writer, ReadColumns(row.Row.Table, index => row[index]), left - 1);
+                break;
+            case IDataRecord row and not IEnumerable:
+                WriteMembers(writer, Enumerable.Range(0, row.FieldCount).Select(i => (row.GetName(i), (object?)row[i])), left - 1);
                 break;
             case IEnumerable many:
                 WriteItems(writer, many, left - 1);
@@ -131,6 +146,9 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
             yield return (each.Key as string ?? LanguagePrimitives.ConvertTo<string>(each.Key), each.Value);
         }
     }
+
+    private static IEnumerable<(string Name, object? Value)> ReadColumns(DataTable table, Func<int, object?> read) =>
+        table.Columns.Cast<DataColumn>().Select(column => (column.ColumnName, read(column.Ordinal)));
 
     private static IEnumerable<(string Name, object? Value)> ReadProperties(PSObject value) =>
         value.Properties.Where(property => property.IsGettable).Select(property => (property.Name, Read(property)));

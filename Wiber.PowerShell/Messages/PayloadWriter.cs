@@ -49,6 +49,7 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
         object plain = (value is PSObject wrapped && wrapped.BaseObject is not PSCustomObject ? wrapped.BaseObject : value)
             ?? throw CommandException.InvalidArgument(
                 "$null cannot be sent as a message", "Use '' for an empty message, or [DBNull]::Value for a null payload.");
+        OpaqueValues.RequireNoSecret(plain);
         (byte[] Payload, string? ContentType) written;
         try
         {
@@ -112,6 +113,7 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
             case DateTime or DateTimeOffset or DateOnly or TimeOnly:
                 return ((IFormattable)plain).ToString("o", CultureInfo.InvariantCulture);
             case PSObject or IEnumerable or bool or SwitchParameter:
+            case var _ when OpaqueValues.IsTable(plain):
                 return null;
             case IFormattable number:
                 return FindTyped(value, plain) ?? number.ToString(null, CultureInfo.InvariantCulture);

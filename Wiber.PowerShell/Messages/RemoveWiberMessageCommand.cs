@@ -41,6 +41,8 @@ public sealed class RemoveWiberMessageCommand : ClusterCommand
     [NotBlank]
     public int Partition { get; set; }
 
+    internal override ObjectKind? RelatedKind => ObjectKind.Message;
+
     internal override void ProcessInput() => Guard($"{Topic}[{Partition}]@{Offset}", () =>
     {
         ClusterConnection connection = Connect();

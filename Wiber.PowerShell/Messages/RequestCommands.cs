@@ -24,7 +24,7 @@ namespace Wiber.PowerShell.Messages;
 /// Registers a handler that replies to requests in the topic prices, and sends it a request.
 /// </example>
 /// <example>
-/// <code>Invoke-WiberRequest reports @{ Year = 2026 } -AsJson -TimeoutSeconds 1 -ErrorAction SilentlyContinue</code>
+/// <code>Invoke-WiberRequest reports @{ Year = 2026 } -AsJson -Timeout 1s -ErrorAction SilentlyContinue</code>
 /// Sends a JSON request, waits up to one second, and returns the reply as an object.
 /// </example>
 [Cmdlet(VerbsLifecycle.Invoke, "WiberRequest", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
@@ -50,15 +50,24 @@ public sealed class InvokeWiberRequestCommand : AnswerCommand
     [Parameter]
     public SwitchParameter AsJson { get; set; }
 
-    /// <summary>Specifies how long to wait for the reply, in seconds.</summary>
+    /// <summary>Specifies how long to wait for the reply, in seconds. -Timeout takes precedence.</summary>
     [Parameter]
     [ValidateRange(1, 3_600)]
     public int TimeoutSeconds { get; set; } = 10;
+
+    /// <summary>Specifies how long to wait for the reply, in seconds or as a duration such as 500ms or 2m. Default: 10s.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(1, 3_600_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object? Timeout { get; set; }
 
     /// <summary>Specifies the key, as a string or a byte array. Requests with the same key keep their order.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(KeyCompleter))]
     public object? Key { get; set; }
+
+    internal override ObjectKind? RelatedKind => ObjectKind.Message;
 
     internal override void ProcessInput() => Guard(InputObject, () =>
     {
@@ -73,7 +82,7 @@ public sealed class InvokeWiberRequestCommand : AnswerCommand
             return;
         }
 
-        var options = new RequestOptions { Timeout = TimeSpan.FromSeconds(TimeoutSeconds) };
+        var options = new RequestOptions { Timeout = (TimeSpan?)Timeout ?? TimeSpan.FromSeconds(TimeoutSeconds) };
         Message answer = Await(token => connection.Client.RequestAsync(Topic, request, options, token));
         WriteObject(new WiberMessage(answer, PayloadReader.Read(answer, AsJson), connection.ConfigOrAddresses));
     });
@@ -122,6 +131,8 @@ public sealed class SendWiberReplyCommand : AnswerCommand
     /// <summary>Returns the position of the stored reply.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
+
+    internal override ObjectKind? RelatedKind => ObjectKind.Message;
 
     internal override void ProcessInput() => Guard(InputObject, () =>
     {

@@ -4,6 +4,7 @@ using System.Management.Automation.Runspaces;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Publishing;
+using Wiber.Client.Text;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -97,6 +98,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
 
     private readonly Dictionary<(string Cluster, string Topic), bool> _isWanted = [];
     private readonly HashSet<string> _warned = [];
+    private readonly IdCollisions _ids = new();
     private SendLanes? _lanes;
     private MessageArguments _given = MessageArguments.None;
     private MessageTemplate? _template;
@@ -236,6 +238,8 @@ public sealed class SendWiberMessageCommand : ClusterCommand
 
     internal override bool PoolsConnections => true;
 
+    internal override ObjectKind? RelatedKind => ObjectKind.Message;
+
     internal override void Begin()
     {
         Dictionary<string, object> bound = MyInvocation.BoundParameters;
@@ -262,6 +266,14 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         if (Make() is not ({ } message, { } lane))
         {
             return;
+        }
+
+        if (message.Id is { } id && _given.TryGet(nameof(Id), out _) && _ids.Add(lane.Cluster, Topic, id, message.Payload.Span))
+        {
+            WarnOnce(
+                nameof(IdCollisions),
+                $"Different payloads have the ID \"{TerminalText.Escape(id)}\". All but the first are discarded as duplicates. "
+                + "Check that -Id returns a unique value for each object.");
         }
 
         // With a backlog, the link is slower than the input, and would be idle after a flush.

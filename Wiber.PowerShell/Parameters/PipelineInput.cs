@@ -32,6 +32,9 @@ internal sealed class PipelineInput
     /// <summary>The kind of the current object, or Other if the command line specifies the selector.</summary>
     public ObjectKind Kind { get; private set; }
 
+    /// <summary>The current object if it names one message, otherwise null.</summary>
+    public PipedMessage? Message => Current is { } input && KindOf(input) == ObjectKind.Other ? PipedMessage.Find(this) : null;
+
     /// <summary>Whether the command line specifies a parameter.</summary>
     public bool IsArgument(string parameter) => _arguments.Contains(parameter);
 
@@ -45,6 +48,11 @@ internal sealed class PipelineInput
     /// <exception cref="CommandException">The current object selects nothing for this cmdlet.</exception>
     public void Bind(ObjectKind? related)
     {
+        if (related != ObjectKind.Message)
+        {
+            Message?.RequireOtherTarget(_cmdlet);
+        }
+
         if (_selector is null || Current is not { } input)
         {
             return;
@@ -57,7 +65,7 @@ internal sealed class PipelineInput
             return;
         }
 
-        bool isSelected = Kind is ObjectKind.Other or ObjectKind.Handler
+        bool isSelected = (Kind, KindOf(_selector)) is (ObjectKind.Other, _) or (ObjectKind.Handler, ObjectKind.Topic or ObjectKind.Group)
             ? !ReferenceEquals(_selector.GetValue(_cmdlet), _default)
             : Kind == KindOf(_selector) || Kind == related || input.Properties[_selector.Name] is PSNoteProperty;
         if (!isSelected)
@@ -118,4 +126,5 @@ internal enum ObjectKind
     Worker,
     Handler,
     Token,
+    Message,
 }

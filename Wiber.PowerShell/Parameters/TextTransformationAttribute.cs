@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Management.Automation;
+using Wiber.PowerShell.Messages;
 
 namespace Wiber.PowerShell.Parameters;
 
@@ -11,7 +12,7 @@ namespace Wiber.PowerShell.Parameters;
 internal sealed class TextTransformationAttribute : ArgumentTransformationAttribute
 {
     /// <summary>Converts the value of a message's field to text.</summary>
-    public static string Read(object? value) => FormatTime(value) ?? LanguagePrimitives.ConvertTo<string>(value);
+    public static string Read(object? value) => FormatTime(value) ?? OpaqueValues.ToText(value);
 
     public override object Transform(EngineIntrinsics engineIntrinsics, object inputData) => FormatTime(inputData) ?? inputData;
 

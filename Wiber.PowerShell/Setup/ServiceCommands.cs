@@ -117,6 +117,7 @@ public sealed class UpdateWiberServiceCommand : ServiceCommand
     [DurationTransformation]
     [ValidateDuration(1_000, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
+    [Alias("Timeout")]
     public object NodeTimeout { get; set; } = ServiceUpgrade.TimeoutDefault;
 
     internal override bool PrefersInstalled => true;

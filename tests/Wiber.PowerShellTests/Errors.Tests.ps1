@@ -300,6 +300,41 @@ Describe 'Binding' {
             "$(Invoke-Expression $Line | ForEach-Object ToString | Sort-Object)" | Should -Be $Expected
         }
 
+        It 'is accepted only by the destructive cmdlets for its own kind' {
+            $job = Get-WiberJob first -State Dead
+            $group = Get-WiberConsumerGroup readers
+            $ofMessage = 'Remove-WiberMessage'
+            $ofJob = "$ofMessage|(Stop|Restart)-WiberJob"
+            $ofGroup = '\w+-WiberConsumerGroup'
+            $ofTopic = '\w+-WiberTopic'
+
+            # These cmdlets have no selector, and take only the object's Config.
+            $ofCluster = '\w+-Wiber(Cluster|Backup)'
+            $pairs = @(
+                @($job, $ofJob), @(($job | ConvertTo-Csv | ConvertFrom-Csv), $ofJob), @(($job | Select-Object Topic, Queue, Id), 'none'),
+                @((Get-WiberMessage jobs -Last 1), $ofMessage), @((Get-WiberDeadLetter jobs.dead)[0], $ofMessage),
+                @((Receive-WiberMessage two -Group pairs -WhatIf)[0], "$ofMessage|Suspend-WiberMessage"),
+                @((Send-WiberMessage paired x -PassThru), $ofMessage), @((Send-WiberMessage paired x -Delay 1h -PassThru), $ofMessage),
+                @((Get-WiberMessage wiber.delayed -Last 1), $ofMessage), @((Get-WiberTopic jobs), "$ofTopic|$ofCluster"),
+                @($group, "$ofGroup|$ofCluster"), @($handlers[0], "$ofGroup|$ofTopic|$ofCluster"),
+                @((Get-WiberNode), "\w+-Wiber(Node|Service)|$ofCluster"), @((Get-WiberCluster), "\w+-Wiber(Node|Service)|$ofCluster"),
+                @((New-WiberSchedule paired '0 2 * * *' paired x -Paused), "\w+-WiberSchedule|$ofCluster")
+            )
+            $destructive = $cmdlets.Where({
+                    $_.Parameters.WhatIf -and $_.Verb -match '^(Remove|Reset|Stop|Restart|Suspend|Set|Clear|Revoke|Un\w+|Disconnect|Limit)$'
+                })
+            $accepted = foreach ($cmdlet in $destructive) {
+                $arguments = Get-DryArgument $cmdlet
+                'Topic', 'Group', 'Queue', 'Id', 'Name', 'Offset', 'InputObject', 'TransactionalId', 'Number' | ForEach-Object { $arguments.Remove($_) }
+                foreach ($pair in $pairs.Where({ $cmdlet.Name -notmatch "^($($_[1]))$" })) {
+                    $pair[0] | & $cmdlet @arguments -ErrorAction SilentlyContinue -ErrorVariable rejection
+                    if (-not $rejection) { "$($pair[0].GetType().Name) | $cmdlet" }
+                }
+            }
+            $destructive.Count | Should -BeGreaterThan 25
+            $accepted -join "; " | Should -BeNullOrEmpty
+        }
+
         It 'keeps its kind when it is deserialized' {
             Get-WiberConsumerGroup first | Export-Clixml TestDrive:/queue.xml
             (Import-Clixml TestDrive:/queue.xml | Get-WiberDeadLetter).Group | Should -Be first

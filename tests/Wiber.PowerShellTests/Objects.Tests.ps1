@@ -509,3 +509,33 @@ Describe 'A table of a file' {
         { 'Topic,Partitions', 'sheet-c,many' | ConvertFrom-Csv | New-WiberTopic -ErrorAction Stop } | Should -Throw '*"many"*'
     }
 }
+
+Describe 'Data that an object hides' {
+    It 'is sent for tables and XML, at any depth' {
+        $set = [Data.DataSet]::new()
+        $table = $set.Tables.Add('t')
+        $null = $table.Columns.Add('n', [int]), $table.Rows.Add(1), $table.Rows.Add(2)
+        $rows = '[{"n":1},{"n":2}]'
+        Send-WiberMessage hidden $table
+        Send-WiberMessage hidden @{ a = $set } -Depth 1
+        Send-WiberMessage hidden @{ a = $table.DefaultView, $table.CreateDataReader() }
+        Send-WiberMessage hidden @{ a = [xml] '<b>1</b>', [Xml.Linq.XElement]::Parse('<c>2</c>') }
+        (Get-WiberMessage hidden).Payload | Should -Be $rows, "{`"a`":{`"t`":$rows}}", "{`"a`":[$rows,$rows]}", '{"a":["<b>1</b>","<c>2</c>"]}'
+    }
+
+    It 'is rejected for secrets, in any field' {
+        $secure = ConvertTo-SecureString x -AsPlainText
+        $credential = [pscredential]::new('ana', $secure)
+        foreach ($secret in $secure, $credential, $credential.GetNetworkCredential()) {
+            foreach ($fields in @{ Payload = $secret }, @{ Payload = @{ a = @(@{ b = $secret }) } }, @{ Payload = 1; Key = $secret },
+                @{ Payload = 1; Headers = @{ a = $secret } }) {
+                { Send-WiberMessage secrets @fields -ErrorAction Stop } | Should -Throw '*stored as plain text*'
+            }
+        }
+    }
+
+    It 'causes a warning if its -Id belongs to another payload' {
+        'a', 'a' | Send-WiberMessage collided -Id { 'same' } 3>&1 | Should -BeNullOrEmpty
+        'a', 'b' | Send-WiberMessage collided -Id { 'other' } 3>&1 | Should -BeLike 'Different payloads have the ID "other"*'
+    }
+}

@@ -136,6 +136,7 @@ Describe 'A dry run' {
 
     It 'is recognized for every cmdlet that takes messages from the pipeline' {
         $arguments = @{ 'Invoke-WiberRequest' = @{ Topic = 'unsent' }; 'Set-WiberConsumerGroup' = @{ MaxRunning = 1 } }
+        $arguments['Suspend-WiberMessage'] = @{ Delay = 1 }
         $cmdlets = Get-Command -Module Wiber -CommandType Cmdlet | Where-Object Noun -Match 'Message|Request|Reply|DeadLetter|Topic|Group'
         foreach ($cmdlet in $cmdlets | Where-Object { $_.Parameters.WhatIf }) {
             $required = $arguments[$cmdlet.Name] ?? @{}
@@ -277,6 +278,36 @@ Describe 'A job' {
         Unregister-WiberHandler steered
     }
 
+    It 'selects only itself, is found by -Id and -Key, and shows its error in 80 columns' {
+        Register-WiberHandler single -Queue single -Attempts 1 { if ("$_" -ne 1) { throw "no account for row $_" } } | Out-Null
+        $job = (1..4 | Send-WiberMessage single -Id { "id$_" } -Key { $_ % 2 } -PassThru | Wait-WiberJob single -Timeout 60)[1]
+        Unregister-WiberHandler single
+
+        ($job | Get-WiberMessage).Payload | Should -Be 2
+        ($job | Get-WiberMessage single).Payload | Should -Be 2
+        ($job | Get-WiberDeadLetter | Get-WiberDeadLetter).Payload | Should -Be 2
+        ($job | Get-WiberJob -State Dead).Id | Should -Be id2
+        { $job | Receive-WiberMessage -ErrorAction Stop } | Should -Throw '*names one message*'
+        { $job | Select-Object Topic, Id | Get-WiberMessage -ErrorAction Stop } | Should -Throw '*names one message*'
+        $job | Out-String -Width 80 | Should -Match 'no account for row 2'
+
+        (Wait-WiberJob single -Id id1).State | Should -Be Done
+        (Stop-WiberJob single -Key 1 -PassThru -ErrorAction Stop).Offset | Should -Be 2
+        (Restart-WiberJob single -Id id4 -PassThru).State | Should -Be Waiting
+        { Stop-WiberJob single -Id id5 -ErrorAction Stop } | Should -Throw -ErrorId 'UnknownMessage*'
+    }
+
+    It 'is listed once, even if the pipeline retries it and it dies again' {
+        1..1001 | Send-WiberMessage doomed
+        Register-WiberHandler doomed -Queue doomed -Attempts 1 { throw } | Wait-WiberConsumerGroup -Timeout 2m
+        $listed = Get-WiberJob doomed -State Dead | ForEach-Object {
+            $_
+            if ($_.Offset -eq 0) { $null = $_ | Restart-WiberJob -PassThru | Wait-WiberJob -Timeout 60 }
+        }
+        Unregister-WiberHandler doomed
+        $listed.Count | Should -Be 1001
+    }
+
     It 'rejects a message from before its topic was recreated' {
         $old = (Send-WiberMessage reborn old -Id same -PassThru), (Receive-WiberMessage reborn)
         Remove-WiberTopic reborn -Confirm:$false
@@ -359,6 +390,26 @@ Describe 'The guide to nightly jobs' {
             (Invoke-Expression $rerun).State | Should -Be (@('Done') * 4)
             $queue = Get-WiberConsumerGroup import
             $queue.Done, $queue.Dead | Should -Be 2000, 0
+
+            Unregister-WiberHandler rows
+            $files = @{
+                "Customer;City`na;x`n;`nb;y" = 'a x b y'
+                "Customers, 2026`n`nCity`tCustomer`nx`ta" = 'a x'
+                "sep=,`n`"Customer `" , City `na,`"x;`ny`"" = "a x;`ny"
+                "Client,City`na,x" = '*no header with the column Customer*'
+                "Customer,City`n,x" = '*a row without a Customer*'
+                "Customer,City`na,x`na,y" = '*Different payloads have the ID*'
+            }
+            foreach ($text in $files.Keys) {
+                Set-Content customers.csv $text
+                $end = (Get-WiberMessage rows -Last 1).Offset + 1
+                $run = Start-WiberSchedule nightly -PassThru
+                Wait-Until { $run | Get-WiberJob split -State Done, Retrying, Dead } -For 'the split'
+                $job = $run | Get-WiberJob split
+                $job | Where-Object LastError | Stop-WiberJob -PassThru | Wait-WiberJob | Out-Null
+                $job.LastError ?? "$((Get-WiberMessage rows -From $end -AsJson).Payload.ForEach({ $_.Customer, $_.City }))" |
+                    Should -BeLike $files[$text]
+            }
         }
         finally {
             Pop-Location

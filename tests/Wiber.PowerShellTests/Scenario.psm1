@@ -69,9 +69,10 @@ function Read-FromNode {
 
 # Runs a script in a process of its own, as the one that runs the scenarios was started: by pwsh, or by dotnet where it is a tool of that.
 function Invoke-PowerShell {
-    param([string] $Script, [string[]] $Response)
+    param([string] $Script, [string[]] $Response, [switch] $NonInteractive)
     $program = (Get-Process -Id $PID).Path
     $start = @(if ((Split-Path $program -LeafBase) -eq 'dotnet') { Join-Path $PSHOME 'pwsh.dll' })
+    $start += @(if ($NonInteractive) { '-NonInteractive' })
     if ($Response) {
         $Response | & $program @start -NoProfile -Command $Script
     }

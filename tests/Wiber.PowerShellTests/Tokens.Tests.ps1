@@ -49,8 +49,10 @@ Describe 'A token from a vault' {
         (Receive-WiberMessage orders -Token (Get-Secret wiber)).Payload | Should -Be tea
     }
 
-    It 'goes with a handler, whose script block sends on' {
-        Register-WiberHandler orders { Send-WiberMessage bills "$_" } -Group billing -Token (Get-Secret wiber) | Out-Null
+    It 'goes with a handler, also into the functions of a module' {
+        Register-WiberHandler orders { Send-Bill "$_" } -Group billing -Token (Get-Secret wiber) -InitializationScript {
+            New-Module { function Send-Bill([string] $Text) { Send-WiberMessage bills $Text } } | Import-Module
+        } | Out-Null
         try {
             Wait-Until { (Receive-WiberMessage bills -Token (Get-Secret wiber) -ErrorAction Ignore).Payload -eq 'tea' } 'the bill'
         }

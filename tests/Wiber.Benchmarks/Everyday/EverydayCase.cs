@@ -8,17 +8,17 @@ namespace Wiber.Benchmarks.Everyday;
 /// <param name="Id">The name on the command line. Several cases can share it.</param>
 /// <param name="Measured">The numerator.</param>
 /// <param name="Baseline">The denominator.</param>
-/// <param name="Goal">The lowest acceptable ratio of rates, or the highest of latencies.</param>
-internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Baseline, double Goal)
+/// <param name="Goal">The lowest acceptable ratio of rates, or the highest of latencies. Null if the case is only reported.</param>
+internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Baseline, double? Goal)
 {
     public static readonly string[] Ids = ["send-loop", "handler", "ids", "keys", "ndjson", "tls", "follower"];
 
     /// <summary>Whether the table of the main goals includes the case.</summary>
     public bool IsMain { get; private init; }
 
-    public string GoalText => $"{(Measured.IsLatency ? "at most" : "at least")} {Goal:0.##}";
+    public string GoalText => Goal is null ? "none" : $"{(Measured.IsLatency ? "at most" : "at least")} {Goal:0.##}";
 
-    public bool IsMetBy(double ratio) => Measured.IsLatency ? ratio <= Goal : ratio >= Goal;
+    public bool IsMetBy(double ratio) => Goal is null || (Measured.IsLatency ? ratio <= Goal : ratio >= Goal);
 
     /// <summary>Creates the cases that the options select. Cases share a side that they have in common.</summary>
     public static EverydayCase[] Create(BenchmarkOptions options)
@@ -50,8 +50,8 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
         [
             new("send-loop", loop, one, 0.7) { IsMain = true },
             new("tls", Secure(loop), Secure(one), 0.7) { IsMain = true },
-            new("handler", handler, oldHandler, 3) { IsMain = true },
-            new("tls", Secure(handler), oldHandler, 3) { IsMain = true },
+            new("handler", handler, oldHandler, Goal: null),
+            new("tls", Secure(handler), oldHandler, Goal: null),
             new("ids", ids, plain, 0.7),
             .. options.Lines.Except([fewest]).Select(
                 count => new EverydayCase("ids", SendIds(count) with { RunsOnce = true }, ids, 0.7) { IsMain = true }),

@@ -20,8 +20,8 @@ public sealed class CmdletTests
 
     private static readonly string[] ApprovedVerbs =
     [
-        "Add", "Backup", "Clear", "Connect", "Disconnect", "Export", "Get", "Install", "Invoke", "Limit", "Measure", "Move", "New", "Optimize",
-        "Receive", "Register", "Remove", "Reset", "Restart", "Restore", "Resume", "Revoke", "Send", "Set", "Show", "Start",
+        "Add", "Backup", "Clear", "Complete", "Connect", "Disconnect", "Export", "Get", "Install", "Invoke", "Limit", "Measure", "Move", "New",
+        "Optimize", "Receive", "Register", "Remove", "Reset", "Restart", "Restore", "Resume", "Revoke", "Send", "Set", "Show", "Start",
         "Stop", "Suspend", "Sync", "Test", "Uninstall", "Unregister", "Update", "Wait",
     ];
 

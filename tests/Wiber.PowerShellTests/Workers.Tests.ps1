@@ -1,0 +1,187 @@
+# Worker scripts: initialization, passed script blocks, dry runs, signals and Constrained Language Mode.
+
+BeforeAll {
+    Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
+    $cluster = Start-ScenarioCluster -Nodes 1
+    $connect = "Import-Module '$(Get-ModulePath)'; Connect-WiberCluster -Config '$($cluster.Config)';"
+}
+
+AfterAll {
+    Stop-ScenarioCluster $cluster
+}
+
+Describe 'A worker' {
+    BeforeEach {
+        $name = "w$(New-Guid)"
+        $from = @{ Topic = $name; Queue = $name }
+        $sent = 1..4 | Send-WiberMessage $name -PassThru
+
+        # Waits for the jobs, and returns the handler's output.
+        function Receive-Output {
+            ($sent | Wait-WiberJob $name -Timeout 60).LastError -join '' | Should -BeNullOrEmpty
+            (Get-WiberHandler $name).Output.Text | Sort-Object
+        }
+    }
+
+    AfterEach {
+        Get-WiberHandler | Unregister-WiberHandler
+    }
+
+    It 'runs its initialization once in each runspace' {
+        $prefix = 'job'
+        Register-WiberHandler @from -Parallel 2 -Attempts 1 { Write-Verbose "$(Get-Label)$separator$_" } -InitializationScript {
+            function Get-Label { $using:prefix }
+            Write-Output 'init'
+            $separator = '-'
+            $VerbosePreference = 'Continue'
+        }
+        Receive-Output | Should -Be 'init', 'init', 'job-1', 'job-2', 'job-3', 'job-4'
+    }
+
+    It 'keeps global and script variables, and inherits -Verbose' {
+        Register-WiberHandler @from -Attempts 1 -Verbose 4>$null { Write-Verbose "$((++$global:a))$((++$script:b))" }
+        (Receive-Output) -match '^\d+$' | Should -Be 11, 22, 33, 44
+    }
+
+    It 'does not join its queue after the initialization <_>' -ForEach { throw 'no login' }, { exit 2 }, { Import-Module ./missing.psm1 } {
+        $script = $_
+        { Register-WiberHandler @from { } -InitializationScript $script } | Should -Throw -ErrorId 'InitializationFailed*'
+        Get-WiberConsumerGroup "$name*" | Should -BeNullOrEmpty
+    }
+
+    It 'ends without failing a job if a replacement runspace cannot be initialized' {
+        $state = @{ Release = [Threading.ManualResetEventSlim]::new() }
+        Register-WiberHandler @from -Attempts 1 -TimeLimit 1s { ($using:state).Release.Wait() } -InitializationScript {
+            if (($using:state).Logins++) { throw 'expired' }
+        }
+        Wait-Until { (Get-WiberHandler).State -eq 'Failed' } -For 'the handler to end'
+        $state.Release.Set()
+        (Get-WiberHandler).LastError | Should -BeLike '*initialization failed: expired*'
+        Receive-WiberMessage @from | Should -HaveCount 4
+    }
+
+    It 'runs passed script blocks in its own runspace, with the variables that they name' {
+        $folder = 'accounts'
+        function Get-Place([string] $Login) { "$folder/$Login $origin" }
+        filter Get-Piped { "$folder/$_ $origin" }
+        class Holder { [scriptblock] $Work }
+        $origin, $block, $filter, $command = 'session', ${function:Get-Place}, ${function:Get-Piped}, (Get-Command Get-Place)
+        $table = [hashtable]::Synchronized(@{ List = @([pscustomobject] @{ Work = $block }); Typed = [Holder] @{ Work = $block } })
+        $table.Self = $table
+        $object = [pscustomobject] @{ } | Add-Member ScriptMethod Work $block -PassThru
+        Register-WiberHandler @from -Parallel 2 -Attempts 1 {
+            $origin = 'handler'
+            $using:block, $using:command, $using:table.List[0].Work, $using:table.Typed.Work | ForEach-Object { & $_ ana }
+            'ana' | & $using:filter
+            ($using:object).Work('ana')
+            ($using:table).IsShared = $true
+        }
+        Receive-Output | Should -Be (@('accounts/ana handler') * 24)
+        $table.IsShared | Should -BeTrue
+    }
+
+    It 'rejects a closure, and warns of the methods of a class' {
+        $closure = @{ Work = { 1 }.GetNewClosure() }
+        { Register-WiberHandler @from { $using:closure } -ErrorAction Stop } | Should -Throw '$using:closure has a script block*'
+        class Account { [void] Save() { } }
+        $account = [Account]::new()
+        { Register-WiberHandler @from { $using:account } -WarningAction Stop 3>$null } | Should -Throw '*methods of class Account*'
+    }
+
+    It 'ends without committing after <_>' -ForEach @(
+        { $WhatIfPreference = $true; Set-Variable work 1; Set-Variable log 1 -WhatIf:$false }
+        { $item = @{ WhatIf = $true }; New-Item TestDrive:/dry @item }
+        { function Set-Row { [CmdletBinding(SupportsShouldProcess)] param() $PSCmdlet.ShouldProcess('row') }; Invoke-Expression 'Set-Row -WhatIf' }
+    ) {
+        $block = $_
+        { Register-WiberHandler @from $block -Attempts 1 -Parallel 2 -Wait } | Should -Throw '*would commit*'
+        (Receive-WiberMessage @from).Attempt | Should -Be 1, 1, 1, 1
+    }
+
+    It 'commits after a rehearsal that precedes the real call' {
+        Register-WiberHandler @from -Attempts 1 { Set-Variable done 1 -WhatIf; Set-Variable done 1; $done }
+        (Receive-Output) -eq 1 | Should -HaveCount 4
+    }
+
+    It 'leaves the jobs of the dry run <_>' -ForEach @(
+        { function Invoke-Nightly { [CmdletBinding(SupportsShouldProcess)] param() Get-Outer $from }; Invoke-Nightly -WhatIf }
+        { $WhatIfPreference = $true; Get-Outer $from }
+        { $WhatIfPreference = $true; Start-Inner $from | Should -BeNullOrEmpty }
+        { Get-Outer $from | ForEach-Object { $item = @{ WhatIf = $true }; New-Item TestDrive:/dry @item } }
+        { Get-Outer $from | ForEach-Object { $WhatIfPreference = $true; New-Item TestDrive:/dry } }
+    ) {
+        $modules = {
+            function Get-Inner([hashtable] $From) { Receive-WiberMessage @From }
+            function Start-Inner([hashtable] $From) { Register-WiberHandler @From { } }
+        }, { function Get-Outer([hashtable] $From) { Get-Inner $From } } | ForEach-Object { New-Module $_ | Import-Module -Global -PassThru }
+        $null = & $_ 3>$null
+        Get-Outer $from | Should -HaveCount 4
+        $modules | Remove-Module
+    }
+
+    It 'finishes its job after SIGTERM with <Ending>' -Skip:$IsWindows -ForEach @(
+        @{ Ending = '-Wait'; Log = '*finished 1*' }
+        @{ Ending = '; while (Get-WiberHandler) { Start-Sleep -Milliseconds 50 }; $state.Stopping = $true'; Log = '' }
+    ) {
+        # The job ends only after the shutdown has begun, which a foreground worker logs.
+        $release = Join-Path $TestDrive $name
+        $script = "$connect `$state = @{ }; `$null = Register-WiberHandler $name -Queue $name -ShutdownGrace 1m {
+            sh -c `"kill -TERM `$PID`"
+            while (-not (`$using:state.Stopping -or (Test-Path '$release'))) { Start-Sleep -Milliseconds 50 }
+            `"finished `$_`"
+        } $Ending"
+        $lines = Invoke-PowerShell $script 2>&1 | ForEach-Object { "$_"; if ("$_" -like '*stopping*') { Set-Content $release '' } }
+        "$lines" | Should -BeLike $Log
+        (Receive-WiberMessage @from).Payload | Should -Be 2, 3, 4
+    }
+
+    It 'finishes its job when -Wait is stopped, as by Ctrl+C' {
+        $release = Join-Path $TestDrive $name
+        $worker = Start-Pipeline $cluster.Config "Register-WiberHandler $name -Queue $name -ShutdownGrace 1m -Wait {
+            Set-Content '$release.started' ''
+            while (-not (Test-Path '$release')) { Start-Sleep -Milliseconds 50 } }"
+        Wait-Until { $worker.Output.Count -and (Test-Path "$release.started") } -For 'the job'
+        $worker.Running.IsCompleted | Should -BeFalse
+        $stopping = $worker.Shell.BeginStop($null, $null)
+        Set-Content $release ''
+        Wait-Until { $stopping.IsCompleted } -For 'the stop'
+        $queue = Get-WiberQueue -Queue $name
+        $worker.Shell.Dispose()
+        $queue.MemberCount | Should -Be 0
+        $queue.Done | Should -BeGreaterThan 0
+    }
+
+    It 'is warned if its script ends first' -Tag NotOnWine {
+        "$(Invoke-PowerShell "$connect Register-WiberHandler $name -Queue $name -ShutdownGrace 0 { Start-Sleep 60 }" 2>&1)" |
+            Should -BeLike "*stops the handlers of these topics: $name. Add -Wait*"
+    }
+
+    It 'runs, fails, postpones and commits jobs in Constrained Language Mode' {
+        Set-Content TestDrive:/fail.ps1 'exit 1'
+        $script = {
+            param([hashtable] $From, [string] $Folder)
+            Receive-WiberMessage @From -ManualCommit -MaxMessages 1 | Complete-WiberMessage
+            Register-WiberHandler @From -Attempts 1 -InitializationScript { function Get-Mode { $ExecutionContext.SessionState.LanguageMode } } {
+                [CmdletBinding()] param([object] $Job)
+                process {
+                    if ("$Job" -eq 2) { Suspend-WiberMessage $_ 1h }
+                    elseif ("$Job" -eq 3) { & "$using:Folder/fail.ps1"; 'ignored' }
+                    else { throw "$(Get-Mode) $input" }
+                }
+            }
+        }
+        $shell = [powershell]::Create()
+        try {
+            $shell.AddScript($connect).Invoke()
+            $shell.Commands.Clear()
+            $shell.Runspace.SessionStateProxy.LanguageMode = 'ConstrainedLanguage'
+            $shell.AddScript("$script").AddArgument($from).AddArgument("$TestDrive").Invoke()
+            $shell.Streams.Error | Should -BeNullOrEmpty
+            ($sent[2, 3] | Wait-WiberJob $name -Timeout 60).LastError -replace '(?s)\s*\n.*' | Should -Be 'exit code 1', 'ConstrainedLanguage 4'
+            ($sent | Get-WiberJob $name).State | Should -Be Done, Postponed, Dead, Dead
+        }
+        finally {
+            $shell.Dispose()
+        }
+    }
+}
