@@ -396,6 +396,7 @@ Describe 'The guide to nightly jobs' {
                 "Customer;City`na;x`n;`nb;y" = 'a x b y'
                 "Customers, 2026`n`nCity`tCustomer`nx`ta" = 'a x'
                 "sep=,`n`"Customer `" , City `na,`"x;`ny`"" = "a x;`ny"
+                "Customer`nLee, Ana" = 'Lee, Ana '
                 "Client,City`na,x" = '*no header with the column Customer*'
                 "Customer,City`n,x" = '*a row without a Customer*'
                 "Customer,City`na,x`na,y" = '*Different payloads have the ID*'
