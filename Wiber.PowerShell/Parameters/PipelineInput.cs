@@ -1,6 +1,7 @@
 using System.Management.Automation;
 using System.Reflection;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Parameters;
 
@@ -10,10 +11,6 @@ namespace Wiber.PowerShell.Parameters;
 /// </summary>
 internal sealed class PipelineInput
 {
-    /// <summary>A hidden parameter would also receive the object, but then every object would bind to every cmdlet.</summary>
-    private static readonly PropertyInfo? CurrentObject =
-        typeof(PSCmdlet).GetProperty("CurrentPipelineObject", BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public);
-
     private readonly PSCmdlet _cmdlet;
     private readonly HashSet<string> _arguments;
     private readonly PropertyInfo? _selector;
@@ -22,6 +19,7 @@ internal sealed class PipelineInput
     /// <summary>Must be called before the first object is bound.</summary>
     public PipelineInput(PSCmdlet cmdlet)
     {
+        EngineInternals.Require(EngineFeatures.PipelineInput);
         _cmdlet = cmdlet;
         _arguments = [.. cmdlet.MyInvocation.BoundParameters.Keys];
         PropertyInfo? selector = cmdlet.GetType().GetProperties().Where(IsSelector).MaxBy(each => ParameterOf(each)!.Position == 0);
@@ -29,10 +27,13 @@ internal sealed class PipelineInput
         _default = _selector?.GetValue(cmdlet);
     }
 
-    public PSObject? Current => (PSObject?)CurrentObject?.GetValue(_cmdlet);
+    public PSObject? Current => EngineInternals.PipedObjectOf(_cmdlet);
 
     /// <summary>The kind of the current object, or Other if the command line specifies the selector.</summary>
     public ObjectKind Kind { get; private set; }
+
+    /// <summary>The current object if it names one message, otherwise null.</summary>
+    public PipedMessage? Message => Current is { } input && KindOf(input) == ObjectKind.Other ? PipedMessage.Find(this) : null;
 
     /// <summary>Whether the command line specifies a parameter.</summary>
     public bool IsArgument(string parameter) => _arguments.Contains(parameter);
@@ -47,6 +48,11 @@ internal sealed class PipelineInput
     /// <exception cref="CommandException">The current object selects nothing for this cmdlet.</exception>
     public void Bind(ObjectKind? related)
     {
+        if (related != ObjectKind.Message)
+        {
+            Message?.RequireOtherTarget(_cmdlet);
+        }
+
         if (_selector is null || Current is not { } input)
         {
             return;
@@ -59,7 +65,7 @@ internal sealed class PipelineInput
             return;
         }
 
-        bool isSelected = Kind is ObjectKind.Other or ObjectKind.Handler
+        bool isSelected = (Kind, KindOf(_selector)) is (ObjectKind.Other, _) or (ObjectKind.Handler, ObjectKind.Topic or ObjectKind.Group)
             ? !ReferenceEquals(_selector.GetValue(_cmdlet), _default)
             : Kind == KindOf(_selector) || Kind == related || input.Properties[_selector.Name] is PSNoteProperty;
         if (!isSelected)
@@ -120,4 +126,5 @@ internal enum ObjectKind
     Worker,
     Handler,
     Token,
+    Message,
 }
