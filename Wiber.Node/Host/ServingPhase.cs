@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Node.Api;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Clock;

@@ -49,7 +49,7 @@ public sealed class DoctorTests : IDisposable
     {
         string reason = string.Join("; ", Enumerable.Repeat("acknowledged messages are at stake", 40));
         await using IAsyncDisposable server =
-            await UnavailableServer.StartAsync([IPAddress.Loopback], _nodes[1].Port, tls: null, reason, NullLogger.Instance);
+            await UnavailableServer.StartAsync([IPAddress.Loopback], _nodes[1].Port, tls: null, () => reason, NullLogger.Instance);
 
         ConsoleRun run = await ConsoleRun.OfAsync(
             ["doctor", "--timeout", "3", "--config", usesAddresses ? $"{_nodes[0].ClientUri},{_nodes[1].ClientUri}" : _config]);
