@@ -171,7 +171,12 @@ public sealed class ArchiveCrashTests
 
     private static void Finish(ArchiveScript script, ArchivingNode node, string fault)
     {
-        CheckFiles(node, fault);
+        // While a file is lost, an unlisted one may be the last copy of its messages, and is kept.
+        if (!node.Archiver.Status.LacksRange)
+        {
+            CheckFiles(node, fault);
+        }
+
         if (!script.NeedsPeer)
         {
             CheckMessages(script, node, fault);
