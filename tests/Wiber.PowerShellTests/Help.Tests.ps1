@@ -5,7 +5,7 @@ BeforeDiscovery {
     Import-Module (Get-ModulePath)
 
     # The monitor needs a terminal, and the dashboard serves until it is stopped; what cannot run in a scenario is not run.
-    $cmdlets = Get-Command -Module Wiber
+    $cmdlets = Get-Command -Module Wiber -CommandType Cmdlet
 
     # The token cmdlets need a cluster with tokens, which Tokens.Tests.ps1 has. No cmdlet opens a transaction.
     $examples = foreach ($cmdlet in $cmdlets | Where-Object Noun -NotIn WiberMonitor, WiberDashboard, WiberToken, WiberQuota, WiberUsage, WiberTransaction) {

@@ -12,9 +12,11 @@ Describe 'The module' {
         $manifest = Test-ModuleManifest $path
         $manifest.CompatiblePSEditions | Should -Be 'Core'
         Import-Module $path
-        $exported = (Get-Command -Module Wiber).Name | Sort-Object
+        $exported = (Get-Command -Module Wiber -CommandType Cmdlet).Name | Sort-Object
         $exported | Should -Be ($manifest.ExportedCmdlets.Keys | Sort-Object)
-        Get-Command -Module Wiber | Where-Object CommandType -NE Cmdlet | Should -BeNullOrEmpty
+        (Get-Command -Module Wiber | Where-Object CommandType -NE Cmdlet).Name |
+            Should -Be ($exported -like '*ConsumerGroup' -replace 'ConsumerGroup', 'Queue')
+        (Get-Command *Queue* -Module Wiber).Where({ $_.ResolveParameter('Queue') }) | Should -HaveCount 7
         Remove-Module Wiber
     }
 
@@ -39,7 +41,7 @@ Describe 'The module' {
     }
 
     It 'has short names that go by the verb, and takes none of PowerShell itself' {
-        $shown = Invoke-PowerShell "`$own = (Get-Alias).Name; Import-Module '$path'; Get-Alias | Where-Object Source -EQ Wiber | ForEach-Object { `$_.Name, (Get-Command `$_.Name).ResolvedCommand.Name, (`$_.Name -in `$own) -join ' ' }"
+        $shown = Invoke-PowerShell "`$own = (Get-Alias).Name; Import-Module '$path'; Get-Alias -Exclude *-* | Where-Object Source -EQ Wiber | ForEach-Object { `$_.Name, (Get-Command `$_.Name).ResolvedCommand.Name, (`$_.Name -in `$own) -join ' ' }"
         $shown | Should -HaveCount 12
         foreach ($line in $shown) {
             $alias, $cmdlet, $isTaken = $line -split ' '
