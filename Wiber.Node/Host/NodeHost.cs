@@ -93,8 +93,15 @@ internal sealed class NodeHost : IAsyncDisposable
         switch (_lifecycle.Phase)
         {
             case NodePhase.Starting:
+                bool isFirst = _session is null;
                 await CloseSessionAsync();
                 _session = await NodeSession.OpenAsync(_setup);
+                if (isFirst)
+                {
+                    // Later, the waiting command would take the deletion for its confirmation.
+                    _session.DiscardAcceptances();
+                }
+
                 await _session.WaitForAddressesAsync(_onUp, _stop.Token);
                 break;
             case NodePhase.Serving:

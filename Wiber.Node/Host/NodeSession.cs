@@ -18,8 +18,6 @@ internal sealed class NodeSession : IAsyncDisposable
         (Setup, _lock, Disk) = (setup, folderLock, disk);
         Settings = new LiveSettings(setup.Cluster, Node, setup.LoadConfig);
 
-        // An interrupted command can leave an acceptance behind, which must not apply to a later fault.
-        disk.List("").Where(name => name.StartsWith(NodeFiles.AcceptedLossPrefix, StringComparison.Ordinal)).ToList().ForEach(disk.Delete);
         _pidFile = NodePidFile.OfThisProcess(Node.Id, setup.Cluster.Name) with
         {
             DataDirectory = Node.DataDirectory,
@@ -94,6 +92,10 @@ internal sealed class NodeSession : IAsyncDisposable
         Addresses = await listen.WaitAsync(stopped.Task, Logger) ?? throw new OperationCanceledException(stop);
         PlaintextRule.Require(Setup.ConfigPath, Setup.Cluster, Node, Addresses);
     }
+
+    /// <summary>An interrupted command can leave an acceptance behind, which must not apply to a later fault.</summary>
+    public void DiscardAcceptances() =>
+        Disk.List("").Where(name => name.StartsWith(NodeFiles.AcceptedLossPrefix, StringComparison.Ordinal)).ToList().ForEach(Disk.Delete);
 
     /// <summary>Local clients learn from the pid file that the address belongs to this node.</summary>
     public void PublishAddress()
