@@ -27,6 +27,8 @@ internal sealed class ForegroundWorker : IDisposable
         HandlerRun[] runs = [.. HandlerList.Find(_session)];
         if (runs.Length == 0)
         {
+            // SIGTERM has arrived during the registration.
+            HandlerList.RemoveAll(_session, CancellationToken.None);
             return;
         }
 

@@ -90,12 +90,9 @@ internal static class HandlerList
 
     private static void EndSession(Guid session, bool hasConsole)
     {
-        if (hasConsole && Find(session).Where(run => !run.HasFinishedBatch()).ToArray() is [_, ..] runs)
+        foreach (HandlerRun run in Find(session))
         {
-            Console.Error.WriteLine(
-                "WARNING: The end of the session stops the handlers of these topics: "
-                + $"{string.Join(", ", runs.Select(each => each.Topic).Distinct())}. "
-                + "Add -Wait to the last Register-WiberHandler to keep them running, or call Unregister-WiberHandler.");
+            run.WarnsIfUnfinished = hasConsole;
         }
 
         RemoveAll(session);

@@ -72,6 +72,9 @@ internal sealed class HandlerRun
     /// <summary>The warning that the handler has no partition.</summary>
     public required PendingWarning Idle { get; init; }
 
+    /// <summary>Whether a stop warns on the console, unless the handler has processed messages and none is left.</summary>
+    public bool WarnsIfUnfinished { get; set; }
+
     /// <summary>Why the running handler's consumer is stalled, or null.</summary>
     public string? Stall => _handling.IsCompleted ? null : _failures.Stall;
 
@@ -111,20 +114,6 @@ internal sealed class HandlerRun
         };
     }
 
-    /// <summary>Whether the handler has processed messages and none is left, so that stopping it interrupts nothing.</summary>
-    public bool HasFinishedBatch()
-    {
-        using var timeout = new CancellationTokenSource(ClosePatience);
-        try
-        {
-            return _rate.Total + _failures.DeadLetters > 0 && DescribeAsync(timeout.Token).GetAwaiter().GetResult().Lag == 0;
-        }
-        catch (Exception error) when (error is OperationCanceledException or ObjectDisposedException)
-        {
-            return false;
-        }
-    }
-
     /// <summary>Starts no more messages, and stops counting failures, because the block's programs may have received the signal.</summary>
     public void Interrupt()
     {
@@ -144,11 +133,31 @@ internal sealed class HandlerRun
         _stopping.CancelAfter(TimeSpan.Zero);
         await Task.WhenAny(_handling, Task.Delay(StopPatience, CancellationToken.None)).ConfigureAwait(false);
         await _consumer.CloseAsync(ClosePatience).ConfigureAwait(false);
+        if (WarnsIfUnfinished && !await HasFinishedBatchAsync().ConfigureAwait(false))
+        {
+            await Console.Error.WriteLineAsync(
+                $"WARNING: The end of the session stopped the handler of {Topic}. Add -Wait to the last Register-WiberHandler to keep "
+                + "it running, or call Unregister-WiberHandler.").ConfigureAwait(false);
+        }
+
         _client.Dispose();
         if (_handling.IsCompleted)
         {
             await _script.CloseAsync().ConfigureAwait(false);
             _stopping.Dispose();
+        }
+    }
+
+    private async Task<bool> HasFinishedBatchAsync()
+    {
+        using var timeout = new CancellationTokenSource(ClosePatience);
+        try
+        {
+            return _rate.Total + _failures.DeadLetters > 0 && (await DescribeAsync(timeout.Token).ConfigureAwait(false)).Lag == 0;
+        }
+        catch (OperationCanceledException)
+        {
+            return false;
         }
     }
 

@@ -16,7 +16,7 @@ Describe 'The module' {
         $exported | Should -Be ($manifest.ExportedCmdlets.Keys | Sort-Object)
         (Get-Command -Module Wiber | Where-Object CommandType -NE Cmdlet).Name |
             Should -Be ($exported -like '*ConsumerGroup' -replace 'ConsumerGroup', 'Queue')
-        (Get-Command *Queue* -Module Wiber).Where({ $_.ResolveParameter('Queue') }) | Should -HaveCount 7
+        (Get-Command *Queue* -Module Wiber).Where({ $_.ResolvedCommand.ResolveParameter('Queue') }) | Should -HaveCount 7
         Remove-Module Wiber
     }
 

@@ -151,9 +151,12 @@ Describe 'A worker' {
         $queue.Done | Should -BeGreaterThan 0
     }
 
-    It 'is warned if its script ends first' -Tag NotOnWine {
-        "$(Invoke-PowerShell "$connect Register-WiberHandler $name -Queue $name -ShutdownGrace 0 { Start-Sleep 60 }" 2>&1)" |
-            Should -BeLike "*stops the handlers of these topics: $name. Add -Wait*"
+    It 'is warned if its script ends before the work' -Tag NotOnWine {
+        $lines = Invoke-PowerShell "$connect `$null = Register-WiberHandler $name -Group g$name { }
+            while ((Get-WiberHandler).Handled -lt 4) { Start-Sleep -Milliseconds 20 }
+            `$null = Register-WiberHandler $name -Queue $name -ShutdownGrace 0 { Start-Sleep 60 }" 2>&1
+        $lines | Should -HaveCount 1
+        "$lines" | Should -BeLike "*stopped the handler of $name. Add -Wait*"
     }
 
     It 'runs, fails, postpones and commits jobs in Constrained Language Mode' {
