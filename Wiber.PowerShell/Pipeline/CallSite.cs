@@ -43,8 +43,18 @@ internal static class CallSite
     /// <summary>Whether a statement reads <c>$?</c> before another command overwrites it.</summary>
     private static bool StartsWithStatus(Ast statement) =>
         statement.Find(ast => ast is VariableExpressionAst { VariablePath.UserPath: "?" }, searchNestedScriptBlocks: false) is { } read
+        && IsOutsideBranches(read, statement)
         && statement.Find(ast => ast is CommandAst && ast.Extent.EndOffset <= read.Extent.StartOffset, searchNestedScriptBlocks: false)
             is null;
+
+    /// <summary>A branch may never run, so a read in it does not count.</summary>
+    private static bool IsOutsideBranches(Ast node, Ast statement) => node == statement || node.Parent switch
+    {
+        IfStatementAst choice when choice.Clauses[0].Item1 != node => false,
+        TryStatementAst guarded when guarded.Body != node => false,
+        LabeledStatementAst loopOrSwitch when loopOrSwitch.Condition != node => false,
+        _ => IsOutsideBranches(node.Parent, statement),
+    };
 
     private static PipelineAst? FindPipeline(IScriptExtent call) =>
         Parser.ParseInput(call.StartScriptPosition.GetFullScript() ?? "", out _, out _)
