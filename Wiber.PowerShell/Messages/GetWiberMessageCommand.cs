@@ -79,8 +79,13 @@ public sealed class GetWiberMessageCommand : MessageReadCommand
             return;
         }
 
-        if (Piped?.Message is { } piped && piped.Topic == Topic)
+        if (Piped?.Message is { } piped)
         {
+            if (piped.Topic != Topic)
+            {
+                throw piped.Reject($"that message is not in topic {Topic}");
+            }
+
             if (Search.Append(nameof(Partition)).FirstOrDefault(IsGiven) is { } filter)
             {
                 throw piped.Reject($"-{filter} would search its topic");

@@ -287,6 +287,7 @@ Describe 'A job' {
         ($job | Get-WiberMessage single).Payload | Should -Be 2
         ($job | Get-WiberDeadLetter | Get-WiberDeadLetter).Payload | Should -Be 2
         ($job | Get-WiberJob -State Dead).Id | Should -Be id2
+        { $job | Get-WiberMessage single.dead -ErrorAction Stop } | Should -Throw '*names one message*'
         { $job | Receive-WiberMessage -ErrorAction Stop } | Should -Throw '*names one message*'
         { $job | Select-Object Topic, Id | Get-WiberMessage -ErrorAction Stop } | Should -Throw '*names one message*'
         $job | Out-String -Width 80 | Should -Match 'no account for row 2'
