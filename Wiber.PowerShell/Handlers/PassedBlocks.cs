@@ -45,6 +45,12 @@ internal sealed class PassedBlocks(PSModuleInfo? caller, Action<Ast> found)
 
     private void Visit(object value, string name)
     {
+        // Add-Member also attaches script blocks to hashtables and lists.
+        if (value is ICollection)
+        {
+            VisitMembers(PSObject.AsPSObject(value), name);
+        }
+
         switch (value)
         {
             case ScriptBlock block when block.Module is { } module && module.SessionState != caller?.SessionState:

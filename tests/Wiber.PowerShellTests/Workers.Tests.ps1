@@ -69,14 +69,16 @@ Describe 'A worker' {
         $table = [hashtable]::Synchronized(@{ List = @([pscustomobject] @{ Work = $block }); Typed = [Holder] @{ Work = $block } })
         $table.Self = $table
         $object = [pscustomobject] @{ } | Add-Member ScriptMethod Work $block -PassThru
+        $extended = @{ } | Add-Member ScriptMethod Work $block -PassThru
         Register-WiberHandler @from -Parallel 2 -Attempts 1 {
             $origin = 'handler'
             $using:block, $using:command, $using:table.List[0].Work, $using:table.Typed.Work | ForEach-Object { & $_ ana }
             'ana' | & $using:filter
             ($using:object).Work('ana')
+            ($using:extended).Work('ana')
             ($using:table).IsShared = $true
         }
-        Receive-Output | Should -Be (@('accounts/ana handler') * 24)
+        Receive-Output | Should -Be (@('accounts/ana handler') * 28)
         $table.IsShared | Should -BeTrue
     }
 
