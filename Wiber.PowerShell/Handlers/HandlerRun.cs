@@ -191,6 +191,12 @@ internal sealed class HandlerRun
         catch (Exception error) when (error is CommandException || (error is MessageFailedException && _isInterrupted))
         {
             _fatal ??= error as CommandException;
+            if (!_ending.IsCancellationRequested)
+            {
+                // No stop is in progress, so a hung message would keep the handler from ending.
+                _stopping.CancelAfter(ShutdownGrace);
+            }
+
             await _ending.CancelAsync().ConfigureAwait(false);
             throw new AttemptInterruptedException();
         }

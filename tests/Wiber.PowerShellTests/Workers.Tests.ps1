@@ -121,6 +121,13 @@ Describe 'A worker' {
         $modules | Remove-Module
     }
 
+    It 'stops its other jobs after the grace if it cannot continue' {
+        $state = @{ Finished = $false }
+        $block = { if ("$_" -eq 1) { Start-Sleep 60; ($using:state).Finished = $true }; Invoke-Expression 'Set-Variable work 1 -WhatIf' }
+        { Register-WiberHandler @from $block -Parallel 2 -ShutdownGrace 1s -Wait } | Should -Throw '*would commit*'
+        $state.Finished | Should -BeFalse
+    }
+
     It 'finishes its job after SIGTERM with <Ending>' -Skip:$IsWindows -ForEach @(
         @{ Ending = '-Wait'; Log = '*finished 1*' }
         @{ Ending = '; while (Get-WiberHandler) { Start-Sleep -Milliseconds 50 }; $state.Stopping = $true'; Log = '' }
