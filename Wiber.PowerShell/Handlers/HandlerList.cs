@@ -53,10 +53,11 @@ internal static class HandlerList
     /// <summary>Stops a handler, or waits for the stop that is in progress.</summary>
     public static Task RemoveAsync(HandlerRun run, CancellationToken endGrace)
     {
+        run.EndGraceOn(endGrace);
         lock (Sync)
         {
             return Entries.Find(each => each.Run == run) is { } entry
-                ? entry.Stopping ??= Task.Run(() => StopAsync(entry, endGrace), CancellationToken.None)
+                ? entry.Stopping ??= Task.Run(() => StopAsync(entry), CancellationToken.None)
                 : Task.CompletedTask;
         }
     }
@@ -73,11 +74,11 @@ internal static class HandlerList
         }
     }
 
-    private static async Task StopAsync(Entry entry, CancellationToken endGrace)
+    private static async Task StopAsync(Entry entry)
     {
         try
         {
-            await entry.Run.StopAsync(endGrace).ConfigureAwait(false);
+            await entry.Run.StopAsync().ConfigureAwait(false);
         }
         finally
         {

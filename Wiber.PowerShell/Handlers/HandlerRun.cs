@@ -20,6 +20,7 @@ internal sealed class HandlerRun
 
     private readonly CancellationTokenSource _ending = new();
     private readonly CancellationTokenSource _stopping = new();
+    private readonly CancellationTokenSource _endGrace = new();
     private readonly MessageRate _rate = new();
     private readonly ClusterTarget _cluster;
     private readonly WiberClient _client;
@@ -122,14 +123,16 @@ internal sealed class HandlerRun
         WorkerSession.Log($"wiber: stopping the handler of {Topic} after its running messages");
     }
 
+    /// <summary>Lets a token end the shutdown grace early, even if another caller started the stop.</summary>
+    public void EndGraceOn(CancellationToken token) => token.Register(() => _endGrace.CancelAfter(TimeSpan.Zero));
+
     /// <summary>
     /// Lets the script block finish within the shutdown grace, and commits the finished messages. Call it once.
     /// </summary>
-    /// <param name="endGrace">Ends the grace early.</param>
-    public async Task StopAsync(CancellationToken endGrace)
+    public async Task StopAsync()
     {
         await _ending.CancelAsync().ConfigureAwait(false);
-        await _handling.WaitAsync(_settings.ShutdownGrace, endGrace).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _handling.WaitAsync(_settings.ShutdownGrace, _endGrace.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stopping.CancelAfter(TimeSpan.Zero);
         await Task.WhenAny(_handling, Task.Delay(StopPatience, CancellationToken.None)).ConfigureAwait(false);
         await _consumer.CloseAsync(ClosePatience).ConfigureAwait(false);
