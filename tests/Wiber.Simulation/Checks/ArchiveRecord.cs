@@ -12,6 +12,7 @@ internal sealed class ArchiveRecord(string node)
     private LogIndex _through;
     private LogIndex _rebuildable;
     private LogIndex _removable;
+    private LogIndex _logStart;
     private bool _wasFull;
 
     /// <summary>The file with a flipped bit; null if there is none, or it was replaced.</summary>
@@ -20,8 +21,9 @@ internal sealed class ArchiveRecord(string node)
     public ArchiveRecord Copy() => (ArchiveRecord)MemberwiseClone();
 
     /// <summary>Checks the archive that a new process found.</summary>
-    public void Recover(ArchiveView view, IDisk disk)
+    public void Recover(ArchiveView view, IDisk disk, LogIndex logStart)
     {
+        _logStart = logStart;
         _removable = LogIndex.Zero;
         Follow(view, disk);
     }
@@ -41,7 +43,9 @@ internal sealed class ArchiveRecord(string node)
             .Select(name => $"{StorageLayout.ArchiveFolder}/{name}")
             .Concat(disk.List("").Where(name => name == StorageLayout.Checkpoint + StorageLayout.TemporarySuffix))
             .FirstOrDefault(path => path != ArchiveManifest.Path && !path.EndsWith(StorageLayout.Owner, StringComparison.Ordinal) && !listed.Contains(path));
-        Check.That(leaked is null, $"{node} leaked the file {leaked}");
+
+        // An incomplete archive keeps its unlisted files, because its manifest could be an older copy.
+        Check.That(leaked is null || view.Through < _logStart, $"{node} leaked the file {leaked}");
 
         bool isReplaced = CorruptFile is not null && !listed.Contains(CorruptFile);
         CorruptFile = isReplaced ? null : CorruptFile;

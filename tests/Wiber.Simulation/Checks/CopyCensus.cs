@@ -33,10 +33,13 @@ internal sealed class CopyCensus(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
     /// <summary>Whether <see cref="CheckKept"/> has failed, which no fault excuses.</summary>
     public bool WasViolated { get; private set; }
 
+    /// <summary>The entries whose loss an operator has accepted, which every node may then drop.</summary>
+    public HashSet<LogEnd> Accepted { get; } = [];
+
     /// <summary>Checks that a start or a repair has left a copy of each committed entry that the node had.</summary>
     public void CheckKept(SimulatedNode node, IEnumerable<LogEnd> before)
     {
-        foreach (LogEnd lost in checker.IsForked ? [] : FindLost(before.Where(checker.IsCommitted)))
+        foreach (LogEnd lost in checker.IsForked ? [] : FindLost(before.Where(checker.IsCommitted).Except(Accepted)))
         {
             WasViolated = true;
             throw new SimulationException($"{node.Name} gave up the last copy of committed entry {lost.Index}");

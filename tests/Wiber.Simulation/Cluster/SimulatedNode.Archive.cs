@@ -53,7 +53,7 @@ internal sealed partial class SimulatedNode
     private void OpenArchiver(StateCheckpoint checkpoint)
     {
         // A corrupt checkpoint is given up as on a full disk.
-        _archiveRecord.Recover(_archive!.View, _disk);
+        _archiveRecord.Recover(_archive!.View, _disk, _store!.PreviousIndex);
         _archiveRecord.NoteDisk(_isDamaged);
         _archiveRecord.CheckRebuildable(checkpoint.Applied, _broker!.AppliedIndex, _store!.PreviousIndex);
 

@@ -52,7 +52,9 @@ public sealed partial class SimulationRun
         SimulatedNode waiting = _nodes.Find(node => node.Wait?.Loss is not null) ?? throw new SalvageNeededException();
         _world.Tally.Add("losses accepted");
         _world.Trace.Line(waiting.Name, $"the operator ends its wait: {waiting.Wait}");
-        waiting.AcceptLoss(waiting.Wait!.Loss!.Value);
+        LogIndex after = waiting.Wait!.Loss!.Value;
+        _census.Accepted.UnionWith(waiting.Record.Links.Select(LogEnd.Of).Concat(waiting.Record.Forgotten).Where(entry => entry.Index > after));
+        waiting.AcceptLoss(after);
         return ++_acceptances < 2 * _nodes.Count;
     }
 
