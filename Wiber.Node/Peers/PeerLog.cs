@@ -30,7 +30,7 @@ internal sealed record PeerLog(string Cluster, NodeId Id, PlacedMembership Membe
     /// <summary>An entry that is known to be committed. The term is 0 if it is unknown.</summary>
     public LogEnd Committed { get; init; }
 
-    /// <summary>The entry before its log; null while it recovers.</summary>
+    /// <summary>The entry before its log; null if that is lost.</summary>
     public LogReset? Start { get; init; }
 
     /// <summary>The requested entry; null if the node cannot read it.</summary>
@@ -69,4 +69,7 @@ internal enum PeerTraits
 
     /// <summary>It runs release 0.4.0 or an earlier one, which reports only its traits and its membership.</summary>
     OlderRelease = 16,
+
+    /// <summary>Its files are closed, so it neither votes nor serves its archive.</summary>
+    Recovering = 32,
 }

@@ -20,10 +20,13 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
     private IDiskFile? _file;
 
     /// <summary>Returns zero if there is no valid mark for this disk number, or for any if it is null.</summary>
-    public static LogIndex Read(IDisk disk, ulong? diskNumber) => Read(disk, diskNumber, ShortBytes)?.Index ?? LogIndex.Zero;
+    public static LogIndex Read(IDisk disk, ulong? diskNumber) => Read(disk, diskNumber, ShortBytes)?.Link.Index ?? LogIndex.Zero;
 
     /// <summary>Returns null if there is no valid mark with a term and a checksum.</summary>
-    public static LogLink? ReadLink(IDisk disk, ulong? diskNumber) => Read(disk, diskNumber, Bytes);
+    public static LogLink? ReadLink(IDisk disk, ulong? diskNumber) => Read(disk, diskNumber, Bytes)?.Link;
+
+    /// <summary>The disk number of a valid mark, which identifies the log even if the identity file is lost.</summary>
+    public static ulong? ReadDiskNumber(IDisk disk) => Read(disk, null, ShortBytes)?.Disk;
 
     /// <summary>Empties the mark durably. It must precede every truncation of the log.</summary>
     public static void Clear(IDisk disk)
@@ -60,7 +63,7 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
 
     public void Dispose() => _file?.Dispose();
 
-    private static LogLink? Read(IDisk disk, ulong? diskNumber, int bytes)
+    private static (LogLink Link, ulong Disk)? Read(IDisk disk, ulong? diskNumber, int bytes)
     {
         if (!disk.Exists(StorageLayout.CommitMark))
         {
@@ -75,8 +78,9 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
             new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(stored)),
             new Term(BinaryPrimitives.ReadUInt64LittleEndian(stored[20..])),
             BinaryPrimitives.ReadUInt32LittleEndian(stored[28..]));
-        Encode(expected, link, diskNumber ?? BinaryPrimitives.ReadUInt64LittleEndian(stored[8..]));
-        return stored[..count].SequenceEqual(expected[..bytes]) ? link : null;
+        diskNumber ??= BinaryPrimitives.ReadUInt64LittleEndian(stored[8..]);
+        Encode(expected, link, diskNumber.Value);
+        return stored[..count].SequenceEqual(expected[..bytes]) ? (link, diskNumber.Value) : null;
     }
 
     private static void Encode(Span<byte> target, LogLink link, ulong diskNumber)

@@ -55,6 +55,11 @@ internal sealed class TermsFile(IDisk disk, ulong diskNumber, LogLink previous, 
     {
         try
         {
+            if (disk.Exists(StorageLayout.Terms + StorageLayout.TemporarySuffix))
+            {
+                disk.Delete(StorageLayout.Terms + StorageLayout.TemporarySuffix);
+            }
+
             ReadOnlySpan<byte> content = disk.Exists(StorageLayout.Terms) ? SmallFile.Read(disk, StorageLayout.Terms) : [];
             TermHistory history = TermHistory.Read(content[Math.Min(RangesOffset, content.Length)..]);
             return content.SequenceEqual(Encode(history, diskNumber)) ? history : TermHistory.Empty;

@@ -16,13 +16,13 @@ internal abstract record Fault(string Cause)
     public sealed record Entries(LogGap Gap, LogIndex Committed) : Fault(Gap.Cause);
 
     /// <summary>The link or the membership at the entry before the log is lost, or the whole log is.</summary>
-    public sealed record LogStart(LogIndex Previous, string Cause) : Fault(Cause);
+    public sealed record LogStart(LogIndex Previous, LogLink? Link, string Cause) : Fault(Cause);
 
     /// <summary>The list of the archive's files is lost.</summary>
     public sealed record Manifest(string Cause) : Fault(Cause);
 
-    /// <summary>A snapshot that the leader can send again is corrupt.</summary>
-    public sealed record Snapshot(string Cause) : Fault(Cause);
+    /// <summary>A file that the node can do without is corrupt, such as a snapshot that the leader can send again.</summary>
+    public sealed record Dispensable(string Path, string Cause) : Fault(Cause);
 
     /// <summary>The identity or the vote is lost, the state has diverged, or the files do not belong together.</summary>
     public sealed record Unusable(string Cause) : Fault(Cause);

@@ -20,9 +20,8 @@ internal sealed class FolderInspection
         _disk = disk;
         ConflictMark? conflict = ConflictMark.Read(disk);
         Fault = conflict is null ? null : new Fault.Conflict(conflict, conflict.ToException(disk).Message);
-        ulong? number = Read<ulong?>(() => ReadIdentity(options), Unusable);
+        ulong? number = Read<ulong?>(() => ReadIdentity(options), Unusable) ?? CommitMark.ReadDiskNumber(disk);
         Term? term = Read<Term?>(ReadTerm, Unusable);
-        Read(() => RestoredMark.Read(disk), Unusable);
 
         var log = new ClosedLog(disk, options.Group, term ?? LogEnd.Unknown.Term, CommitMark.ReadLink(disk, number));
         if (term < log.Newest.Term)
@@ -30,19 +29,26 @@ internal sealed class FolderInspection
             Fault ??= Unusable($"{disk.Root}/{StorageLayout.Vote}: corrupt: the stored Raft vote is older than the log");
         }
 
-        PlacedMembership? first = Read(() => ReadMembers(log), cause => new Fault.LogStart(log.PreviousIndex, cause));
+        PlacedMembership? first = Read(() => ReadMembers(log), cause => new Fault.LogStart(log.PreviousIndex, log.Previous, cause));
         InspectLog(log, applied, LogIndex.Max(applied, CommitMark.Read(disk, number)));
-        Read(ReadSnapshot, cause => new Fault.Snapshot(cause));
+        Read(ReadSnapshot, cause => new Fault.Dispensable(StorageLayout.ReceivedSnapshot, cause));
         LogIndex archived = Read(ReadManifest, cause => new Fault.Manifest(cause));
 
         var id = new NodeId(options.NodeId.Value, number ?? 0);
-        PlacedMembership members = log.Membership ?? first ?? new PlacedMembership(LogIndex.Zero, Membership.Unknown);
+        var unknown = new PlacedMembership(LogIndex.Zero, Membership.Unknown);
+        PlacedMembership members = log.Membership ?? first ?? unknown;
+
+        // The mark of a restore matters only until the node has bootstrapped its cluster.
+        Read(
+            () => RestoredMark.Read(disk),
+            cause => members.Membership.Find(id) is null ? Unusable(cause) : new Fault.Dispensable(StorageLayout.Restored, cause));
         var report = new PeerLog(options.ClusterName, id, members);
 
         // The entries of a conflicting history say nothing about the one that the other nodes continue.
         Report = conflict is not null ? report : report with
         {
-            Traits = members.Membership.IsVoter(id) && Fault is not Fault.Unusable ? PeerTraits.Electable : PeerTraits.None,
+            Traits = PeerTraits.Recovering | (members.Membership.IsVoter(id) && Fault is not Fault.Unusable ? PeerTraits.Electable : 0),
+            Start = log.Previous is { } start && (first is not null || start == LogLink.Start) ? new LogReset(start, first ?? unknown) : null,
             Term = term ?? log.Newest.Term,
             End = log.Intact,
             Synced = log.IsUnreadable ? log.Possible : log.Synced,
@@ -63,7 +69,7 @@ internal sealed class FolderInspection
         if (log.Previous is null)
         {
             string cause = $"{_disk.Root}/{StorageLayout.LogFolder}: corrupt: the first segment is missing, or its header is invalid";
-            Fault ??= new Fault.LogStart(log.PreviousIndex, cause) { IsUnreadable = log.IsUnreadable };
+            Fault ??= new Fault.LogStart(log.PreviousIndex, log.Previous, cause) { IsUnreadable = log.IsUnreadable };
         }
         else if (Read(() => log.FindGap(synced), Unusable) is { } gap)
         {

@@ -92,8 +92,9 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
                 UncertainEnd.Record(disk, cut.Required);
                 _surgery.Cut(cut.Gap);
                 break;
-            case RecoveryAction.Refetch { Folder: var folder }:
-                disk.List(folder).Order(StringComparer.Ordinal).ToList().ForEach(name => ReplacedFolder.Move(disk, $"{folder}/{name}"));
+            case RecoveryAction.SetAside { Path: var path }:
+                List<string> files = disk.Exists(path) ? [path] : [.. disk.List(path).Order(StringComparer.Ordinal).Select(name => $"{path}/{name}")];
+                files.ForEach(file => ReplacedFolder.Move(disk, file));
                 break;
             case RecoveryAction.Rebuild:
                 CorruptFolder.SetAside(disk);

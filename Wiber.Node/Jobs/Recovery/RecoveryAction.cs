@@ -23,8 +23,8 @@ internal abstract record RecoveryAction
     /// <summary>Remove the gap and all later entries, and vote only for logs that reach an end.</summary>
     public sealed record Cut(LogGap Gap, LogEnd Required) : RecoveryAction;
 
-    /// <summary>Set the files of one folder aside. The node then fetches their content again.</summary>
-    public sealed record Refetch(string Folder) : RecoveryAction;
+    /// <summary>Set a file or the files of a folder aside. The node then fetches what it needs again.</summary>
+    public sealed record SetAside(string Path) : RecoveryAction;
 
     /// <summary>Set all data aside, and rejoin like a node with a lost disk.</summary>
     public sealed record Rebuild : RecoveryAction;

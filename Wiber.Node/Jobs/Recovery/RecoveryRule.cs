@@ -24,9 +24,9 @@ internal static class RecoveryRule
         {
             null => new Serve(),
             Fault.Entries entries => RepairEntries(facts, entries),
-            Fault.LogStart start => RepairStart(facts, start.Previous),
-            Fault.Snapshot => new Refetch(StorageLayout.SnapshotFolder),
-            Fault.Manifest when HasArchiveSource(facts.Survey) => new Refetch(StorageLayout.ArchiveFolder),
+            Fault.LogStart start => RepairStart(facts, start),
+            Fault.Dispensable file => new SetAside(file.Path),
+            Fault.Manifest when HasArchiveSource(facts.Survey) => new SetAside(StorageLayout.ArchiveFolder),
             Fault.Conflict { Mark.Agreed: var agreed } => ResolveConflict(facts, agreed),
             _ => RebuildIfSafe(facts),
         };
@@ -57,7 +57,8 @@ internal static class RecoveryRule
             return new Patch(gap, entries);
         }
 
-        if (FindStart(survey, each => each.Start?.Link.Index > gap.After.Index ? each.Start : null) is { } start)
+        if (FindStart(survey, each => !each.Is(PeerTraits.Recovering) && each.Start?.Link.Index > gap.After.Index ? each.Start : null)
+            is { } start)
         {
             return new Rebase(start);
         }
@@ -105,14 +106,18 @@ internal static class RecoveryRule
 
     private static bool Differs(LogReset? other, GapEnd own) => other is not null && own.Checksum is { } checksum && other.Link.Checksum != checksum;
 
-    private static RecoveryAction RepairStart(RecoveryFacts facts, LogIndex previous)
+    private static RecoveryAction RepairStart(RecoveryFacts facts, Fault.LogStart fault)
     {
-        Survey survey = facts.Survey;
+        (Survey survey, LogIndex previous) = (facts.Survey, fault.Previous);
+
+        // Without a leader, a restarted peer can have the entry without knowing that it is committed.
+        bool IsCommittedOn(PeerLog peer) => peer.Committed.Index >= previous
+            || (survey.Committed >= previous && (peer.Base?.Link == fault.Link || peer == survey.FindWitness()));
 
         // No peer is needed to know what precedes the first entry.
         LogReset? start = previous == LogIndex.Zero && survey.Self.End.Index > previous
             ? new LogReset(LogLink.Start, new PlacedMembership(previous, Membership.Unknown))
-            : FindStart(survey, each => each.Start?.Link.Index >= previous ? each.Start : each.Committed.Index >= previous ? each.Base : null);
+            : FindStart(survey, each => each.Start?.Link.Index >= previous ? each.Start : IsCommittedOn(each) ? each.Base : null);
         return start is not null ? new Rebase(start)
             : HasNoSource(survey) ? RebuildIfSafe(facts)
             : RecoveryText.NoStart(survey);

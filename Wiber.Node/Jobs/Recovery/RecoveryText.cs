@@ -20,7 +20,7 @@ internal static class RecoveryText
         loss);
 
     public static Wait NoStart(Survey survey) => new(
-        $"the start of its log is corrupt or missing, and no serving node can supply it. {WayOut(survey, Salvage)}");
+        $"the start of its log is corrupt or missing, and no reachable node can supply it. {WayOut(survey, Salvage)}");
 
     public static Wait UncertainEnd(Survey survey, LogIndex last) => new(
         $"it has lost a write after log entry {last} that it may have acknowledged, and votes for no node that may lack it. "

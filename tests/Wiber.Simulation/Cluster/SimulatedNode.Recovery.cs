@@ -182,7 +182,7 @@ internal sealed partial class SimulatedNode
         else if (_recovery!.Fault is not null)
         {
             (Record.MayDiffer, _isDamaged, _refetchesThrough) = (true, true, _checker.Committed);
-            Record.AwaitsState |= _recovery.Fault is Fault.Snapshot;
+            Record.AwaitsState |= _recovery.Fault is Fault.Dispensable;
             _archiveRecord = _recovery.Fault is Fault.Manifest ? new ArchiveRecord(Name) : _archiveRecord;
         }
     }

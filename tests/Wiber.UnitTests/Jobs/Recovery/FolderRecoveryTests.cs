@@ -91,6 +91,17 @@ public sealed class FolderRecoveryTests : IDisposable
     }
 
     [Fact]
+    public void A_node_without_its_identity_still_vouches_for_its_log()
+    {
+        _intact.Delete(StorageLayout.Identity);
+
+        PeerLog report = new FolderInspection(_intact, Own, default).Report;
+
+        Assert.Equal((_members.Voters[0], _entries.Last), (report.Id, report.Possible.Index));
+        Assert.Equal(LogLink.Start, report.Start?.Link);
+    }
+
+    [Fact]
     public void Without_an_intact_copy_the_log_stays_unchanged()
     {
         SimulatedDisk disk = _intact.Copy();
@@ -173,6 +184,7 @@ public sealed class FolderRecoveryTests : IDisposable
         }
 
         yield return With(disk => disk.Delete(StorageLayout.Members));
+        yield return With(disk => disk.WriteAll(StorageLayout.Restored, [1]));
         yield return With(disk => Array.ForEach(Segments, disk.Delete));
         foreach (string path in Segments)
         {

@@ -51,6 +51,17 @@ public sealed class RecoveryRuleTests
     }
 
     [Fact]
+    public void A_peer_supplies_the_start_of_the_log_if_any_node_knows_that_it_is_committed()
+    {
+        var start = new LogReset(new LogLink(new LogIndex(8), new Term(2), 77), Self.Members);
+        var fault = new Fault.LogStart(start.Link.Index, start.Link, "");
+        PeerLog peer = Follower with { Base = start };
+
+        Assert.IsType<RecoveryAction.Wait>(Decide(fault, Self, peer));
+        Assert.Equal(new RecoveryAction.Rebase(start), Decide(fault, Self with { Committed = End(8) }, peer));
+    }
+
+    [Fact]
     public void A_rebuild_leaves_the_space_of_producers_alone()
     {
         var facts = new RecoveryFacts(LostVote, SurveyOf(Self, Leader, Follower)) { MissingBytes = 1 };
