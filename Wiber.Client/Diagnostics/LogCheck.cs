@@ -60,7 +60,7 @@ internal sealed partial class LogCheck(NodeConfig node, IClusterAdvice advice)
                 node.Id,
                 torn > 0
                     ? $"{torn} bytes of an incomplete, unacknowledged write were truncated at the last start"
-                    : "no corruption, and no incomplete write at the last start"),
+                    : "no incomplete write at the last start"),
         ];
     }
 

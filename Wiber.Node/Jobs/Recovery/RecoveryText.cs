@@ -11,7 +11,7 @@ internal static class RecoveryText
         "its disk returns I/O errors, and it keeps reading the data again. Check the disk. If the errors persist on all nodes, "
         + Salvage);
 
-    private const string Salvage = "stop the cluster and run `wiber backup FILE --salvage --offline`";
+    private const string Salvage = "stop the cluster, run `wiber backup FILE --salvage --offline --node ID`, and restore that backup";
 
     public static Wait NoCopy(Survey survey, LogGap gap, LogIndex? loss) => new(
         (gap.Through > gap.After.Index.Next ? $"log entries {gap.After.Index.Next} to {gap.Through} are" : $"log entry {gap.Through} is")
