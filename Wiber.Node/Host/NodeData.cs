@@ -16,7 +16,11 @@ internal sealed class NodeData<TStore> : IDisposable
     /// <summary>Opens a node's folder, or sets up a new one.</summary>
     /// <exception cref="StorageException">The folder belongs to another node, or needs a <see cref="FolderRecovery"/>.</exception>
     public NodeData(
-        IDisk disk, LogStoreOptions options, Func<LogStore, TStore> openState, ILogger logger, int digestRowsPerSlice = Node.Broker.Digests.StateDigest.RowsPerSlice)
+        IDisk disk,
+        LogStoreOptions options,
+        Func<LogStore, TStore> openState,
+        ILogger logger,
+        int digestRowsPerSlice = Node.Broker.Digests.StateDigest.RowsPerSlice)
     {
         if (ConflictMark.Read(disk) is { } conflict)
         {

@@ -129,6 +129,12 @@ public sealed class UpgradeTests
             byte[] before = await File.ReadAllBytesAsync(path);
             byte[] newer = [.. before];
             newer[versionAt]++;
+            if (file.EndsWith(".log", StringComparison.Ordinal))
+            {
+                // With the checksum of the supported version, the node would repair the header.
+                newer[60]++;
+            }
+
             await File.WriteAllBytesAsync(path, newer);
             var refused = await Assert.ThrowsAsync<NodeStartException>(
                 () => new NodeProcess(config, config.Nodes[0]).StartAsync());

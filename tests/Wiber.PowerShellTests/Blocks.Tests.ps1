@@ -5,6 +5,10 @@ BeforeDiscovery {
         $code, $result, $rule = $line -split ' ==> '
         @{ Code = $code; Result = $result; Rule = $rule }
     }
+
+    # Each row starts a pwsh, so the whole table takes minutes.
+    $step = $env:WIBER_BLOCKS -eq 'all' ? 1 : 8
+    $rows = for ($i = 0; $i -lt $rows.Count; $i += $step) { $rows[$i] }
 }
 
 Describe 'A handler, three times in a row and three times in parallel' -Skip:$IsWindows {

@@ -42,7 +42,8 @@ internal sealed class ArchiveRecord(string node)
         string? leaked = disk.List(StorageLayout.ArchiveFolder)
             .Select(name => $"{StorageLayout.ArchiveFolder}/{name}")
             .Concat(disk.List("").Where(name => name == StorageLayout.Checkpoint + StorageLayout.TemporarySuffix))
-            .FirstOrDefault(path => path != ArchiveManifest.Path && !path.EndsWith(StorageLayout.Owner, StringComparison.Ordinal) && !listed.Contains(path));
+            .FirstOrDefault(path => path != ArchiveManifest.Path
+                && !path.EndsWith(StorageLayout.Owner, StringComparison.Ordinal) && !listed.Contains(path));
 
         // An incomplete archive keeps its unlisted files, because its manifest could be an older copy.
         Check.That(leaked is null || view.Through < _logStart, $"{node} leaked the file {leaked}");

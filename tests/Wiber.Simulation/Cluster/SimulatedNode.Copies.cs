@@ -35,7 +35,8 @@ internal sealed partial class SimulatedNode
     /// <summary>Runs right after recovery, when no write is in flight.</summary>
     private void TakeCopy()
     {
-        if ((_world.Plan.RevertInterval > 0 || _world.IsHealed) && !HasCopy && IsWhole && !_isDamaged && !IsReverted && !Record.AwaitsState && Record.LastIndex > LogIndex.Zero)
+        if ((_world.Plan.RevertInterval > 0 || _world.IsHealed) && !HasCopy && IsWhole && !_isDamaged && !IsReverted
+            && !Record.AwaitsState && Record.LastIndex > LogIndex.Zero)
         {
             _copy = new FolderCopy(Id, _disk.Copy(), _brokerStore.Copy(), Record.Copy(), _archiveRecord.Copy());
         }
