@@ -9,6 +9,8 @@ namespace Wiber.Node.Jobs.Recovery;
 /// <summary>Reads a closed data folder, and finds its first fault. It reads on after that, so that its account is complete.</summary>
 internal sealed class FolderInspection
 {
+    private static readonly PlacedMembership NoMembers = new(LogIndex.Zero, Membership.Unknown);
+
     private readonly IDisk _disk;
 
     /// <param name="disk">The data folder.</param>
@@ -35,8 +37,7 @@ internal sealed class FolderInspection
         LogIndex archived = Read(ReadManifest, cause => new Fault.Manifest(cause));
 
         var id = new NodeId(options.NodeId.Value, number ?? 0);
-        var unknown = new PlacedMembership(LogIndex.Zero, Membership.Unknown);
-        PlacedMembership members = log.Membership ?? first ?? unknown;
+        PlacedMembership members = log.Membership ?? first ?? NoMembers;
 
         // The mark of a restore matters only until the node has bootstrapped its cluster.
         Read(
@@ -48,7 +49,7 @@ internal sealed class FolderInspection
         Report = conflict is not null ? report : report with
         {
             Traits = PeerTraits.Recovering | (members.Membership.IsVoter(id) && Fault is not Fault.Unusable ? PeerTraits.Electable : 0),
-            Start = log.Previous is { } start && (first is not null || start == LogLink.Start) ? new LogReset(start, first ?? unknown) : null,
+            Start = log.Previous is { } start && (first is not null || start == LogLink.Start) ? new LogReset(start, first ?? NoMembers) : null,
             Term = term ?? log.Newest.Term,
             End = log.Intact,
             Synced = log.IsUnreadable ? log.Possible : log.Synced,
@@ -103,7 +104,9 @@ internal sealed class FolderInspection
     {
         using var members = MembersFile.Open(_disk, isNew: false);
         members.Require(_disk, log.PreviousIndex, log.FirstMembership);
-        return members.At(log.PreviousIndex);
+
+        // The log of a restored cluster can start before its first membership.
+        return members.At(log.PreviousIndex) ?? NoMembers;
     }
 
     private ReceivedSnapshot? ReadSnapshot()

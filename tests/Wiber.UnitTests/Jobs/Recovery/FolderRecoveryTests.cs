@@ -102,6 +102,19 @@ public sealed class FolderRecoveryTests : IDisposable
     }
 
     [Fact]
+    public void A_log_that_starts_before_its_first_membership_still_has_a_start()
+    {
+        var disk = new SimulatedDisk();
+        var start = new LogReset(_entries.LinkTo(4), new PlacedMembership(LogIndex.Zero, Membership.Unknown));
+        using (LogStore log = LogStore.Open(disk, Own))
+        {
+            log.Persist([InTerm(1) with { Reset = start }]);
+        }
+
+        Assert.Equal(start, new FolderInspection(disk, Own, default).Report.Start);
+    }
+
+    [Fact]
     public void Without_an_intact_copy_the_log_stays_unchanged()
     {
         SimulatedDisk disk = _intact.Copy();
