@@ -46,7 +46,8 @@ internal sealed class ArchiveRecord(string node)
                 && !path.EndsWith(StorageLayout.Owner, StringComparison.Ordinal) && !listed.Contains(path));
 
         // An incomplete archive keeps its unlisted files, because its manifest could be an older copy.
-        Check.That(leaked is null || view.Through < _logStart, $"{node} leaked the file {leaked}");
+        bool isIncomplete = view.Through < _logStart || view.Files.Any(file => file.Corruption is not null);
+        Check.That(leaked is null || isIncomplete, $"{node} leaked the file {leaked}");
 
         bool isReplaced = CorruptFile is not null && !listed.Contains(CorruptFile);
         CorruptFile = isReplaced ? null : CorruptFile;
