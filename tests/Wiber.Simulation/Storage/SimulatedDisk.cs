@@ -163,7 +163,7 @@ internal sealed partial class SimulatedDisk : IDisk
     }
 
     /// <summary>
-    /// Flips one bit that is on the medium and is not about to be written anew. Nothing else changes.
+    /// Flips one bit that is durable and has no pending write. Nothing else changes.
     /// </summary>
     /// <param name="random">Chooses the bit.</param>
     /// <param name="mayRot">Selects the files by path.</param>
