@@ -67,16 +67,21 @@ public static class ProcessIdentity
 /// <param name="State">One letter: R running, S sleeping, T stopped, Z zombie.</param>
 /// <param name="StartTicks">Start in clock ticks since boot, as text.</param>
 /// <param name="Parent">The ID of the parent process.</param>
-internal readonly record struct LinuxProcessStat(char State, string StartTicks, int Parent)
+/// <param name="Threads">The number of threads, including a main thread that has exited.</param>
+internal readonly record struct LinuxProcessStat(char State, string StartTicks, int Parent, int Threads)
 {
     private const string BootIdPath = "/proc/sys/kernel/random/boot_id";
 
     // Numbered as in proc(5), where the state is field 3; the fields before it are cut off.
     private const int StateField = 3;
+        private const int ThreadsField = 20;
     private const int StartTimeField = 22;
 
-    /// <summary>True for a process that has ended and only waits to be collected by its parent.</summary>
-    public bool IsDead => State is 'Z' or 'X' or 'x';
+        /// <summary>
+    /// Whether the process has exited. The state is that of the main thread, and the process keeps its files, locks and ports until
+    /// its last thread has exited, which can be in a sync.
+    /// </summary>
+    public bool IsDead => State is 'Z' or 'X' or 'x' && Threads <= 1;
 
     public bool IsStopped => State is 'T' or 't';
 
@@ -99,7 +104,11 @@ internal readonly record struct LinuxProcessStat(char State, string StartTicks, 
         // The command's name stands in parentheses and may itself hold blanks and parentheses.
         string[] fields = text[(text.LastIndexOf(')') + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
         return fields.Length > StartTimeField - StateField
-            ? new LinuxProcessStat(fields[0][0], fields[StartTimeField - StateField], int.Parse(fields[1], CultureInfo.InvariantCulture))
+            ? new LinuxProcessStat(
+                fields[0][0],
+                fields[StartTimeField - StateField],
+                int.Parse(fields[1], CultureInfo.InvariantCulture),
+                int.Parse(fields[ThreadsField - StateField], CultureInfo.InvariantCulture))
             : null;
     }
 }

@@ -269,6 +269,14 @@ public sealed class NodeProcessTests
         }
     }
 
+        [LinuxFact]
+    public void A_process_whose_main_thread_has_exited_is_alive_while_it_has_other_threads()
+    {
+        LinuxProcessStat exiting = LinuxProcessStat.TryRead(Environment.ProcessId)!.Value with { State = 'Z' };
+
+        Assert.False(exiting.IsDead);
+    }
+
     private static async Task WaitUntilAsync(Func<bool> condition) =>
         Assert.True(await Poll.UntilAsync(condition, TimeSpan.FromSeconds(10), CancellationToken.None), "not in time");
 }
