@@ -61,6 +61,27 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
         }
     }
 
+        /// <summary>Whether the next start would find a mark at or past an entry. For any thread.</summary>
+    public bool Reaches(LogIndex index)
+    {
+        try
+        {
+            return ReadLink(disk, diskNumber)?.Index >= index;
+        }
+        catch (StorageException exception) when (exception.IsCorruption)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Opens the file again before it marks an entry, because the open one may have been deleted or replaced.</summary>
+    public void Restore(LogLink last, Membership membership)
+    {
+        _file?.Dispose();
+        _file = null;
+        Advance(last, membership);
+    }
+
     public void Dispose() => _file?.Dispose();
 
     private static (LogLink Link, ulong Disk)? Read(IDisk disk, ulong? diskNumber, int bytes)

@@ -31,6 +31,21 @@ internal sealed partial class LogStore
         }
     }
 
+        /// <summary>Rewrites <c>committed</c> if it lags. That is not a sign of a faulty disk, because the file is not synced.</summary>
+    public void RefreshCommitMark()
+    {
+        if (_commitMark.Reaches(LastIndex))
+        {
+            return;
+        }
+
+        lock (_writer)
+        {
+            ThrowIfFailed();
+            Rewrite(() => _commitMark.Restore(_log.Last, _memberships.Current.Membership));
+        }
+    }
+
     /// <summary>Checks that all segments exist, and verifies about this many bytes. Returns the paths that it has restored.</summary>
     /// <remarks>A corrupt record is left to <see cref="FindGap"/>.</remarks>
     public List<string> Scrub(int bytes)

@@ -21,7 +21,7 @@ public sealed class ScrubJobTests : IDisposable
 
     public ScrubJobTests()
     {
-        _log = LogStore.Open(_disk, Options);
+        _log = LogStore.Open(_disk, Options with { NewDisk = 70 });
         _log.Persist([InTerm(1, _entries.AppendMany(4, 201))]);
         _archive = ArchiveStore.Open(_disk);
         _archive.Update([], default);
@@ -62,6 +62,19 @@ public sealed class ScrubJobTests : IDisposable
         _log.Persist([InTerm(2, _entries.AppendMany(1, 10, term: 2))]);
         using LogStore reopened = LogStore.Open(_disk, Options);
         AssertHolds(reopened, _entries.Entries);
+    }
+
+        [UnixFact("Windows locks open files")]
+    public void A_deleted_commit_mark_is_rewritten_and_receives_the_later_writes()
+    {
+        _log.Persist([Batch(_entries.AppendMembership(1, "n1", "n2", "n3"))]);
+        _disk.Delete(StorageLayout.CommitMark);
+
+        _job.Run(0);
+        Assert.Equal(_entries.Last, CommitMark.Read(_disk, null));
+
+        _log.Persist([Batch(_entries.Append(10))]);
+        Assert.Equal(_entries.Last, CommitMark.Read(_disk, null));
     }
 
     [Fact]
