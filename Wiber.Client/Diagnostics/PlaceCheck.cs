@@ -76,7 +76,27 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, ICluster
             ];
         }
 
-        return [FindCorruptData() ?? ClusterFinding.Ok("Folder", node.Id, $"{folder} is writable"), CheckSpace(free), CheckSync(latency)];
+                ClusterFinding content = FindConflict() ?? FindCorruptData() ?? ClusterFinding.Ok("Folder", node.Id, $"{folder} is writable");
+        return [content, CheckSpace(free), CheckSync(latency)];
+    }
+
+    /// <summary>The node itself names the offsets only while it runs, and only in a cluster without tokens.</summary>
+    private ClusterFinding? FindConflict()
+    {
+        try
+        {
+            return Directory.EnumerateFiles(node.DataDirectory, $"{NodeFiles.ConflictPrefix}*").FirstOrDefault() is { } path
+                ? ClusterFinding.Error(
+                    "Folder",
+                    node.Id,
+                    $"the node has acknowledged messages that the leader lacks: {File.ReadAllText(path).Trim('\0')}",
+                    $"Stop the node, and save them with `wiber backup FILE --offline --node {node.Id}` before you choose a history.")
+                : null;
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
     }
 
     private ClusterFinding? FindCorruptData()

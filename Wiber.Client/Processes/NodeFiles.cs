@@ -15,6 +15,9 @@ public static class NodeFiles
     /// </summary>
     internal const string AcceptedLossPrefix = "accept-loss-";
 
+    /// <summary>Followed by a log index, it names the file that lists a node's offsets which conflict with the leader's log.</summary>
+    internal const string ConflictPrefix = "conflict-";
+
     /// <summary>Returns the path of the pid file. See <see cref="NodePidFile"/>.</summary>
     public static string PidFile(string dataDirectory) => Path.Combine(dataDirectory, "node.pid");
 

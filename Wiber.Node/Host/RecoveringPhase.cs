@@ -48,7 +48,7 @@ internal sealed class RecoveringPhase(NodeSession session, ClusterConfig current
         (recovery.Wait?.Reason ?? "it is repairing its files")
         + (recovery.Fault is not Fault.Conflict conflict ? ""
             : security.Tokens is null ? $". At stake: {conflict.Mark.Offsets}"
-            : ". The line CONFLICT in the node's log lists the offsets");
+            : ". The node's log lists the offsets, and so does `wiber doctor` on its host");
 
     private async Task RunUntilAsync(FolderRecovery recovery, Func<bool> condition, CancellationToken stop)
     {

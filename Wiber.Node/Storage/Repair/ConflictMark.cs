@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Wiber.Client.Processes;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Storage.Repair;
@@ -12,7 +13,7 @@ namespace Wiber.Node.Storage.Repair;
 /// <param name="Offsets">The partitions and offsets of the node's later messages, as text.</param>
 internal sealed record ConflictMark(LogIndex Agreed, string Offsets)
 {
-    public const string Prefix = "conflict-";
+    public const string Prefix = NodeFiles.ConflictPrefix;
 
     public static ConflictMark? Read(IDisk disk)
     {

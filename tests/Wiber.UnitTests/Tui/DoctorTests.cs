@@ -69,6 +69,15 @@ public sealed class DoctorTests : IDisposable
         Assert.NotEmpty(MessageOf((await RunAsync("--machine")).Report, result, "Folder", _nodes[0].Id));
     }
 
+        [Fact]
+    public async Task The_offsets_of_a_conflicting_history_are_read_from_the_folder()
+    {
+        DirectoryInfo folder = Directory.CreateDirectory(Path.Combine(_directory, "data", _nodes[0].Id));
+        await File.WriteAllTextAsync(Path.Combine(folder.FullName, "conflict-7"), "orders/0 offsets 20 to 49");
+
+        Assert.EndsWith("orders/0 offsets 20 to 49", MessageOf((await RunAsync("--machine")).Report, "fail", "Folder", _nodes[0].Id));
+    }
+
     [Fact]
     public async Task A_port_of_another_program_fails_and_is_named()
     {
