@@ -54,7 +54,7 @@ internal sealed class FolderInspection
             End = log.Intact,
             Synced = log.IsUnreadable ? log.Possible : log.Synced,
             Possible = LogEnd.Max(log.Possible, UncertainEnd.Read(disk)),
-            Committed = new LogEnd(Term.Zero, LogIndex.Max(applied, archived)),
+            Committed = log.EndAt(LogIndex.Max(applied, archived)),
         };
     }
 

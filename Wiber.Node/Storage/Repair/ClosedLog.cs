@@ -8,7 +8,8 @@ internal sealed class ClosedLog
     private readonly IDisk _disk;
     private readonly uint _group;
     private readonly List<(SegmentFile File, SegmentHeader? Header)> _segments;
-    private readonly LogLink? _mark;
+        private readonly LogLink? _mark;
+    private readonly List<LogEnd> _termStarts = [];
 
     /// <param name="disk">The data folder.</param>
     /// <param name="group">The Raft group.</param>
@@ -80,13 +81,27 @@ internal sealed class ClosedLog
         return null;
     }
 
+        /// <summary>An entry with its term, or with an earlier one if no intact header proves that.</summary>
+    public LogEnd EndAt(LogIndex index) => _termStarts.FindLast(start => start.Index <= index) with { Index = index };
+
     private GapEnd FindRequired(LogIndex index) => new(index, _mark?.Index == index ? _mark.Value.Checksum : null);
+
+        private void Advance(LogEnd next)
+    {
+        if (next.Term != Newest.Term)
+        {
+            _termStarts.Add(next);
+        }
+
+        Newest = next;
+    }
 
     /// <summary>Returns whether the segment ends with the last record of a write, and has nothing after that.</summary>
     private bool Scan(SegmentFile segment, SegmentHeader? header)
     {
         using TolerantFile file = segment.Open(_disk);
-        Newest = new LogEnd(header?.Previous.Term ?? Newest.Term, segment.First.Previous);
+                Advance(new LogEnd(header?.Previous.Term ?? Newest.Term, segment.First.Previous));
+
         Synced = LogEnd.Max(Synced, Newest);
         ulong write = header?.FirstWrite ?? 0;
         ScannedRecord? last = null;
@@ -104,7 +119,8 @@ internal sealed class ClosedLog
                 Membership = new PlacedMembership(entry.Index, Raft.Membership.Of(entry));
             }
 
-            (last, Newest) = (record, LogEnd.Of(record.Link));
+                        last = record;
+            Advance(LogEnd.Of(record.Link));
         }
 
         long end = last?.End ?? SegmentHeader.Bytes;

@@ -36,9 +36,9 @@ internal sealed partial class SimulatedNode
 
     public bool HasUncertainEnd => UncertainEnd.IsRecorded(_disk) || (_mayBeTorn && _recovery is not null);
 
-    private bool IsRefetching => _disk.Paths.Any(path => path.StartsWith(ReplacedFolder.Name, StringComparison.Ordinal));
+        public LogIndex StoredIndex => _brokerStore.Load().Applied.Index;
 
-    private LogIndex StoredIndex => _brokerStore.Load().Applied.Index;
+    private bool IsRefetching => _disk.Paths.Any(path => path.StartsWith(ReplacedFolder.Name, StringComparison.Ordinal));
 
     /// <summary>Does what <c>wiber node accept-loss</c> does.</summary>
     public void AcceptLoss(LogIndex after) => _disk.WriteAll($"{NodeFiles.AcceptedLossPrefix}{after}", []);
@@ -138,7 +138,11 @@ internal sealed partial class SimulatedNode
             RecoveryAction action = _recovery!.Step(NowMs);
             if (!isAccepted)
             {
-                CheckRepair(action, before, synced);
+                                CheckRepair(action, before, synced);
+            }
+            else if (action is RecoveryAction.Rebuild && CapacityBytes is not null)
+            {
+                DeleteCorruptFolder();
             }
 
             return action;
@@ -159,6 +163,8 @@ internal sealed partial class SimulatedNode
         // Dropping even a corrupt record would turn the loss of its last copy into a silent one.
         IEnumerable<LogEnd> dropped = action is RecoveryAction.Cut { Gap.After.Index: var kept }
             ? Record.Links.Where(link => link.Index > kept && link.Index <= synced).Select(LogEnd.Of)
+                .Where(entry => !Census.IsHiddenByRevert(this, entry))
+
             : [];
         Census.CheckKept(this, action is RecoveryAction.Wait ? [] : before.Concat(dropped));
         if (action is RecoveryAction.Rebuild)

@@ -3,6 +3,7 @@ using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Space;
 using Wiber.Simulation.Checks;
@@ -30,6 +31,9 @@ internal sealed partial class SimulatedNode
 
     public bool IsWaitingForSpace => _storage!.IsWaitingForSpace;
 
+        /// <summary>Whether the node must rebuild, and a second copy of its files would reach into the reserve.</summary>
+    public bool LacksSpaceToRebuild => HasLostVote && _space.Measure() is { ReserveBytes: > 0 } usage && usage.HeadroomBytes < _disk.UsedBytes;
+
     public string DescribeDisk() => $"{_disk.UsedBytes} of {CapacityBytes} bytes used, archive {_archive!.View.Bytes}";
 
     private void OpenLedger()
@@ -53,6 +57,10 @@ internal sealed partial class SimulatedNode
             }
         };
     }
+
+        /// <summary>The operator's second step after a rebuild without enough space.</summary>
+    private void DeleteCorruptFolder() =>
+        _disk.Paths.Where(path => path.StartsWith($"{CorruptFolder.Name}/", StringComparison.Ordinal)).ToList().ForEach(_disk.Delete);
 
     /// <summary>The injected full disk is not measured, like a quota.</summary>
     private Volume Measure() => new(CapacityBytes!.Value - _disk.UsedBytes, CapacityBytes.Value);

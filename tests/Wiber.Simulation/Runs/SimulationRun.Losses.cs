@@ -41,10 +41,22 @@ public sealed partial class SimulationRun
         }
     }
 
-    /// <summary>Ends a reported wait, but only if the cluster cannot know that nothing is lost. Returns whether it did.</summary>
+        /// <summary>Ends a reported wait, but only for disk space, or if the cluster cannot know that nothing is lost. Returns whether it did.</summary>
     private bool ActAsOperator()
     {
-        if (_isGuaranteed || _tick % OperatorTicks != OperatorTicks - 1 || _nodes.All(node => node.Wait is null) || !_census.JustifiesWait())
+        if (_tick % OperatorTicks != OperatorTicks - 1)
+        {
+            return false;
+        }
+
+        if (_nodes.Find(node => node.Wait?.Loss == LogIndex.Zero && node.LacksSpaceToRebuild) is { } full)
+        {
+            _world.Tally.Add("rebuilds without space for a second copy");
+            full.AcceptLoss(LogIndex.Zero);
+            return ++_acceptances < 2 * _nodes.Count;
+        }
+
+        if (_isGuaranteed || _nodes.All(node => node.Wait is null) || !_census.JustifiesWait())
         {
             return false;
         }

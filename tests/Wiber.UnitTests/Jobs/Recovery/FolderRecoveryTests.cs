@@ -101,6 +101,27 @@ public sealed class FolderRecoveryTests : IDisposable
         Assert.Equal(LogLink.Start, report.Start?.Link);
     }
 
+        [Fact]
+    public void A_recovering_node_reports_its_commit_with_the_term_so_that_it_limits_votes()
+    {
+        LogLink applied = _entries.LinkTo(9);
+
+        Assert.Equal(LogEnd.Of(applied), new FolderInspection(_intact, Own, applied.Index).Report.Committed);
+    }
+
+    [Fact]
+    public void A_waiting_node_notices_at_its_next_step_that_a_file_is_back()
+    {
+        byte[] identity = _intact.ReadAll(StorageLayout.Identity);
+        _intact.Delete(StorageLayout.Identity);
+        FolderRecovery recovery = Start(_intact, default);
+        Assert.IsType<RecoveryAction.Wait>(recovery.Step(0));
+
+        _intact.WriteAll(StorageLayout.Identity, identity);
+
+        Assert.IsType<RecoveryAction.Serve>(recovery.Step(1));
+    }
+
     [Fact]
     public void A_log_that_starts_before_its_first_membership_still_has_a_start()
     {

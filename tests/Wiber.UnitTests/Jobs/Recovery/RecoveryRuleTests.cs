@@ -96,6 +96,16 @@ public sealed class RecoveryRuleTests
         Assert.Equal(Open, Limit(Log(1) with { Committed = End(11) }, Follower));
     }
 
+        [Fact]
+    public void A_majority_that_lacks_a_committed_entry_does_not_prove_that_later_entries_were_uncommitted()
+    {
+        PeerLog corrupt = Self with { Synced = End(14), Possible = End(14) };
+        PeerLog Reverted(ulong number) => Log(number) with { End = End(4), Committed = default };
+
+        Assert.NotNull(SurveyOf(corrupt, Reverted(1), Follower).FindWitness());
+        Assert.Null(SurveyOf(corrupt, Reverted(1), Reverted(2)).FindWitness());
+    }
+
     [Fact]
     public void A_restarted_node_votes_only_after_it_has_asked_and_prefers_the_longest_reachable_log()
     {
