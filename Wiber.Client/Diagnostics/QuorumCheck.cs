@@ -49,7 +49,7 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 cluster.Name,
                 $"{string.Join(", ", lost)} lost their data, so the other voters cannot form a majority and readmit them",
                 $"Put their data directories back, or back up {survivor} offline and restore the cluster from that backup; "
-                    + "see docs/guides/operations.md#backup-and-restore.");
+                    + "see docs/guides/backup.md.");
             yield break;
         }
 

@@ -26,6 +26,10 @@ internal sealed partial class Guide
 
     public static Guide Operations { get; } = new("operations");
 
+    public static Guide Backup { get; } = new("backup");
+
+    public static Guide Upgrades { get; } = new("upgrades");
+
     public static Guide Jobs { get; } = new("jobs", "powershell");
 
     /// <summary>The heading of each block.</summary>

@@ -1,6 +1,6 @@
 namespace Wiber.GuestTests;
 
-/// <summary>Runs the procedures of docs/guides/operations.md on the production guide's cluster.</summary>
+/// <summary>Runs the procedures of docs/guides/operations.md, backup.md and upgrades.md on the production guide's cluster.</summary>
 [Collection(nameof(Guests))]
 public sealed class OperationsGuideTests(Guests guests, ITestOutputHelper output)
 {
@@ -8,9 +8,12 @@ public sealed class OperationsGuideTests(Guests guests, ITestOutputHelper output
 
     /// <summary>A new block needs a test in this class or in <see cref="SingleHostTests"/>.</summary>
     [Fact]
-    public void Every_block_has_a_test() => Assert.Equal(
-        ["Operations", "Running as a service", "Backup and restore", "Scheduled backups", "Remote management", "Rolling restart", "Upgrades"],
-        Guide.Headings);
+    public void Every_block_has_a_test()
+    {
+        Assert.Equal(["Operations", "Running as a service", "Remote management", "Rolling restart"], Guide.Headings);
+        Assert.Equal(["Backup and restore", "Scheduled backups"], Guide.Backup.Headings);
+        Assert.Equal(["Upgrades"], Guide.Upgrades.Headings);
+    }
 
     [Fact]
     public Task Restarts_and_scheduled_backups_survive_a_power_cut() => guests.WithClusterAsync(output, async (cluster, guest) =>
@@ -29,7 +32,7 @@ public sealed class OperationsGuideTests(Guests guests, ITestOutputHelper output
         }
 
         await cluster.VerifyAsync();
-        await guest.RunAsync(Guide.Block("Scheduled backups"));
+        await guest.RunAsync(Guide.Backup.Block("Scheduled backups"));
         await cluster.SurvivePowerCutAsync();
         await VerifyScheduledBackupsAsync(guest);
     });
@@ -43,7 +46,7 @@ public sealed class OperationsGuideTests(Guests guests, ITestOutputHelper output
             await cluster.InstallArchiveAsync(host, next);
         }
 
-        string[] lines = Guide.Lines("Upgrades", 2);
+        string[] lines = Guide.Upgrades.Lines("Upgrades", 2);
         Assert.Contains(next, await cluster.RunOnAsync("a", lines[0]), StringComparison.Ordinal);
         Assert.Equal([next, old, old], await cluster.ReadStatusAsync(".version"));
 

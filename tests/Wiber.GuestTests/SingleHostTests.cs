@@ -1,6 +1,6 @@
 namespace Wiber.GuestTests;
 
-/// <summary>Runs the procedures of docs/guides/operations.md for an existing cluster.toml, with one node as a service of the guest.</summary>
+/// <summary>Runs docs/guides/operations.md and backup.md for an existing cluster.toml, with one node as a service of the guest.</summary>
 [Collection(nameof(Guests))]
 public sealed class SingleHostTests(Guests guests, ITestOutputHelper output)
 {
@@ -21,7 +21,7 @@ public sealed class SingleHostTests(Guests guests, ITestOutputHelper output)
         await guest.RunAsync("sudo wiber stop n1; sudo wiber start n1; sudo systemctl kill --signal KILL wiber@n1");
         await VerifyAsync(guest);
 
-        string[] lines = Guide.Operations.Lines("Backup and restore", 3);
+        string[] lines = Guide.Backup.Lines("Backup and restore", 3);
         await guest.RunAsync("sudo bash -ec " + Guest.Quote($"""
             mkdir /backups
             {lines[0]}

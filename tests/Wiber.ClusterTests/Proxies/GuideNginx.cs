@@ -8,7 +8,7 @@ using Wiber.Testing;
 namespace Wiber.ClusterTests.Proxies;
 
 /// <summary>
-/// Runs the nginx example of docs/guides/production.md, with only its addresses and paths replaced. The proxy has its own CA, so a
+/// Runs the nginx example of docs/guides/proxies.md, with only its addresses and paths replaced. The proxy has its own CA, so a
 /// client that trusts it cannot bypass it.
 /// </summary>
 internal sealed class GuideNginx : IAsyncDisposable
@@ -29,7 +29,7 @@ internal sealed class GuideNginx : IAsyncDisposable
             maker.MakeServer("proxy", [Uri.Host], CertificateMaker.DaysDefault);
         }
 
-        string example = File.ReadAllText(GuideHosts.PlaceOf("ProductionGuide")).Split("```nginx")[1].Split("```")[0];
+        string example = File.ReadAllText(GuideHosts.PlaceOf("ProxyGuide")).Split("```nginx")[1].Split("```")[0];
         (string Old, string New)[] replacements =
         [
             ("listen 443", $"listen {Uri.Authority}"),
