@@ -91,7 +91,7 @@ try
     if (options is { HasWorkloads: true, MarkdownFile: { } file })
     {
         string report = MarkdownReport.Write(options, commandLine, wiber.IsNative, systems, skipped, results);
-        File.WriteAllText(file, report + MarkdownReport.ReadOtherMeasurements(file));
+        File.WriteAllText(file, MarkdownReport.KeepSummary(report, file) + MarkdownReport.ReadOtherMeasurements(file));
     }
 
     (bool hasFailed, string[][] caseGoals) =

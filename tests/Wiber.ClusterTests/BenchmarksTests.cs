@@ -16,7 +16,7 @@ public sealed class BenchmarksTests
         try
         {
             const string OtherMeasurements = "\n## Other measurements\n\nResults of other programs.\n";
-            await File.WriteAllTextAsync(report, $"# Outdated results\n{OtherMeasurements}");
+            await File.WriteAllTextAsync(report, $"# Outdated results\n\n## Summary\n\nKept.\n{OtherMeasurements}");
 
             ProgramRun run = await ProgramRun.OfAsync(program, ["--quick", "--markdown", report], null, Patience);
 
@@ -38,6 +38,7 @@ public sealed class BenchmarksTests
             Assert.Contains("\nGoals", run.Output, StringComparison.Ordinal);
             Assert.DoesNotContain("Goals", written, StringComparison.Ordinal);
             Assert.DoesNotContain("Outdated", written, StringComparison.Ordinal);
+            Assert.Contains("\n\n## Summary\n\nKept.\n\n## ", written, StringComparison.Ordinal);
             Assert.EndsWith(OtherMeasurements, written, StringComparison.Ordinal);
         }
         finally
