@@ -206,12 +206,15 @@ public sealed record WiberClientOptions
     /// <summary>
     /// Gets the time limit for a call including all retries, in addition to the wait of a long poll. A value that you set is a
     /// deadline, which also ends a transfer in progress. By default, a call fails after 10 seconds without progress. A write that
-    /// no node accepts fails up to one second earlier, while it is still certain that nothing was stored.
+    /// no node accepts fails up to one second earlier, while it is still certain that nothing was stored. Assigning the
+    /// property its current value changes nothing.
     /// </summary>
     public TimeSpan CallTimeout
     {
         get => Deadline ?? IdleTimeout;
-        init => Deadline = value;
+
+        // The configuration binder assigns every property, and uses its current value if the key is missing.
+        init => Deadline = value == CallTimeout ? Deadline : value;
     }
 
     /// <summary>Gets how long a request may make no progress before the next node is tried. The default is 3 seconds.</summary>
@@ -282,7 +285,8 @@ public sealed record WiberClientOptions
     /// <summary>The value of <see cref="CallTimeout"/> if the caller set it.</summary>
     internal TimeSpan? Deadline { get; private init; }
 
-    private TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(10);
+    /// <summary>The extra tick distinguishes the default from a deadline of 10 seconds in the setter of <see cref="CallTimeout"/>.</summary>
+    private TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(10) + TimeSpan.FromTicks(1);
 
     /// <summary>
     /// Returns a copy whose calls fail after this time without progress. It replaces a deadline in <see cref="CallTimeout"/>.

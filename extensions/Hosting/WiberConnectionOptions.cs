@@ -75,7 +75,6 @@ public sealed class WiberConnectionOptions
             WaitsForCluster = WaitsForCluster,
         };
 
-        // Setting CallTimeout, even to its default, turns the idle timeout into a deadline.
         return CallTimeout is { } deadline ? options with { CallTimeout = deadline } : options;
     }
 }

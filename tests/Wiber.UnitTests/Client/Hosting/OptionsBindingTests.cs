@@ -18,6 +18,19 @@ public sealed class OptionsBindingTests
         return services.GetRequiredService<IOptions<WiberConnectionOptions>>().Value.ToClientOptions();
     });
 
+    [Theory]
+    [InlineData("Token", "secret", null)]
+    [InlineData("CallTimeout", "00:00:10", 10d)]
+    [InlineData("CallTimeout", "00:00:30", 30d)]
+    public void The_configuration_binder_sets_only_a_configured_deadline(string key, string value, double? seconds)
+    {
+        WiberClientOptions existing = new WiberClientOptions().WithIdleTimeout(TimeSpan.FromMinutes(1));
+        SectionOf(key, value).Bind(existing);
+
+        Assert.Equal(seconds, SectionOf(key, value).Get<WiberClientOptions>()!.Deadline?.TotalSeconds);
+        Assert.Equal(seconds, existing.Deadline?.TotalSeconds);
+    }
+
     [Fact]
     public void Every_consumer_option_is_bound() => AssertBound(new WiberConsumerOptions(), WiberConsumerOptions.FromConfiguration);
 
