@@ -13,7 +13,8 @@ public sealed partial class WiberClient
 
     /// <summary>
     /// Publishes a request to a topic and returns the first reply from a worker. The request is an ordinary message: it is
-    /// acknowledged first, and then waits for a worker.
+    /// acknowledged first, and then waits for a worker. A retry with the same <see cref="OutgoingMessage.Id"/> returns the reply to
+    /// the stored request.
     /// </summary>
     /// <param name="topic">The topic, which is created if it does not exist.</param>
     /// <param name="request">The request.</param>
@@ -21,7 +22,7 @@ public sealed partial class WiberClient
     /// <param name="cancellationToken">The token to stop waiting. The request is not withdrawn.</param>
     /// <exception cref="WiberApiException">
     /// The request was rejected, or no reply arrived in time (<see cref="WiberErrorCodes.NoAnswer"/>). The request might still
-    /// be processed; a late reply is ignored.
+    /// be processed; see <see cref="WiberApiException.MayBeStored"/>.
     /// </exception>
     public async Task<Message> RequestAsync(
         string topic, OutgoingMessage request, RequestOptions? options = null, CancellationToken cancellationToken = default)
@@ -33,6 +34,7 @@ public sealed partial class WiberClient
         string correlationId = Guid.NewGuid().ToString("N");
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(timeout);
+        PublishAnswer? stored = null;
         try
         {
             int partitions = await FindReplyPartitionsAsync(deadline.Token).ConfigureAwait(false);
@@ -43,15 +45,17 @@ public sealed partial class WiberClient
                 new MessageHeader(
                     ReplyHeaders.TimeoutMs, ((long)timeout.TotalMilliseconds).ToString(CultureInfo.InvariantCulture)),
                 new MessageHeader(ReplyHeaders.CorrelationId, correlationId));
-            PublishAnswer stored = await PublishAsync(topic, sent, Acks.Quorum, cancellationToken: deadline.Token).ConfigureAwait(false);
+            stored = await PublishAsync(topic, sent, Acks.Quorum, cancellationToken: deadline.Token).ConfigureAwait(false);
+            ReplyAddress address = (stored.Duplicate ? await FindOriginalAddressAsync(stored, deadline.Token).ConfigureAwait(false) : null)
+                ?? new ReplyAddress { Topic = ReplyAddress.RepliesTopic, Partition = partition, CorrelationId = correlationId };
 
             // Nodes look for it among what came since, in one partition of many: others' answers are not read.
             FetchStart start = stored.Timestamp is { } time ? FetchStart.Since(time) : FetchStart.Earliest;
             var filter = new MessageFilter
             {
-                Headers = new Dictionary<string, string> { [ReplyHeaders.CorrelationId] = correlationId },
+                Headers = new Dictionary<string, string> { [ReplyHeaders.CorrelationId] = address.CorrelationId },
             };
-            await foreach (Message answer in ReceiveAsync(ReplyAddress.RepliesTopic, start, partition, filter, deadline.Token)
+            await foreach (Message answer in ReceiveAsync(address.Topic, start, address.Partition, filter, deadline.Token)
                 .ConfigureAwait(false))
             {
                 return answer;
@@ -59,14 +63,22 @@ public sealed partial class WiberClient
         }
         catch (OperationCanceledException error) when (!cancellationToken.IsCancellationRequested)
         {
+            string advice = stored is { Duplicate: true } && request.Id is not null
+                ? ", or use a new id: a request with this id was stored earlier, and it or its reply may have expired"
+                : "";
             throw new WiberApiException(
                 WiberErrorCodes.NoAnswer,
                 null,
                 string.Create(
                     CultureInfo.InvariantCulture,
                     $"no reply to the request on topic \"{topic}\" arrived within {timeout.TotalSeconds} s; "
-                    + $"check that a worker is running"),
+                    + $"check that a worker is running{advice}"),
                 error);
+        }
+        catch (WiberApiException error) when (stored is not null)
+        {
+            error.MayBeStored = true;
+            throw;
         }
 
         throw NotOfThisApi(null);
@@ -101,6 +113,30 @@ public sealed partial class WiberClient
             Id = $"reply:{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(identity)), 0, 16)}",
         };
         return PublishAsync(address.Topic, sent, Acks.Quorum, address.Partition, cancellationToken);
+    }
+
+    /// <summary>
+    /// Reads the reply address of the request that a duplicate repeats; null if it is deleted or the token may not read it.
+    /// The correlation id cannot be derived from the message id, because only its secrecy protects a reply from other tokens.
+    /// </summary>
+    private async Task<ReplyAddress?> FindOriginalAddressAsync(PublishAnswer duplicate, CancellationToken cancellationToken)
+    {
+        try
+        {
+            FetchAnswer page = await FetchAsync(
+                duplicate.Topic,
+                FetchStart.At(duplicate.Offset ?? 0),
+                limit: 1,
+                partition: duplicate.Partition,
+                consistency: ReadConsistency.Linearizable,
+                cancellationToken: cancellationToken).ConfigureAwait(false);
+            return page.Messages is [var original] && original.Offset == duplicate.Offset ? ReplyAddress.Find(original) : null;
+        }
+        catch (WiberApiException error) when (!error.IsTransient)
+        {
+            // After a failover, the original is this call's own first attempt, and its reply still arrives.
+            return null;
+        }
     }
 
     private async Task<int> FindReplyPartitionsAsync(CancellationToken cancellationToken)

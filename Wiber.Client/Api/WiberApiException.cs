@@ -18,7 +18,7 @@ public sealed class WiberApiException : Exception
         Code = code;
         Status = status;
         Detail = detail;
-        MayBeStored = code is WiberErrorCodes.OutcomeUnknown or WiberErrorCodes.SequenceTooOld;
+        MayBeStored = code is WiberErrorCodes.OutcomeUnknown or WiberErrorCodes.SequenceTooOld or WiberErrorCodes.NoAnswer;
     }
 
     /// <summary>Gets the stable error code.</summary>
@@ -46,7 +46,7 @@ public sealed class WiberApiException : Exception
     /// Gets a value indicating whether the messages might have been stored, or the change applied, despite the error. False
     /// means that they were not.
     /// </summary>
-    public bool MayBeStored { get; private set; }
+    public bool MayBeStored { get; internal set; }
 
     /// <summary>
     /// Gets the unacknowledged messages, if resending them might succeed. When resent together to the same topic, they are

@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Client;
 
@@ -40,6 +41,7 @@ public sealed class RequestTests(SingleNode node) : IClassFixture<SingleNode>, I
         WiberApiException late = await Assert.ThrowsAsync<WiberApiException>(() => _client.RequestAsync("slow", asked, options));
 
         Assert.Equal(WiberErrorCodes.NoAnswer, late.Code);
+        Assert.True(late.MayBeStored);
         Message request = Assert.Single((await _client.FetchAsync("slow", FetchStart.Earliest)).Messages);
         ReplyAddress address = ReplyAddress.Find(request)!;
         Assert.Equal("7", request.Headers!["trace"]);
@@ -50,6 +52,39 @@ public sealed class RequestTests(SingleNode node) : IClassFixture<SingleNode>, I
         PublishAnswer second = await _client.ReplyAsync(request, OutgoingMessage.Text("4"));
         Assert.Equal((address.Partition, false), (first.Partition, first.Duplicate));
         Assert.Equal((first.Offset, true), (second.Offset, second.Duplicate));
+    }
+
+    [Fact]
+    public async Task A_request_that_another_client_retries_with_its_id_gets_the_same_reply()
+    {
+        await _client.CreateTopicAsync(new NewTopic { Topic = "retried", Partitions = 4 });
+        using var stop = new CancellationTokenSource();
+        using var restarted = new WiberClient([node.Http.BaseAddress!]);
+        Task worker = AnswerAsync("retried", stop.Token);
+        var options = new RequestOptions { Timeout = TimeSpan.FromSeconds(60) };
+        OutgoingMessage request = OutgoingMessage.Text("tea") with { Id = "order-1" };
+
+        Message first = await _client.RequestAsync("retried", request, options);
+        Message second = await restarted.RequestAsync("retried", request, options);
+
+        Assert.Equal((first.Id, "tea!"), (second.Id, second.GetText()));
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => worker);
+    }
+
+    [Fact]
+    public async Task A_failure_to_read_the_reply_reports_that_the_request_may_be_stored()
+    {
+        await using FakeApiNode proxy = await FakeApiNode.StartAsync((context, body) =>
+            context.Request.Path == $"/v1/topics/{ReplyAddress.RepliesTopic}/messages"
+                ? FakeApiNode.ProblemAsync(context, 403, WiberErrorCodes.Forbidden)
+                : FakeApiNode.ForwardAsync(context, body, node.Http));
+        using var client = new WiberClient([proxy.Uri]);
+
+        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
+            () => client.RequestAsync("unread", "tea", new RequestOptions { Timeout = TimeSpan.FromSeconds(60) }));
+
+        Assert.Equal((WiberErrorCodes.Forbidden, true), (error.Code, error.MayBeStored));
     }
 
     [Fact]
