@@ -71,7 +71,7 @@ public sealed partial class WiberClient
     public Task<GroupAssignment> JoinGroupAsync(
         string group, string member, GroupJoin join, CancellationToken cancellationToken = default)
     {
-        return join is { Queue: true } ? JoinQueueAsync(SendAsync) : SendAsync();
+        return join is { Queue: true } ? JoinQueueAsync(SendAsync, cancellationToken) : SendAsync();
 
         Task<GroupAssignment> SendAsync() => ChangeAsync(
             HttpMethod.Put,

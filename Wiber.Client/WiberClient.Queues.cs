@@ -68,9 +68,6 @@ public sealed partial class WiberClient
         return lease;
     }
 
-    private static WiberApiException NeedsUpgrade(WiberApiException error, string feature) => new(
-        error.Code, error.Status, $"the leader runs an older release that does not support {feature}; upgrade all nodes", error);
-
     private void RequireQueues()
     {
         if (_options.Kafka is not null)
@@ -80,18 +77,17 @@ public sealed partial class WiberClient
         }
     }
 
-    private async Task<GroupAssignment> JoinQueueAsync(Func<Task<GroupAssignment>> send)
+    private async Task<GroupAssignment> JoinQueueAsync(Func<Task<GroupAssignment>> send, CancellationToken cancellationToken)
     {
         RequireQueues();
         try
         {
             return await send().ConfigureAwait(false);
         }
-        catch (WiberApiException error)
-            when (error.IsOfRequestItself && error.Detail.Contains("$.queue", StringComparison.Ordinal))
+        catch (WiberApiException error) when (error.IsOfRequestItself)
         {
-            // Older nodes reject the field as unknown.
-            throw NeedsUpgrade(error, "queue mode");
+            await ThrowIfOlderAsync(QueuesVersion, "queue mode", error, cancellationToken).ConfigureAwait(false);
+            throw;
         }
     }
 

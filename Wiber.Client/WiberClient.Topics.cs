@@ -74,13 +74,10 @@ public sealed partial class WiberClient
             return await ChangeAsync(method, path, body, type, WiberJsonContext.Default.TopicDescription, cancellationToken)
                 .ConfigureAwait(false);
         }
-        catch (WiberApiException error) when (body is TopicSettings { DeleteFinished: not null }
-            && error.Detail.Contains("\"partitions\"?", StringComparison.Ordinal)
-            && !error.Detail.Contains("\"deleteFinished\"?", StringComparison.Ordinal))
+        catch (WiberApiException error) when (error.IsOfRequestItself && body is TopicSettings { DeleteFinished: not null })
         {
-            // An older leader rejects the field, and lists those that it knows.
-            throw new WiberApiException(
-                error.Code, error.Status, "the leader does not support deleteFinished; upgrade all nodes, then retry");
+            await ThrowIfOlderAsync(DeleteFinishedVersion, "deleteFinished", error, cancellationToken).ConfigureAwait(false);
+            throw;
         }
     }
 

@@ -243,10 +243,8 @@ public sealed class QueueLeaseTests
     public async Task An_older_node_is_named_as_the_reason_why_queues_and_pausing_fail()
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => HttpMethods.IsPut(context.Request.Method)
-            ? FakeApiNode.JsonAsync(
-                context,
-                """{"code":"invalid_argument","detail":"the body is not the JSON object that is wanted here at $.queue"}""",
-                400)
+            ? FakeApiNode.ProblemAsync(context, 400, "invalid_argument")
+            : context.Request.Path == "/v1/status" ? FakeApiNode.VersionAsync(context, 2)
             : FakeApiNode.ProblemAsync(context, 404, "unknown_path"));
         using var client = new WiberClient([node.Uri]);
 

@@ -80,6 +80,9 @@ internal sealed class FakeApiNode : IAsyncDisposable
     public static Task StoredAsync(HttpContext context, long offset = 0) =>
         JsonAsync(context, $$"""{"topic":"t","partition":0,"offset":{{offset}},"id":"i{{offset}}","duplicate":false}""");
 
+    public static Task VersionAsync(HttpContext context, int clusterVersion) => JsonAsync(
+        context, $$"""{"node":"n1","role":"leader","term":1,"commitIndex":1,"appliedIndex":1,"clusterVersion":{{clusterVersion}}}""");
+
     /// <summary>Passes a request to a real node, and drops the response headers that would reveal that node's address.</summary>
     public static async Task ForwardAsync(HttpContext context, string body, HttpClient node)
     {
