@@ -87,8 +87,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         _routes = new ClusterRoutes(seeds, config?.View, usesSeedsOnly: proxy is not null) { IsFromFile = config is { Addresses: null } };
         _directory = new NodeDirectory(_routes);
         _guard = config is null ? null : new ClusterGuard(config, tls, _options.ConnectTimeout / 2);
-        string? token = _options.Token ?? ApiToken.FromEnvironment() ?? ClientLogin.Find(config);
-        _exchange = new NodeExchange(_options.ConnectTimeout, tls, token, _guard, _routes, proxy)
+        _exchange = new NodeExchange(_options.ConnectTimeout, tls, ClientToken.Find(_options, config), _guard, _routes, proxy)
         {
             Speaker = _options.Kafka,
         };
@@ -156,7 +155,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
     private static SslClientAuthenticationOptions? TrustOf(WiberClientOptions? options)
     {
         string? path = options?.CertificateAuthority ?? Environment.GetEnvironmentVariable(AuthorityVariable);
-        return string.IsNullOrEmpty(path) ? null : TrustedAuthority.Load(path).CreateClientOptions();
+        return string.IsNullOrEmpty(path) ? null : TrustedAuthority.ClientOptionsOf(path);
     }
 
     private static string TopicPath(string topic) => $"/v1/topics/{PathSegment(topic, "topic", WiberErrorCodes.InvalidTopic)}";
@@ -260,13 +259,13 @@ public sealed record WiberClientOptions
 
     /// <summary>
     /// Gets the API token. If null, the client uses WIBER_TOKEN, the file specified by WIBER_TOKEN_FILE, or login.token next to
-    /// cluster.toml. If empty, no token is sent.
+    /// cluster.toml. If empty, no token is sent. A token file is reread when a node rejects the token or a connection fails.
     /// </summary>
     public string? Token { get; init; }
 
     /// <summary>
     /// Gets the path of the PEM file of the CA that signed the node certificates, for a client created from addresses. If null,
-    /// the client uses the file specified by WIBER_CA, or else the system trust store.
+    /// the client uses the file specified by WIBER_CA, or else the system trust store. The file is reread for each new connection.
     /// </summary>
     public string? CertificateAuthority { get; init; }
 
@@ -281,6 +280,9 @@ public sealed record WiberClientOptions
     /// The Kafka cluster that who answers speaks for, and which takes messages encoded and not in JSON; null for Wiber's nodes.
     /// </summary>
     internal string? Kafka { get; init; }
+
+    /// <summary>The file from which <see cref="Token"/> was read, if any.</summary>
+    internal string? TokenPath { get; init; }
 
     /// <summary>The value of <see cref="CallTimeout"/> if the caller set it.</summary>
     internal TimeSpan? Deadline { get; private init; }

@@ -101,7 +101,7 @@ public sealed class KafkaBridge : IDisposable
     /// <summary>Creates a client for the Kafka cluster.</summary>
     /// <param name="options">The client options, or null to use the defaults. Their token is ignored.</param>
     public WiberClient Connect(WiberClientOptions? options = null) =>
-        new([Address], (options ?? new WiberClientOptions()) with { Token = _token, CertificateAuthority = "", Kafka = Place.Brokers });
+        new([Address], (options ?? new()) with { Token = _token, TokenPath = null, CertificateAuthority = "", Kafka = Place.Brokers });
 
     /// <summary>Stops the bridge process.</summary>
     public void Dispose()

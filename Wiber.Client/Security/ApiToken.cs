@@ -49,10 +49,15 @@ public static class ApiToken
     /// if neither is set.
     /// </summary>
     /// <exception cref="SecurityFileException">The file cannot be read or is world-readable.</exception>
-    public static string? FromEnvironment() =>
-        Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } token ? token.Trim()
-        : Environment.GetEnvironmentVariable(FileVariable) is { Length: > 0 } path ? ReadFile(path)
-        : null;
+    public static string? FromEnvironment() => FromEnvironment(out _);
+
+    internal static string? FromEnvironment(out string? path)
+    {
+        path = null;
+        return Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } token ? token.Trim()
+            : (path = Environment.GetEnvironmentVariable(FileVariable)) is { Length: > 0 } ? ReadFile(path)
+            : null;
+    }
 
     /// <summary>Reads a file that contains only a token.</summary>
     /// <exception cref="SecurityFileException">

@@ -155,7 +155,37 @@ public sealed class TrustedAuthority
     /// <summary>The same for the cluster of a cluster.toml; null if it does without TLS.</summary>
     /// <exception cref="SecurityFileException">The authority cannot be read.</exception>
     internal static SslClientAuthenticationOptions? ClientOptionsOf(ClusterConfig config) =>
-        config.Tls is { } tls ? Load(tls.Authority).CreateClientOptions() : null;
+        config.Tls is { } tls ? ClientOptionsOf(tls.Authority) : null;
+
+    /// <summary>Creates client options that trust the CAs which a file contains at the time of each handshake.</summary>
+    /// <exception cref="SecurityFileException">The file cannot be read or contains no certificate.</exception>
+    internal static SslClientAuthenticationOptions ClientOptionsOf(string path)
+    {
+        TrustedAuthority initial = Load(path);
+        var file = new RenewableFile<TrustedAuthority>(path, initial, each =>
+            Load(each) is var loaded && loaded.ExportPem() == initial.ExportPem() ? initial : loaded);
+        SslClientAuthenticationOptions options = initial.CreateClientOptions();
+        options.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+        {
+            // A connection pool keeps its first policy, so the chain was built with the initial CAs.
+            TrustedAuthority current = file.Reload();
+            if (current != initial && certificate is X509Certificate2 server && chain is not null)
+            {
+                X509ChainPolicy policy = current.CreatePolicy(ServerPurpose);
+                policy.ExtraStore.AddRange(chain.ChainPolicy.ExtraStore);
+                chain.ChainPolicy = policy;
+                errors = chain.Build(server)
+                    ? errors & ~SslPolicyErrors.RemoteCertificateChainErrors
+                    : errors | SslPolicyErrors.RemoteCertificateChainErrors;
+            }
+
+            // Returning false would hide the reason from the user.
+            return errors == SslPolicyErrors.None ? true : throw new AuthenticationException(
+                $"validation against {Path.GetFileName(path)} failed: {errors}"
+                + string.Concat(chain?.ChainStatus.Select(status => $", {status.Status}") ?? []));
+        };
+        return options;
+    }
 
     /// <summary>
     /// Validates a client certificate. Returns the error, or null if it is valid and signed by a trusted CA for client

@@ -47,7 +47,7 @@ internal sealed class BackupSchedule(ServiceManager services)
         StagedProgram.Create(program, Job.Programs).Commit();
 
         // The job is privileged, so it must not read a secret through a path that another user controls.
-        string? token = options.Token ?? ApiToken.FromEnvironment() ?? ClientLogin.Find(services.Config);
+        string? token = ClientToken.Find(options, services.Config).Value;
         if (token is not null)
         {
             DurableFile.Overwrite(TokenPath, Encoding.UTF8.GetBytes(token), isSecret: true);

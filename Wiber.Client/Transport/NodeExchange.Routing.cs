@@ -30,8 +30,8 @@ internal sealed partial class NodeExchange
     public AddressVerifier? Verifier { get; }
 
     /// <summary>
-    /// Sends a request to a node, and repeats it only if it did not get there. Failures are outcomes; a canceled token counts as
-    /// silence of the node.
+    /// Sends a request to a node, and repeats it only if it did not get there, or was rejected for a token that has been replaced.
+    /// Failures are outcomes; cancellation counts as silence of the node.
     /// </summary>
     public async Task<Attempt> TryAsync(ApiRequest request, Uri node, CancellationToken cancellationToken)
     {
@@ -44,6 +44,7 @@ internal sealed partial class NodeExchange
         for (int count = 1; ; count++)
         {
             Route route = routes.Resolve(node, isLarge: request.Body.Length >= SocketMeter.ChunkBytes);
+            string? token = _token.Value;
             Attempt attempt = await SendAsync(request, node, route, cancellationToken).ConfigureAwait(false);
             _hasResponse |= attempt.Headers is not null;
             if (route.IsIndirect && attempt.Error is { Status: null })
@@ -53,10 +54,18 @@ internal sealed partial class NodeExchange
             }
 
             Verifier!.Start(isUrgent: attempt.Error is { Status: null });
+
+            // A node closes the connections of a revoked token, possibly before the client has read the rejection.
+            bool hasNewToken = attempt.Error is { Code: WiberErrorCodes.Unauthorized } or { Status: null } && _token.TryRenew(token);
             if (attempt.Error is not { } error || attempt.Outcome == AttemptOutcome.Unknown || count == RoutesMax
                 || cancellationToken.IsCancellationRequested)
             {
                 return attempt;
+            }
+
+            if (error.Code == WiberErrorCodes.Unauthorized && hasNewToken)
+            {
+                continue;
             }
 
             if (error.Code == WiberErrorCodes.OtherCluster

@@ -19,9 +19,10 @@ internal sealed partial class NodeExchange
         var socket = new ClientWebSocket();
         route.AddHeaders(socket.Options.SetRequestHeader);
         socket.Options.CollectHttpResponseDetails = true;
-        if (_authorization is not null)
+        string? token = _token.Value;
+        if (_token.Header is { } authorization)
         {
-            socket.Options.SetRequestHeader("Authorization", _authorization.ToString());
+            socket.Options.SetRequestHeader("Authorization", authorization.ToString());
         }
 
         try
@@ -36,8 +37,9 @@ internal sealed partial class NodeExchange
                 ? socket.HttpResponseHeaders?.GetValueOrDefault(RouteHeaders.ClusterId)?.First()
                 : null;
             socket.Dispose();
-            if (Verifier is not null && otherId != route.ClusterId
-                && await Verifier.TryReplaceAsync(route, otherId, cancellationToken).ConfigureAwait(false))
+            if ((status == (int)HttpStatusCode.Unauthorized && _token.TryRenew(token))
+                || (Verifier is not null && otherId != route.ClusterId
+                    && await Verifier.TryReplaceAsync(route, otherId, cancellationToken).ConfigureAwait(false)))
             {
                 return await ConnectAsync(node, pathAndQuery, cancellationToken).ConfigureAwait(false);
             }

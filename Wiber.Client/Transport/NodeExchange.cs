@@ -1,8 +1,8 @@
 using System.Net;
-using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Net.Sockets;
 using Wiber.Client.Api;
+using Wiber.Client.Security;
 
 namespace Wiber.Client.Transport;
 
@@ -17,7 +17,7 @@ internal sealed partial class NodeExchange : IDisposable
     /// <summary>Null where the connections are another one's: those of a further token would outlive it.</summary>
     private readonly PublishConnections? _publishing;
 
-    private readonly AuthenticationHeaderValue? _authorization;
+    private readonly ClientToken _token;
 
     /// <summary>Whose connections these are, if they are not its own.</summary>
     private readonly NodeExchange? _owner;
@@ -27,32 +27,32 @@ internal sealed partial class NodeExchange : IDisposable
     /// <summary>Makes connections of its own.</summary>
     /// <param name="connectTimeout">Raises <see cref="SetupTimeMax"/> if it is longer.</param>
     /// <param name="tls">Whom to trust where TLS is spoken; null for whom the system trusts.</param>
-    /// <param name="token">The API token; null or empty for none.</param>
+    /// <param name="token">The API token; null for none.</param>
     /// <param name="guard">Opens the connections; null if any node will do that answers.</param>
     /// <param name="routes">Determines how each node is reached.</param>
     /// <param name="proxy">The forward proxy, or null.</param>
     public NodeExchange(
         TimeSpan connectTimeout,
         SslClientAuthenticationOptions? tls = null,
-        string? token = null,
+        ClientToken? token = null,
         ClusterGuard? guard = null,
         ClusterRoutes? routes = null,
         IWebProxy? proxy = null)
         : this(new HttpMessageInvoker(CreateHandler(connectTimeout, tls, guard, routes, proxy)), token, owner: null, routes) =>
-        _publishing = new PublishConnections(tls, _authorization, guard, Health, routes, Verifier, proxy);
+        _publishing = new PublishConnections(tls, _token, guard, Health, routes, Verifier, proxy);
 
     /// <summary>Sends through a given handler, which is disposed of with this.</summary>
     public NodeExchange(HttpMessageHandler handler, string? token = null)
-        : this(new HttpMessageInvoker(handler), token, owner: null, routes: null)
+        : this(new HttpMessageInvoker(handler), new ClientToken(token), owner: null, routes: null)
     {
     }
 
-    private NodeExchange(HttpMessageInvoker invoker, string? token, NodeExchange? owner, ClusterRoutes? routes)
+    private NodeExchange(HttpMessageInvoker invoker, ClientToken? token, NodeExchange? owner, ClusterRoutes? routes)
     {
         _invoker = invoker;
         _owner = owner;
         Health = owner?.Health ?? new NodeHealth();
-        _authorization = string.IsNullOrEmpty(token) ? null : new AuthenticationHeaderValue("Bearer", token);
+        _token = token ?? new ClientToken(null);
         Routes = routes;
         if (routes is not null)
         {
@@ -69,10 +69,10 @@ internal sealed partial class NodeExchange : IDisposable
     public string? Speaker { get; init; }
 
     /// <summary>The same connections with another token; they are closed with this one.</summary>
-    public NodeExchange WithToken(string? token) => new(_invoker, token, _owner ?? this, Routes) { Speaker = Speaker };
+    public NodeExchange WithToken(string? token) => new(_invoker, new ClientToken(token), _owner ?? this, Routes) { Speaker = Speaker };
 
     /// <summary>Whether requests carry a token.</summary>
-    public bool HasToken => _authorization is not null;
+    public bool HasToken => !string.IsNullOrEmpty(_token.Value);
 
     /// <summary>The connection to a node on which single messages are published; nothing if there is none yet.</summary>
     public PublishConnection? FindPublishConnection(Uri node)
@@ -98,7 +98,7 @@ internal sealed partial class NodeExchange : IDisposable
         using HttpRequestMessage message = request.ToHttp(route.Address);
         route.AddHeaders((name, value) => message.Headers.TryAddWithoutValidation(name, value));
         using var timer = new AttemptTimer(message, request, health, node, route.Address, cancellationToken);
-        message.Headers.Authorization = request.IsVerification ? null : _authorization;
+        message.Headers.Authorization = request.IsVerification ? null : _token.Header;
         try
         {
             HttpResponseMessage response = await _invoker.SendAsync(message, timer.Token).ConfigureAwait(false);

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
 using Wiber.Client.Messages;
+using Wiber.Client.Security;
 
 namespace Wiber.Client.Transport;
 
@@ -11,7 +12,7 @@ namespace Wiber.Client.Transport;
 /// message, and used from then on.
 /// </summary>
 /// <param name="tls">Whom to trust where TLS is spoken; null for whom the system trusts.</param>
-/// <param name="authorization">What the client shows; null for nothing.</param>
+/// <param name="apiToken">The client's token.</param>
 /// <param name="guard">Looks who is at an address; null if any node will do that answers.</param>
 /// <param name="health">Tracks the progress of the connections.</param>
 /// <param name="routes">Determines how each node is reached.</param>
@@ -19,7 +20,7 @@ namespace Wiber.Client.Transport;
 /// <param name="proxy">The forward proxy, or null.</param>
 internal sealed class PublishConnections(
     SslClientAuthenticationOptions? tls,
-    AuthenticationHeaderValue? authorization,
+    ClientToken apiToken,
     ClusterGuard? guard,
     NodeHealth health,
     ClusterRoutes? routes,
@@ -73,8 +74,9 @@ internal sealed class PublishConnections(
         TimeSpan pause = TimeSpan.Zero;
         try
         {
+            string? sent = apiToken.Value;
             connection = await TryOpenAsync(node, timeout.Token).ConfigureAwait(false);
-            pause = connection is null ? RetryInterval : TimeSpan.Zero;
+            pause = connection is null && !apiToken.TryRenew(sent) ? RetryInterval : TimeSpan.Zero;
         }
         catch (Exception error) when (TransportError.IsFailedTry(error, CancellationToken.None))
         {
@@ -115,7 +117,7 @@ internal sealed class PublishConnections(
         route.AddHeaders((name, value) => request.Headers.TryAddWithoutValidation(name, value));
         request.Headers.Connection.Add("Upgrade");
         request.Headers.Upgrade.Add(new ProductHeaderValue(PublishFrame.Protocol));
-        request.Headers.Authorization = authorization;
+        request.Headers.Authorization = apiToken.Header;
         var progress = new RequestProgress(health, node) { IsPipelined = true };
         HttpResponseMessage response = await invoker.SendAsync(request, cancellationToken).ConfigureAwait(false);
         if (response.StatusCode == HttpStatusCode.SwitchingProtocols)

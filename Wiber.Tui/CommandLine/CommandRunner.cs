@@ -182,6 +182,7 @@ internal sealed class CommandContext(
             var client = new WiberClientOptions
             {
                 Token = Arguments.GetValue(options.TokenFile) is { } path ? ApiToken.ReadFile(path) : null,
+                TokenPath = Arguments.GetValue(options.TokenFile),
             };
             return Arguments.GetResult(options.Timeout) is { Implicit: false } ? client with { CallTimeout = Timeout } : client;
         }

@@ -1,0 +1,120 @@
+using System.Net.WebSockets;
+using Microsoft.AspNetCore.Http;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Security;
+using Wiber.Client.Transport;
+using Wiber.UnitTests.Api.Security;
+using Wiber.UnitTests.Client.Failover;
+
+namespace Wiber.UnitTests.Client.Security;
+
+/// <summary>Goal: a running client follows its token file and its CA file, and survives a file that is being replaced.</summary>
+public sealed class RenewedFileTests(GuardedNode node) : IClassFixture<GuardedNode>, IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("wiber-renewed-");
+
+    private string Login => ClientLogin.PathOf(node.Context.Cluster);
+
+    private string Trusted => Path.Combine(_folder.FullName, "ca.pem");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Fact]
+    public async Task A_rejected_token_is_replaced_by_the_one_in_its_file()
+    {
+        string rejected = ApiToken.Create();
+        WriteLogin(rejected);
+        using var client = new WiberClient(node.Context.Cluster);
+        using var withOption = new WiberClient(node.Context.Cluster, new WiberClientOptions { Token = rejected });
+        using WiberClient derived = client.WithToken(rejected);
+        await AssertFailsAsync(client, WiberErrorCodes.Unauthorized);
+        File.Delete(Login);
+        await AssertFailsAsync(client, WiberErrorCodes.Unauthorized);
+
+        WriteLogin(node.TokenOf(ApiRole.Write));
+
+        await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => client.PublishAsync("t", "x")));
+        await AssertFailsAsync(withOption, WiberErrorCodes.Unauthorized);
+        await AssertFailsAsync(derived, WiberErrorCodes.Unauthorized);
+    }
+
+    [Fact]
+    public async Task A_WebSocket_is_opened_with_the_new_token()
+    {
+        using var exchange = new NodeExchange(TimeSpan.FromSeconds(60), token: new ClientToken(ApiToken.Create(), Login));
+        WriteLogin(node.TokenOf(ApiRole.Write));
+        using var client = new WiberClient(node.Context.Cluster);
+        await client.PublishAsync("t", "x");
+
+        using WebSocket socket = await exchange.ConnectAsync(node.Http.BaseAddress!, "/v1/topics/t/stream", CancellationToken.None);
+
+        Assert.Equal(WebSocketState.Open, socket.State);
+    }
+
+    [Theory]
+    [InlineData("own")]
+    [InlineData("other")]
+    public async Task Each_connection_is_validated_against_the_last_valid_CA_file(string initial)
+    {
+        using ServerCertificate certificate = CreateCertificate("127.0.0.1");
+        await using FakeApiNode server = await FakeApiNode.StartAsync(StoreAndCloseAsync, certificate: certificate);
+        Trust(initial);
+        using var client = new WiberClient([server.Uri], new WiberClientOptions { CertificateAuthority = Trusted });
+
+        Trust("own");
+        await client.PublishAsync("t", "x");
+        await File.WriteAllTextAsync(Trusted, "-----BEGIN CERT");
+        await client.PublishAsync("t", "x");
+        Trust("other");
+        await AssertFailsAsync(client, WiberErrorCodes.Untrusted);
+    }
+
+    [Fact]
+    public async Task The_host_name_is_still_verified_with_a_new_CA()
+    {
+        using ServerCertificate certificate = CreateCertificate("elsewhere.example");
+        await using FakeApiNode server = await FakeApiNode.StartAsync(StoreAndCloseAsync, certificate: certificate);
+        Trust("other");
+        using var client = new WiberClient([server.Uri], new WiberClientOptions { CertificateAuthority = Trusted });
+
+        Trust("own");
+
+        Assert.EndsWith("NameMismatch", (await AssertFailsAsync(client, WiberErrorCodes.Untrusted)).Detail, StringComparison.Ordinal);
+    }
+
+    private static Task StoreAndCloseAsync(HttpContext context, string body)
+    {
+        context.Response.Headers.Connection = "close";
+        return FakeApiNode.StoredAsync(context);
+    }
+
+    private static async Task<WiberApiException> AssertFailsAsync(WiberClient client, string code)
+    {
+        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", "x"));
+        Assert.Equal(code, error.Code);
+        return error;
+    }
+
+    private void WriteLogin(string token)
+    {
+        File.Delete(Login);
+        using var writer = new StreamWriter(FileRights.CreateSecret(Login));
+        writer.WriteLine(token);
+    }
+
+    private CertificateMaker OpenAuthority(string name) => CertificateMaker.Open(_folder.CreateSubdirectory(name).FullName, "c");
+
+    private void Trust(string name)
+    {
+        using CertificateMaker maker = OpenAuthority(name);
+        File.Copy(maker.AuthorityPath, Trusted, overwrite: true);
+    }
+
+    private ServerCertificate CreateCertificate(string host)
+    {
+        using CertificateMaker maker = OpenAuthority("own");
+        (string certificateFile, string keyFile) = maker.MakeServer("fake", [host], 30)!.Value;
+        return ServerCertificate.Load(certificateFile, keyFile);
+    }
+}
