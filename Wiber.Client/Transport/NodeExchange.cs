@@ -12,6 +12,8 @@ internal sealed partial class NodeExchange : IDisposable
     /// <summary>How long a connection may take to open at most: a resolver waits 5 s before it asks its second name server.</summary>
     public static readonly TimeSpan SetupTimeMax = TimeSpan.FromSeconds(10);
 
+    public static readonly TimeSpan IdleTimeMax = TimeSpan.FromMinutes(1);
+
     private readonly HttpMessageInvoker _invoker;
 
     /// <summary>Null where the connections are another one's: those of a further token would outlive it.</summary>
@@ -31,14 +33,16 @@ internal sealed partial class NodeExchange : IDisposable
     /// <param name="guard">Opens the connections; null if any node will do that answers.</param>
     /// <param name="routes">Determines how each node is reached.</param>
     /// <param name="proxy">The forward proxy, or null.</param>
+    /// <param name="time">The clock; null for the system's.</param>
     public NodeExchange(
         TimeSpan connectTimeout,
         SslClientAuthenticationOptions? tls = null,
         ClientToken? token = null,
         ClusterGuard? guard = null,
         ClusterRoutes? routes = null,
-        IWebProxy? proxy = null)
-        : this(new HttpMessageInvoker(CreateHandler(connectTimeout, tls, guard, routes, proxy)), token, owner: null, routes) =>
+        IWebProxy? proxy = null,
+        TimeProvider? time = null)
+        : this(new HttpMessageInvoker(CreateHandler(connectTimeout, tls, guard, routes, proxy)), token, owner: null, routes, time) =>
         _publishing = new PublishConnections(tls, _token, guard, Health, routes, Verifier, proxy);
 
     /// <summary>Sends through a given handler, which is disposed of with this.</summary>
@@ -47,11 +51,11 @@ internal sealed partial class NodeExchange : IDisposable
     {
     }
 
-    private NodeExchange(HttpMessageInvoker invoker, ClientToken? token, NodeExchange? owner, ClusterRoutes? routes)
+    private NodeExchange(HttpMessageInvoker invoker, ClientToken? token, NodeExchange? owner, ClusterRoutes? routes, TimeProvider? time = null)
     {
         _invoker = invoker;
         _owner = owner;
-        Health = owner?.Health ?? new NodeHealth();
+        Health = owner?.Health ?? new NodeHealth(time ?? TimeProvider.System);
         _token = token ?? new ClientToken(null);
         Routes = routes;
         if (routes is not null)
@@ -93,7 +97,7 @@ internal sealed partial class NodeExchange : IDisposable
         long start = Environment.TickCount64;
 
         // A member whose own address fails verification may be healthy behind an entry.
-        NodeHealth health = request.IsVerification ? new NodeHealth() : Health;
+        NodeHealth health = request.IsVerification ? new NodeHealth(Health.Time) : Health;
         NodeContact contact = health[node];
         using HttpRequestMessage message = request.ToHttp(route.Address);
         route.AddHeaders((name, value) => message.Headers.TryAddWithoutValidation(name, value));
@@ -196,7 +200,7 @@ internal sealed partial class NodeExchange : IDisposable
             UseProxy = proxy is not null,
             Proxy = proxy,
             ConnectTimeout = connectTimeout > TimeSpan.Zero && connectTimeout < SetupTimeMax ? SetupTimeMax : connectTimeout,
-            PooledConnectionIdleTimeout = TimeSpan.FromMinutes(1),
+            PooledConnectionIdleTimeout = IdleTimeMax,
             PooledConnectionLifetime = TimeSpan.FromMinutes(5),
             ConnectCallback = guard is null ? ConnectAsync : guard.ConnectAsync,
             PlaintextStreamFilter = async (context, token) =>

@@ -5,10 +5,12 @@ using System.Net.Sockets;
 namespace Wiber.Client.Transport;
 
 /// <summary>What recent requests showed about each node. Times are in <see cref="Environment.TickCount64"/> milliseconds.</summary>
-internal sealed class NodeHealth
+internal sealed class NodeHealth(TimeProvider time)
 {
     private readonly ConcurrentDictionary<Uri, NodeContact> _nodes = new();
     private long _lastProgress;
+
+    public TimeProvider Time => time;
 
     /// <summary>When a request that other calls may be queued behind last advanced or succeeded.</summary>
     public long LastProgress

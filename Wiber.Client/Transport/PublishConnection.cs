@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Threading.Tasks.Sources;
@@ -14,38 +13,28 @@ namespace Wiber.Client.Transport;
 /// (<see cref="PublishFrame"/>). Messages of several callers go out in one write, by one of them.
 /// </summary>
 /// <remarks>
-/// A thread blocks on the connection. To wake another one for each answer would take longer than most callers need to go on, so they go
-/// on here, and what they publish next goes out together. One that blocks keeps the others: then another thread takes over, and for a
-/// while callers go on in the thread pool.
+/// A dedicated thread reads the responses. Continuations run in the thread pool, so a caller that blocks cannot stall the connection.
+/// The thread keeps the connection reachable even if its client was abandoned, so an idle connection closes itself.
 /// </remarks>
 internal sealed class PublishConnection : IDisposable
 {
     private const int AnswerBytesMax = 64 * 1024;
 
-    /// <summary>Callers that go on before their next messages are written: the node has something to do while others go on.</summary>
-    private const int WrittenTogetherMax = 16;
-
-    /// <summary>How often there is a look at the time while answers are awaited.</summary>
-    private const int WatchMs = 20;
-
-    /// <summary>Looks without an awaited answer before there are none any more.</summary>
+    /// <summary>Idle ticks before the timeout timer stops ticking.</summary>
     private const int IdleWatchesMax = 50;
 
-    private const int ElsewhereMsMin = 1_000;
-    private const int ElsewhereMsMax = 300_000;
-
-    [ThreadStatic]
-    private static PublishConnection? s_handsOut;
+    /// <summary>The resolution of the timeouts.</summary>
+    private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly object _gate = new();
     private readonly Dictionary<uint, PendingMessage> _pending = [];
-    private readonly ConcurrentQueue<PendingMessage> _answered = new();
     private readonly Stream _stream;
     private readonly BlockingStream _socket;
     private readonly Uri _node;
     private readonly RequestProgress _progress;
     private readonly ConnectionWatch _liveness;
-    private readonly Timer _watch;
+    private readonly TimeProvider _time;
+    private readonly ITimer _watch;
     private readonly byte[] _input = new byte[AnswerBytesMax];
     private ArrayBufferWriter<byte> _next = new();
     private ArrayBufferWriter<byte> _current = new();
@@ -54,18 +43,19 @@ internal sealed class PublishConnection : IDisposable
     private int _inputBytes;
     private int _idleWatches = IdleWatchesMax;
     private bool _isWriting;
-    private volatile Reader? _reader;
+    private bool _isFlushQueued;
+    private volatile bool _hasExpired;
+    private long _lastUsed;
     private long _lastRead;
     private long _lastPoll;
     private long _lastProgress;
-    private long _elsewhereUntil;
-    private int _elsewhereMs = ElsewhereMsMin;
 
     /// <param name="stream">The connection, upgraded.</param>
     /// <param name="socket">What is below it.</param>
     /// <param name="node">Where it leads.</param>
     /// <param name="progress">Tracks the upgrade request.</param>
-    public PublishConnection(Stream stream, BlockingStream socket, Uri node, RequestProgress progress)
+    /// <param name="time">The clock.</param>
+    public PublishConnection(Stream stream, BlockingStream socket, Uri node, RequestProgress progress, TimeProvider time)
     {
         _progress = progress;
         progress.Attach(socket.Meter);
@@ -73,8 +63,11 @@ internal sealed class PublishConnection : IDisposable
         _socket = socket;
         _node = node;
         _liveness = new ConnectionWatch(node);
-        _watch = new Timer(static connection => ((PublishConnection)connection!).Watch(), this, Timeout.Infinite, Timeout.Infinite);
-        StartReading();
+        _time = time;
+        _lastUsed = time.GetTimestamp();
+        _watch = time.CreateTimer(
+            static connection => ((PublishConnection)connection!).Watch(), this, NodeExchange.IdleTimeMax, NodeExchange.IdleTimeMax);
+        new Thread(ReadAll) { IsBackground = true, Name = "wiber publish" }.Start();
     }
 
     /// <summary>Whether nothing can be sent any more.</summary>
@@ -98,10 +91,10 @@ internal sealed class PublishConnection : IDisposable
         long now = Environment.TickCount64;
         var pending = new PendingMessage(this, topic, now, timeout);
         pending.CancelWith(cancellationToken);
-        bool isToWrite;
+        bool isDeferred;
         lock (_gate)
         {
-            if (_broken is not null)
+            if (_broken is not null || _hasExpired)
             {
                 return null;
             }
@@ -113,20 +106,26 @@ internal sealed class PublishConnection : IDisposable
             _next.Advance(PublishFrame.RequestHeaderBytes);
             _next.Write(batch);
 
-            // Who goes on behind an answer has others beside him, whose messages come in a moment.
-            isToWrite = !_isWriting && s_handsOut != this;
-            _isWriting |= isToWrite;
+            // Responses arrive in bursts. A write that is queued after their continuations carries all their next messages.
+            isDeferred = Thread.CurrentThread.IsThreadPoolThread && _pending.Count > 1;
+            if (isDeferred && !_isFlushQueued && !_isWriting)
+            {
+                _isFlushQueued = true;
+                ThreadPool.UnsafeQueueUserWorkItem(static connection => connection.Flush(), this, preferLocal: false);
+            }
+
+            _lastUsed = _time.GetTimestamp();
             if (_idleWatches == IdleWatchesMax)
             {
-                _watch.Change(WatchMs, WatchMs);
+                _watch.Change(WatchInterval, WatchInterval);
             }
 
             _idleWatches = 0;
         }
 
-        if (isToWrite)
+        if (!isDeferred)
         {
-            WriteAll();
+            Flush();
         }
 
         return pending.Task;
@@ -186,18 +185,11 @@ internal sealed class PublishConnection : IDisposable
         }
     }
 
-    private void StartReading()
-    {
-        var reader = new Reader();
-        _reader = reader;
-        new Thread(() => ReadAll(reader)) { IsBackground = true, Name = "wiber publish" }.Start();
-    }
-
-    private void ReadAll(Reader reader)
+    private void ReadAll()
     {
         try
         {
-            while (HandOut(reader))
+            while (true)
             {
                 int read = _stream.Read(_input.AsSpan(_inputBytes));
                 if (read == 0)
@@ -216,10 +208,6 @@ internal sealed class PublishConnection : IDisposable
 #pragma warning restore CA1031
         {
             Break(error);
-            while (_answered.TryDequeue(out PendingMessage? pending))
-            {
-                pending.Tell(isHere: false);
-            }
         }
     }
 
@@ -259,10 +247,7 @@ internal sealed class PublishConnection : IDisposable
             _pending.Remove(answer.Number, out pending);
         }
 
-        if (pending?.TrySettle(Read(answer, frame, pending.Topic)) == true)
-        {
-            _answered.Enqueue(pending);
-        }
+        pending?.Complete(Read(answer, frame, pending.Topic));
     }
 
     private Attempt Read(PublishFrameAnswer answer, ReadOnlySpan<byte> frame, string topic)
@@ -292,33 +277,12 @@ internal sealed class PublishConnection : IDisposable
             response, frame[(PublishFrame.AnswerHeaderBytes - PublishFrame.LengthBytes)..].ToArray(), _node);
     }
 
-    /// <summary>
-    /// Has those go on whose answers came, and writes what they publish next. False if another thread does that and reads on.
-    /// </summary>
-    private bool HandOut(Reader reader)
-    {
-        reader.BeginHandingOut();
-        s_handsOut = this;
-        for (int told = 1; !reader.IsRelieved && _answered.TryDequeue(out PendingMessage? pending); told++)
-        {
-            reader.Note();
-            pending.Tell(isHere: Environment.TickCount64 >= Volatile.Read(ref _elsewhereUntil));
-            if (told % WrittenTogetherMax == 0)
-            {
-                WriteNext();
-            }
-        }
-
-        s_handsOut = null;
-        WriteNext();
-        return reader.TryEndHandingOut();
-    }
-
-    /// <summary>Writes what was published, unless somebody is at it.</summary>
-    private void WriteNext()
+    /// <summary>Writes the buffered messages, unless another thread is writing.</summary>
+    private void Flush()
     {
         lock (_gate)
         {
+            _isFlushQueued = false;
             if (_isWriting || _next.WrittenCount == 0)
             {
                 return;
@@ -330,17 +294,12 @@ internal sealed class PublishConnection : IDisposable
         WriteAll();
     }
 
-    /// <summary>Looks for a caller that blocks the thread it went on on, and for messages without an answer.</summary>
+    /// <summary>Times out messages, and closes a silent or idle connection.</summary>
     private void Watch()
     {
+        // Timers overtake a long queue in the thread pool, and the node must not be blamed for a message that is still here.
+        Flush();
         long now = Environment.TickCount64;
-        if (_reader!.TryRelieve(now - WatchMs))
-        {
-            Volatile.Write(ref _elsewhereUntil, now + _elsewhereMs);
-            _elsewhereMs = Math.Min(_elsewhereMs * 2, ElsewhereMsMax);
-            StartReading();
-        }
-
         var late = new List<PendingMessage>();
         bool isSilent;
         lock (_gate)
@@ -365,12 +324,18 @@ internal sealed class PublishConnection : IDisposable
             if (_idleWatches >= IdleWatchesMax && _broken is null)
             {
                 _idleWatches = IdleWatchesMax;
-                _watch.Change(Timeout.Infinite, Timeout.Infinite);
+                TimeSpan left = NodeExchange.IdleTimeMax - _time.GetElapsedTime(_lastUsed);
+                _hasExpired = left <= TimeSpan.Zero;
+                _watch.Change(_hasExpired ? Timeout.InfiniteTimeSpan : left + WatchInterval, Timeout.InfiniteTimeSpan);
             }
         }
 
         late.ForEach(GiveUp);
-        if (isSilent)
+        if (_hasExpired)
+        {
+            Dispose();
+        }
+        else if (isSilent)
         {
             Break(new IOException("the node missed a health check that another node passed"));
         }
@@ -395,15 +360,7 @@ internal sealed class PublishConnection : IDisposable
         }
     }
 
-    private void GiveUp(PendingMessage pending) => End(pending, Unanswered($"{_node.Authority} did not respond in time", null));
-
-    private static void End(PendingMessage pending, Attempt attempt)
-    {
-        if (pending.TrySettle(attempt))
-        {
-            pending.Tell(isHere: false);
-        }
-    }
+    private void GiveUp(PendingMessage pending) => pending.Complete(Unanswered($"{_node.Authority} did not respond in time", null));
 
     /// <summary>What was sent and not answered may be stored.</summary>
     private void Break(Exception error)
@@ -427,7 +384,7 @@ internal sealed class PublishConnection : IDisposable
         _socket.Dispose();
         foreach (PendingMessage each in pending)
         {
-            End(each, Unanswered($"the connection to {_node.Authority} was lost: {error.Message}", error));
+            each.Complete(Unanswered($"the connection to {_node.Authority} was lost: {error.Message}", error));
         }
     }
 
@@ -436,40 +393,11 @@ internal sealed class PublishConnection : IDisposable
         Error = new WiberApiException(WiberErrorCodes.Unreachable, null, detail, error),
     };
 
-    /// <summary>A thread that reads the connection, until another one does.</summary>
-    private sealed class Reader
-    {
-        private const int Reads = 0;
-        private const int HandsOut = 1;
-        private const int Relieved = 2;
-
-        private int _state;
-        private long _since;
-
-        public bool IsRelieved => Volatile.Read(ref _state) == Relieved;
-
-        public void BeginHandingOut()
-        {
-            Note();
-            Volatile.Write(ref _state, HandsOut);
-        }
-
-        /// <summary>The next caller goes on now.</summary>
-        public void Note() => Volatile.Write(ref _since, Environment.TickCount64);
-
-        /// <summary>False if another thread reads by now.</summary>
-        public bool TryEndHandingOut() => Interlocked.CompareExchange(ref _state, Reads, HandsOut) == HandsOut;
-
-        /// <summary>Takes the reading from a thread that a caller keeps since then or longer.</summary>
-        public bool TryRelieve(long since) => Volatile.Read(ref _since) <= since
-            && Interlocked.CompareExchange(ref _state, Relieved, HandsOut) == HandsOut;
-    }
-
     /// <summary>A message that waits for its answer, and for whom it does.</summary>
     private sealed class PendingMessage(PublishConnection connection, string topic, long sent, PublishTimeout timeout)
         : IValueTaskSource<Attempt>
     {
-        private ManualResetValueTaskSourceCore<Attempt> _end;
+        private ManualResetValueTaskSourceCore<Attempt> _end = new() { RunContinuationsAsynchronously = true };
         private CancellationTokenRegistration _cancelled;
         private Attempt? _attempt;
 
@@ -484,15 +412,14 @@ internal sealed class PublishConnection : IDisposable
         public void CancelWith(CancellationToken cancellationToken) => _cancelled = cancellationToken.UnsafeRegister(
             static pending => ((PendingMessage)pending!).Cancel(), this);
 
-        /// <summary>Decides what came of it; false if that is decided.</summary>
-        public bool TrySettle(Attempt attempt) => Interlocked.CompareExchange(ref _attempt, attempt, null) is null;
-
-        /// <summary>Has the caller go on, on this thread or in the thread pool.</summary>
-        public void Tell(bool isHere)
+        /// <summary>Only the first outcome counts.</summary>
+        public void Complete(Attempt attempt)
         {
-            _cancelled.Unregister();
-            _end.RunContinuationsAsynchronously = !isHere;
-            _end.SetResult(_attempt!);
+            if (Interlocked.CompareExchange(ref _attempt, attempt, null) is null)
+            {
+                _cancelled.Unregister();
+                _end.SetResult(attempt);
+            }
         }
 
         Attempt IValueTaskSource<Attempt>.GetResult(short token) => _end.GetResult(token);

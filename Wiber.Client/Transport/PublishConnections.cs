@@ -8,8 +8,8 @@ using Wiber.Client.Security;
 namespace Wiber.Client.Transport;
 
 /// <summary>
-/// The publishing connections of a client, one to each node. Who publishes once and goes needs none: it is opened beside the second
-/// message, and used from then on.
+/// The publishing connections of a client, one to each node. Who publishes once and goes needs none: it is opened beside a message
+/// that follows another within the idle timeout, and used from then on.
 /// </summary>
 /// <param name="tls">Whom to trust where TLS is spoken; null for whom the system trusts.</param>
 /// <param name="apiToken">The client's token.</param>
@@ -38,7 +38,7 @@ internal sealed class PublishConnections(
     /// <summary>The connection to a node, if it is open.</summary>
     public PublishConnection? Find(Uri node)
     {
-        Way way = _ways.GetOrAdd(node, static _ => new Way());
+        Way way = _ways.GetOrAdd(node, static (_, time) => new Way(time), health.Time);
         if (way.Connection is { IsBroken: false } open)
         {
             return open;
@@ -123,7 +123,7 @@ internal sealed class PublishConnections(
         if (response.StatusCode == HttpStatusCode.SwitchingProtocols)
         {
             return new PublishConnection(
-                await response.Content.ReadAsStreamAsync(CancellationToken.None).ConfigureAwait(false), socket!, node, progress);
+                await response.Content.ReadAsStreamAsync(CancellationToken.None).ConfigureAwait(false), socket!, node, progress, health.Time);
         }
 
         response.Dispose();
@@ -131,22 +131,22 @@ internal sealed class PublishConnections(
     }
 
     /// <summary>The way to a node.</summary>
-    private sealed class Way
+    private sealed class Way(TimeProvider time)
     {
-        private const int Unused = 0;
-        private const int Used = 1;
-        private const int Opening = 2;
+        private const long Never = long.MinValue;
 
-        private int _state;
+        private int _isOpening;
+        private long _lastWanted = Never;
         private long _notBefore;
 
         public PublishConnection? Connection { get; private set; }
 
         /// <summary>Whether the caller is to open a connection.</summary>
         public bool TryBegin() =>
-            Interlocked.CompareExchange(ref _state, Used, Unused) != Unused
+            Interlocked.Exchange(ref _lastWanted, time.GetTimestamp()) is var previous and not Never
+            && time.GetElapsedTime(previous) < NodeExchange.IdleTimeMax
             && Environment.TickCount64 >= Volatile.Read(ref _notBefore)
-            && Interlocked.CompareExchange(ref _state, Opening, Used) == Used;
+            && Interlocked.Exchange(ref _isOpening, 1) == 0;
 
         /// <summary>It was tried to open one.</summary>
         /// <param name="connection">The connection; null if there is none.</param>
@@ -155,7 +155,7 @@ internal sealed class PublishConnections(
         {
             Connection = connection;
             Volatile.Write(ref _notBefore, Environment.TickCount64 + (long)pause.TotalMilliseconds);
-            Volatile.Write(ref _state, Used);
+            Volatile.Write(ref _isOpening, 0);
         }
     }
 }

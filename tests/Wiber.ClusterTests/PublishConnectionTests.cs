@@ -126,7 +126,7 @@ public sealed class PublishConnectionTests(ThreeLocalNodes nodes) : IClassFixtur
         }
     }
 
-    /// <summary>Who goes on behind an answer does so on the thread that reads them, and blocks it for what only it could read.</summary>
+    /// <summary>This would deadlock if continuations ran on the thread that reads the responses.</summary>
     private static async Task PublishAndBlockAsync(WiberClient client, int times)
     {
         for (int i = 0; i < times; i++)

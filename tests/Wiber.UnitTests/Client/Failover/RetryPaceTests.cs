@@ -54,7 +54,7 @@ public sealed class RetryPaceTests
         {
             pauses.Add(pause);
             left -= pause;
-            _clock.Ticks += pause.Ticks;
+            _clock.Advance(pause);
         }
 
         return pauses;
@@ -65,13 +65,4 @@ public sealed class RetryPaceTests
         Error = new WiberApiException(WiberErrorCodes.Overloaded, 503, "too much to do"),
         RetryAfter = TimeSpan.FromSeconds(seconds),
     };
-
-    private sealed class ManualClock : TimeProvider
-    {
-        public long Ticks { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Ticks;
-    }
 }

@@ -112,7 +112,7 @@ public sealed class SilenceTests
     public void A_response_on_a_publish_connection_outweighs_a_missed_check()
     {
         var node = new Uri("http://127.0.0.1:1");
-        var health = new NodeHealth();
+        var health = new NodeHealth(TimeProvider.System);
         long checkStart = Environment.TickCount64;
 
         new RequestProgress(health, node).NoteResponse(checkStart);
