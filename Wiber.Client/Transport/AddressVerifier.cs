@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -7,16 +8,13 @@ namespace Wiber.Client.Transport;
 /// <param name="send">Sends a request to exactly this address, without a token.</param>
 internal sealed class AddressVerifier(ClusterRoutes routes, Func<ApiRequest, Uri, Task<Attempt>> send)
 {
-    private const int IntervalMsMin = 1_000;
-    private const int IntervalMsMax = 60_000;
-
     /// <summary>The connection is closed, because a node disables its POST fast path on one that has carried another request.</summary>
     private static readonly ApiRequest Request = new()
     {
         Method = HttpMethod.Get,
         PathAndQuery = "/healthz",
-        Timeout = TimeSpan.FromSeconds(3),
-        AttemptTimeout = TimeSpan.FromSeconds(3),
+        Timeout = Timing.VerificationTimeout,
+        AttemptTimeout = Timing.VerificationTimeout,
         Headers = new Dictionary<string, string> { ["Connection"] = "close" },
     };
 
@@ -28,7 +26,7 @@ internal sealed class AddressVerifier(ClusterRoutes routes, Func<ApiRequest, Uri
     {
         foreach (Uri address in routes.ListUnverified())
         {
-            Begin(address, isUrgent ? IntervalMsMin : IntervalMsMax);
+            Begin(address, isUrgent ? Timing.VerificationIntervalMsMin : Timing.VerificationIntervalMsMax);
         }
     }
 
@@ -85,7 +83,7 @@ internal sealed class AddressVerifier(ClusterRoutes routes, Func<ApiRequest, Uri
             if (!_checks.TryGetValue(address, out Check? check)
                 || (check.Result.IsCompleted && now - check.Start >= Math.Min(check.IntervalMs, ageMsMax)))
             {
-                int intervalMs = Math.Min(check?.IntervalMs * 2 ?? IntervalMsMin, IntervalMsMax);
+                int intervalMs = Math.Min(check?.IntervalMs * 2 ?? Timing.VerificationIntervalMsMin, Timing.VerificationIntervalMsMax);
                 _checks[address] = check = new Check(Task.Run(() => SendAsync(address)), now, intervalMs);
             }
 

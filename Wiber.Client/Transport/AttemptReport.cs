@@ -1,4 +1,5 @@
 using System.Globalization;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -10,9 +11,6 @@ namespace Wiber.Client.Transport;
 /// <param name="clock">The time; null for the machine's.</param>
 internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = null)
 {
-    private static readonly TimeSpan IntervalMin = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan IntervalMax = TimeSpan.FromMinutes(1);
-
     private readonly TimeProvider _clock = clock ?? TimeProvider.System;
     private readonly object _sync = new();
 
@@ -64,7 +62,7 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
             }
 
             // Troubles that come and go are told as rarely as one that stays, until there was none for a while.
-            _interval = quiet > IntervalMax * 2 ? IntervalMin : TimeSpan.FromTicks(Math.Min(_interval.Ticks * 2, IntervalMax.Ticks));
+            _interval = quiet > Timing.LogIntervalMax * 2 ? Timing.LogIntervalMin : TimeSpan.FromTicks(Math.Min(_interval.Ticks * 2, Timing.LogIntervalMax.Ticks));
             _toldAt = now;
             _isTold = true;
             line += _failed == 1 ? "" : $"; {Describe(now)}";
@@ -88,7 +86,7 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
             long now = _clock.GetTimestamp();
 
             // Where another node took over at once, there is no end to be told of.
-            if (_isTold && _clock.GetElapsedTime(_began, now) >= IntervalMin)
+            if (_isTold && _clock.GetElapsedTime(_began, now) >= Timing.LogIntervalMin)
             {
                 line = $"{node.Authority} is responding; {Describe(now)}";
             }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -17,7 +18,6 @@ namespace Wiber.Client.Transport;
 internal sealed class AttemptTimer : IDisposable
 {
     private static readonly HttpRequestOptionsKey<AttemptTimer> Key = new(nameof(AttemptTimer));
-    private static readonly TimeSpan HandshakeTime = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource _source;
     private readonly NodeContact _node;
@@ -60,7 +60,7 @@ internal sealed class AttemptTimer : IDisposable
             BodyBytes = message.Content?.Headers.ContentLength ?? 0,
         };
         MeteredStream.Writer.Value = _progress;
-        _poll = new Timer(static timer => ((AttemptTimer)timer!).Poll(), this, RequestProgress.PollMs, RequestProgress.PollMs);
+        _poll = new Timer(static timer => ((AttemptTimer)timer!).Poll(), this, Timing.ProgressPollMs, Timing.ProgressPollMs);
     }
 
     public CancellationToken Token => _source.Token;
@@ -88,7 +88,7 @@ internal sealed class AttemptTimer : IDisposable
         {
             SynRetries.DisableForLoopback(socket, addresses);
             await socket.ConnectAsync(addresses, context.DnsEndPoint.Port, cancellationToken).ConfigureAwait(false);
-            timer?.Restart(HandshakeTime);
+            timer?.Restart(Timing.HandshakeTime);
             timer?._entry.NoteConnection(socket, addresses);
             return socket;
         }
@@ -157,7 +157,7 @@ internal sealed class AttemptTimer : IDisposable
     {
         _connectStart = Stopwatch.GetTimestamp();
         _node.NoteConnecting();
-        Restart(NodeExchange.SetupTimeMax);
+        Restart(Timing.SetupTimeMax);
     }
 
     private void Restart(TimeSpan extra)

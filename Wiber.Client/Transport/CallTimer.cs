@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -7,11 +8,6 @@ internal sealed class CallTimer : IDisposable
 {
     /// <summary>A transfer that keeps breaking halfway moves bytes, but the call gets nowhere.</summary>
     private const int BrokenTransfersMax = 3;
-
-    /// <summary>How long a node may reject a write as overloaded while it commits those of others.</summary>
-    private const int OverloadMsMax = 600_000;
-
-    private const int QueueCheckMs = 500;
 
     private readonly long _start = Environment.TickCount64;
     private readonly object _sync = new();
@@ -58,15 +54,15 @@ internal sealed class CallTimer : IDisposable
         {
             _brokenTransfers += _hasAttemptProgressed && attempt.Error is not null ? 1 : 0;
         }
-        else if (request.IsWrite && !_isDeadline && Environment.TickCount64 - _start < OverloadMsMax)
+        else if (request.IsWrite && !_isDeadline && Environment.TickCount64 - _start < Timing.OverloadMsMax)
         {
             // A throttled write has not stalled while it waits as the node has asked.
             long replicated = attempt.Error.Status == (int)System.Net.HttpStatusCode.TooManyRequests
-                ? Environment.TickCount64 + (long)Math.Min(attempt.RetryAfter.TotalMilliseconds, RetryPace.RetryAfterMax.TotalMilliseconds)
+                ? Environment.TickCount64 + (long)Math.Min(attempt.RetryAfter.TotalMilliseconds, Timing.RetryAfterMax.TotalMilliseconds)
                 : health[node].Progress.LastReport;
             health.LastProgress = Math.Max(health.LastProgress, replicated);
             Restart(replicated);
-            if (Environment.TickCount64 - _start >= QueueCheckMs)
+            if (Environment.TickCount64 - _start >= Timing.QueueCheckMs)
             {
                 health[node].Progress.Refresh(Probe, node);
             }
@@ -82,7 +78,7 @@ internal sealed class CallTimer : IDisposable
     {
         using Timer? check = turn.IsCompleted || _isDeadline
             ? null
-            : new Timer(_ => Restart(health.LastProgress), null, QueueCheckMs, QueueCheckMs);
+            : new Timer(_ => Restart(health.LastProgress), null, Timing.QueueCheckMs, Timing.QueueCheckMs);
         await turn.ConfigureAwait(false);
     }
 

@@ -1,3 +1,5 @@
+using Wiber.Client.Transport.Policy;
+
 namespace Wiber.Client.Transport;
 
 /// <summary>
@@ -15,7 +17,7 @@ internal sealed class ConnectionWatch(Uri node)
     /// <param name="due">Since when a response is expected, in <see cref="Environment.TickCount64"/> milliseconds.</param>
     public void StartIfOverdue(LivenessProbe probe, long due)
     {
-        if (_running is null && Environment.TickCount64 - due >= RequestProgress.PollMs && probe.HasAlternative(node))
+        if (_running is null && Environment.TickCount64 - due >= Timing.ProgressPollMs && probe.HasAlternative(node))
         {
             var source = new CancellationTokenSource();
             _running = (source, probe.WaitUntilSilentAsync(node, TimeSpan.Zero, due, source.Token));

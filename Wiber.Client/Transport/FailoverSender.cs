@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using Wiber.Client.Api;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -15,11 +16,6 @@ namespace Wiber.Client.Transport;
 internal sealed class FailoverSender(
     NodeDirectory directory, NodeExchange exchange, AttemptReport? report = null, LivenessProbe? probe = null, bool hasDeadline = true)
 {
-    private static readonly TimeSpan LeaderWaitMax = TimeSpan.FromMilliseconds(500);
-
-    /// <summary>With less than this left a write that is known not to be stored is not sent again; of a short call a quarter.</summary>
-    private static readonly TimeSpan AnswerTimeMax = TimeSpan.FromSeconds(1);
-
     private readonly NodeSelector _nodes = new(directory, exchange, probe);
 
     /// <summary>Sends a request and answers the body of the answer.</summary>
@@ -240,7 +236,7 @@ internal sealed class FailoverSender(
         }
 
         TimeSpan quarter = request.Timeout / 4;
-        return quarter < AnswerTimeMax ? quarter : AnswerTimeMax;
+        return quarter < Timing.ResponseTimeMax ? quarter : Timing.ResponseTimeMax;
     }
 
     /// <summary>
@@ -250,7 +246,7 @@ internal sealed class FailoverSender(
     private static TimeSpan LeaderWait(ApiRequest request, TimeSpan left)
     {
         TimeSpan third = (left < request.AttemptTimeout ? left : request.AttemptTimeout) / 3;
-        return third < LeaderWaitMax ? third : LeaderWaitMax;
+        return third < Timing.LeaderWaitMax ? third : Timing.LeaderWaitMax;
     }
 
     /// <summary>

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -12,29 +13,18 @@ namespace Wiber.Client.Transport;
 /// <param name="margin">How much longer than another node a node may take.</param>
 internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchange, TimeSpan margin)
 {
-    /// <summary>A node that has not responded to anything for this long may be gone, so it is checked early.</summary>
-    private const int RecentMs = 5_000;
-
     /// <summary>A reader or a producer leaves up to two idle connections to a node: one for its requests and one for checks.</summary>
     private const int ExtraChecksMax = 2;
 
     /// <summary>A follower asks its leader for a progress report, so liveness checks must not share that request.</summary>
     private const int ProgressRound = -1;
 
-    /// <summary>The delay before the first check of a node without a recent response, and before other nodes are checked.</summary>
-    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(250);
-
-    private static readonly TimeSpan QuietMin = TimeSpan.FromSeconds(1);
-
-    /// <summary>The long polls of readers and group members end before this time, so idle readers send no checks.</summary>
-    private static readonly TimeSpan QuietMax = TimeSpan.FromSeconds(2) + Step;
-
     private static readonly ApiRequest Check = new()
     {
         Method = HttpMethod.Get,
         PathAndQuery = "/healthz",
-        Timeout = TimeSpan.FromSeconds(5),
-        AttemptTimeout = TimeSpan.FromSeconds(5),
+        Timeout = Timing.CheckTimeout,
+        AttemptTimeout = Timing.CheckTimeout,
     };
 
     private static readonly ApiRequest ProgressCheck = Check with { Headers = new Dictionary<string, string> { [WiberHeaders.Progress] = "true" } };
@@ -46,7 +36,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
     /// short. That costs one request when the messages stop, while an earlier check would cost a second connection.
     /// </summary>
     public static TimeSpan LimitWait(TimeSpan wait, bool followsDelivery) =>
-        followsDelivery && wait > QuietMin - Step ? QuietMin - Step : wait;
+        followsDelivery && wait > Timing.QuietMin - Timing.CheckStep ? Timing.QuietMin - Timing.CheckStep : wait;
 
     /// <summary>Whether a request could move to another node, without which a check is of no use.</summary>
     public bool HasAlternative(Uri node) => directory.Nodes is not [var only] || only != node;
@@ -55,7 +45,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
     /// <param name="node">The node.</param>
     /// <param name="wait">How long the request allows the node to delay its response.</param>
     public TimeSpan QuietTime(Uri node, TimeSpan wait) =>
-        IsResponsive(node) ? TimeSpan.FromTicks(Math.Clamp((wait + Step).Ticks, QuietMin.Ticks, QuietMax.Ticks)) : Step;
+        IsResponsive(node) ? TimeSpan.FromTicks(Math.Clamp((wait + Timing.CheckStep).Ticks, Timing.QuietMin.Ticks, Timing.QuietMax.Ticks)) : Timing.CheckStep;
 
     /// <summary>Completes when the node is silent and another one is not.</summary>
     /// <param name="node">The node.</param>
@@ -113,7 +103,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         margin == Timeout.InfiniteTimeSpan ? margin : margin - headStart + exchange.Health[node].SetupTime;
 
     private bool IsResponsive(Uri node) => exchange.Health[node] is { IsSilent: false } contact
-        && Environment.TickCount64 - Math.Max(contact.LastResponse, contact.LastHandshake) < RecentMs;
+        && Environment.TickCount64 - Math.Max(contact.LastResponse, contact.LastHandshake) < Timing.RecentResponseMs;
 
     /// <summary>
     /// After a failover, many clients connect at once, and checks would multiply the TLS handshakes that delay them. So a connection
@@ -124,8 +114,8 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         bool isResponsive = IsResponsive(node);
         setup = isResponsive ? null : setup;
         Task<bool> own = setup ?? CheckAsync(node);
-        TimeSpan headStart = setup is not null && margin > Step ? margin - Step : TimeSpan.Zero;
-        if (await PassesAsync(own, isResponsive ? Step : headStart, cancellationToken).ConfigureAwait(false))
+        TimeSpan headStart = setup is not null && margin > Timing.CheckStep ? margin - Timing.CheckStep : TimeSpan.Zero;
+        if (await PassesAsync(own, isResponsive ? Timing.CheckStep : headStart, cancellationToken).ConfigureAwait(false))
         {
             return false;
         }
@@ -168,7 +158,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         List<Task<bool>> checks = [own, .. others.Values];
         for (int round = 1; round <= ExtraChecksMax; round++)
         {
-            if (await PassesAsync(AnyPassesAsync([.. checks], cancellationToken), Step, cancellationToken).ConfigureAwait(false))
+            if (await PassesAsync(AnyPassesAsync([.. checks], cancellationToken), Timing.CheckStep, cancellationToken).ConfigureAwait(false))
             {
                 return true;
             }

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Wiber.Client.Api;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -8,17 +9,12 @@ internal sealed partial class NodeExchange
     /// <summary>A load balancer may pick a node that is itself partitioned from the target.</summary>
     private const int RoutesMax = 3;
 
-    /// <summary>How long a request that could not be forwarded waits for the verification of its node's own address.</summary>
-    private const int VerificationWaitMs = 1_000;
-
-    private const int MembersRefreshMs = 5_000;
-
     private static readonly ApiRequest MembersRequest = new()
     {
         Method = HttpMethod.Get,
         PathAndQuery = "/v1/nodes",
-        Timeout = TimeSpan.FromSeconds(1),
-        AttemptTimeout = TimeSpan.FromSeconds(1),
+        Timeout = Timing.MembersTimeout,
+        AttemptTimeout = Timing.MembersTimeout,
     };
 
     private long _lastMembersRefresh = Environment.TickCount64;
@@ -87,7 +83,7 @@ internal sealed partial class NodeExchange
 
             if (route.IsIndirect && !IsRefused(error))
             {
-                await Verifier.WaitAsync(node, VerificationWaitMs, cancellationToken).ConfigureAwait(false);
+                await Verifier.WaitAsync(node, Timing.VerificationWaitMs, cancellationToken).ConfigureAwait(false);
             }
 
             Route next = routes.Resolve(node);
@@ -143,7 +139,7 @@ internal sealed partial class NodeExchange
     {
         long last = Volatile.Read(ref _lastMembersRefresh);
         long now = Environment.TickCount64;
-        if (now - last >= MembersRefreshMs && Routes is not null && Interlocked.CompareExchange(ref _lastMembersRefresh, now, last) == last)
+        if (now - last >= Timing.MembersRefreshMs && Routes is not null && Interlocked.CompareExchange(ref _lastMembersRefresh, now, last) == last)
         {
             _ = RefreshMembersAsync(node);
         }
@@ -151,7 +147,7 @@ internal sealed partial class NodeExchange
 
     private async Task RefreshMembersAsync(Uri node)
     {
-        ApiRequest request = MembersRequest with { AttemptTimeout = SetupTimeMax };
+        ApiRequest request = MembersRequest with { AttemptTimeout = Timing.SetupTimeMax };
         await ((Task)TryAsync(request, node, CancellationToken.None)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

@@ -3,17 +3,13 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
 /// <summary>Holds the connections to all nodes, and sends a request to one of them.</summary>
 internal sealed partial class NodeExchange : IDisposable
 {
-    /// <summary>How long a connection may take to open at most: a resolver waits 5 s before it asks its second name server.</summary>
-    public static readonly TimeSpan SetupTimeMax = TimeSpan.FromSeconds(10);
-
-    public static readonly TimeSpan IdleTimeMax = TimeSpan.FromMinutes(1);
-
     private readonly HttpMessageInvoker _invoker;
 
     /// <summary>Null where the connections are another one's: those of a further token would outlive it.</summary>
@@ -27,7 +23,7 @@ internal sealed partial class NodeExchange : IDisposable
     private volatile bool _isDisposed;
 
     /// <summary>Makes connections of its own.</summary>
-    /// <param name="connectTimeout">Raises <see cref="SetupTimeMax"/> if it is longer.</param>
+    /// <param name="connectTimeout">Raises <see cref="Timing.SetupTimeMax"/> if it is longer.</param>
     /// <param name="tls">Whom to trust where TLS is spoken; null for whom the system trusts.</param>
     /// <param name="token">The API token; null for none.</param>
     /// <param name="guard">Opens the connections; null if any node will do that answers.</param>
@@ -199,9 +195,9 @@ internal sealed partial class NodeExchange : IDisposable
             UseCookies = false,
             UseProxy = proxy is not null,
             Proxy = proxy,
-            ConnectTimeout = connectTimeout > TimeSpan.Zero && connectTimeout < SetupTimeMax ? SetupTimeMax : connectTimeout,
-            PooledConnectionIdleTimeout = IdleTimeMax,
-            PooledConnectionLifetime = TimeSpan.FromMinutes(5),
+            ConnectTimeout = connectTimeout > TimeSpan.Zero && connectTimeout < Timing.SetupTimeMax ? Timing.SetupTimeMax : connectTimeout,
+            PooledConnectionIdleTimeout = Timing.ConnectionIdleMax,
+            PooledConnectionLifetime = Timing.ConnectionLifetime,
             ConnectCallback = guard is null ? ConnectAsync : guard.ConnectAsync,
             PlaintextStreamFilter = async (context, token) =>
             {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Http.Headers;
 using Wiber.Client.Api;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -9,16 +10,8 @@ namespace Wiber.Client.Transport;
 /// </summary>
 internal sealed class NodeProgress
 {
-    private const int RefreshMs = 400;
-
-    /// <summary>How much later than the client the leader may begin to count the age of a write.</summary>
-    private const int SlackMs = 2_000;
-
     /// <summary>The leader does not track a smaller upload.</summary>
     private const int UploadBytesMin = 16 * 1024;
-
-    /// <summary>How long a proxy may take to pass on a body that it has buffered. The upload may also be another client's.</summary>
-    private const int UploadMsMax = 600_000;
 
     private volatile Report _last = new(0, 0, 0);
     private long _lastRefresh;
@@ -38,7 +31,7 @@ internal sealed class NodeProgress
     public void Refresh(LivenessProbe? probe, Uri node)
     {
         long now = Environment.TickCount64;
-        if (probe is not null && now - Volatile.Read(ref _lastRefresh) >= RefreshMs)
+        if (probe is not null && now - Volatile.Read(ref _lastRefresh) >= Timing.ProgressRefreshMs)
         {
             Volatile.Write(ref _lastRefresh, now);
             _ = probe.RequestProgressAsync(node);
@@ -65,8 +58,8 @@ internal sealed class NodeProgress
     {
         Report last = _last;
         long waitedMs = last.Time - quietSince;
-        long ageMs = bodyBytes >= UploadBytesMin && waitedMs < UploadMsMax ? last.WriteAgeMs : last.EntryAgeMs;
-        return ageMs > 0 && (waitedMs - SlackMs) / 2 <= ageMs ? last.Time : 0;
+        long ageMs = bodyBytes >= UploadBytesMin && waitedMs < Timing.UploadMsMax ? last.WriteAgeMs : last.EntryAgeMs;
+        return ageMs > 0 && (waitedMs - Timing.ProgressSlackMs) / 2 <= ageMs ? last.Time : 0;
     }
 
     private sealed record Report(long Time, long WriteAgeMs, long EntryAgeMs);

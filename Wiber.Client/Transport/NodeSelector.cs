@@ -1,3 +1,5 @@
+using Wiber.Client.Transport.Policy;
+
 namespace Wiber.Client.Transport;
 
 /// <summary>Chooses the node for the next attempt, and avoids nodes that are silent or unreachable.</summary>
@@ -6,9 +8,6 @@ namespace Wiber.Client.Transport;
 /// <param name="probe">Checks avoided nodes; null to avoid none.</param>
 internal sealed class NodeSelector(NodeDirectory directory, NodeExchange exchange, LivenessProbe? probe)
 {
-    /// <summary>Followers stop naming a dead leader sooner, so one that is still named after this time is unreachable only from here.</summary>
-    private static readonly TimeSpan ForwardAfter = TimeSpan.FromSeconds(1);
-
     public Uri First() => SkipSilent(directory.Preferred, justFailed: null);
 
     public Uri After(Uri position, Uri justFailed) => SkipSilent(directory.After(position, justFailed), justFailed);
@@ -23,7 +22,7 @@ internal sealed class NodeSelector(NodeDirectory directory, NodeExchange exchang
             return true;
         }
 
-        if (probe is null || contact.FailingFor < ForwardAfter)
+        if (probe is null || contact.FailingFor < Timing.ForwardAfter)
         {
             return false;
         }

@@ -1,3 +1,5 @@
+using Wiber.Client.Transport.Policy;
+
 namespace Wiber.Client.Transport;
 
 /// <summary>
@@ -8,12 +10,6 @@ internal sealed class OutageBackoff(TimeProvider clock)
 {
     /// <summary>The delay is this fraction of the outage, which therefore lasts at most that much longer for the client.</summary>
     private const double Fraction = 0.125;
-
-    private static readonly TimeSpan FailoverTime = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan DelayMax = TimeSpan.FromSeconds(3);
-
-    /// <summary>Failures that are further apart belong to different outages.</summary>
-    private static readonly TimeSpan GapMax = TimeSpan.FromSeconds(15);
 
     private readonly object _sync = new();
     private volatile bool _isFailing;
@@ -28,12 +24,12 @@ internal sealed class OutageBackoff(TimeProvider clock)
         lock (_sync)
         {
             long now = clock.GetTimestamp();
-            _start = _isFailing && clock.GetElapsedTime(_lastFailure, now) <= GapMax ? _start : now;
+            _start = _isFailing && clock.GetElapsedTime(_lastFailure, now) <= Timing.OutageGapMax ? _start : now;
             (_isFailing, _lastFailure) = (true, now);
             TimeSpan outage = clock.GetElapsedTime(_start, now);
-            return outage < FailoverTime
+            return outage < Timing.FailoverTime
                 ? TimeSpan.Zero
-                : TimeSpan.FromTicks(Math.Min((outage * Fraction).Ticks, DelayMax.Ticks)) * (0.5 + (Random.Shared.NextDouble() / 2));
+                : TimeSpan.FromTicks(Math.Min((outage * Fraction).Ticks, Timing.OutageBackoffMax.Ticks)) * (0.5 + (Random.Shared.NextDouble() / 2));
         }
     }
 }

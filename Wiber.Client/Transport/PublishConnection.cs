@@ -5,6 +5,7 @@ using System.Net.Http.Headers;
 using System.Threading.Tasks.Sources;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -22,9 +23,6 @@ internal sealed class PublishConnection : IDisposable
 
     /// <summary>Idle ticks before the timeout timer stops ticking.</summary>
     private const int IdleWatchesMax = 50;
-
-    /// <summary>The resolution of the timeouts.</summary>
-    private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly object _gate = new();
     private readonly Dictionary<uint, PendingMessage> _pending = [];
@@ -66,7 +64,7 @@ internal sealed class PublishConnection : IDisposable
         _time = time;
         _lastUsed = time.GetTimestamp();
         _watch = time.CreateTimer(
-            static connection => ((PublishConnection)connection!).Watch(), this, NodeExchange.IdleTimeMax, NodeExchange.IdleTimeMax);
+            static connection => ((PublishConnection)connection!).Watch(), this, Timing.ConnectionIdleMax, Timing.ConnectionIdleMax);
         new Thread(ReadAll) { IsBackground = true, Name = "wiber publish" }.Start();
     }
 
@@ -117,7 +115,7 @@ internal sealed class PublishConnection : IDisposable
             _lastUsed = _time.GetTimestamp();
             if (_idleWatches == IdleWatchesMax)
             {
-                _watch.Change(WatchInterval, WatchInterval);
+                _watch.Change(Timing.PublishWatchInterval, Timing.PublishWatchInterval);
             }
 
             _idleWatches = 0;
@@ -324,9 +322,9 @@ internal sealed class PublishConnection : IDisposable
             if (_idleWatches >= IdleWatchesMax && _broken is null)
             {
                 _idleWatches = IdleWatchesMax;
-                TimeSpan left = NodeExchange.IdleTimeMax - _time.GetElapsedTime(_lastUsed);
+                TimeSpan left = Timing.ConnectionIdleMax - _time.GetElapsedTime(_lastUsed);
                 _hasExpired = left <= TimeSpan.Zero;
-                _watch.Change(_hasExpired ? Timeout.InfiniteTimeSpan : left + WatchInterval, Timeout.InfiniteTimeSpan);
+                _watch.Change(_hasExpired ? Timeout.InfiniteTimeSpan : left + Timing.PublishWatchInterval, Timeout.InfiniteTimeSpan);
             }
         }
 
@@ -351,7 +349,7 @@ internal sealed class PublishConnection : IDisposable
     {
         long lastRead = Volatile.Read(ref _lastRead);
         _lastProgress = Math.Max(_lastProgress, lastRead);
-        if (now - _lastPoll >= RequestProgress.PollMs && _pending.Values.MinBy(pending => pending.Sent) is { } oldest)
+        if (now - _lastPoll >= Timing.ProgressPollMs && _pending.Values.MinBy(pending => pending.Sent) is { } oldest)
         {
             _lastPoll = now;
             long due = Math.Max(oldest.Sent, lastRead);

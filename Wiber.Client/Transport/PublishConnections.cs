@@ -4,6 +4,7 @@ using System.Net.Http.Headers;
 using System.Net.Security;
 using Wiber.Client.Messages;
 using Wiber.Client.Security;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -27,11 +28,6 @@ internal sealed class PublishConnections(
     AddressVerifier? verifier,
     IWebProxy? proxy) : IDisposable
 {
-    private const int VerificationWaitMs = 1_000;
-
-    /// <summary>A node that has no such connections may be of a later build by then.</summary>
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
-
     private readonly ConcurrentDictionary<Uri, Way> _ways = new();
     private volatile bool _isDisposed;
 
@@ -66,17 +62,17 @@ internal sealed class PublishConnections(
         if (verifier is not null)
         {
             // The connection keeps its route for life, so it should not be forwarded if the node is reachable.
-            await verifier.WaitAsync(node, VerificationWaitMs, CancellationToken.None).ConfigureAwait(false);
+            await verifier.WaitAsync(node, Timing.VerificationWaitMs, CancellationToken.None).ConfigureAwait(false);
         }
 
-        using var timeout = new CancellationTokenSource(NodeExchange.SetupTimeMax);
+        using var timeout = new CancellationTokenSource(Timing.SetupTimeMax);
         PublishConnection? connection = null;
         TimeSpan pause = TimeSpan.Zero;
         try
         {
             string? sent = apiToken.Value;
             connection = await TryOpenAsync(node, timeout.Token).ConfigureAwait(false);
-            pause = connection is null && !apiToken.TryRenew(sent) ? RetryInterval : TimeSpan.Zero;
+            pause = connection is null && !apiToken.TryRenew(sent) ? Timing.UpgradeRetryInterval : TimeSpan.Zero;
         }
         catch (Exception error) when (TransportError.IsFailedTry(error, CancellationToken.None))
         {
@@ -144,7 +140,7 @@ internal sealed class PublishConnections(
         /// <summary>Whether the caller is to open a connection.</summary>
         public bool TryBegin() =>
             Interlocked.Exchange(ref _lastWanted, time.GetTimestamp()) is var previous and not Never
-            && time.GetElapsedTime(previous) < NodeExchange.IdleTimeMax
+            && time.GetElapsedTime(previous) < Timing.ConnectionIdleMax
             && Environment.TickCount64 >= Volatile.Read(ref _notBefore)
             && Interlocked.Exchange(ref _isOpening, 1) == 0;
 

@@ -1,3 +1,5 @@
+using Wiber.Client.Transport.Policy;
+
 namespace Wiber.Client.Transport;
 
 /// <summary>
@@ -7,14 +9,6 @@ namespace Wiber.Client.Transport;
 /// <remarks>Times are in <see cref="Environment.TickCount64"/> milliseconds. One thread at a time may poll.</remarks>
 internal sealed class RequestProgress(NodeHealth health, Uri node)
 {
-    public const int PollMs = 250;
-
-    /// <summary>How long a request may be quiet before the node is asked about it.</summary>
-    private const int QuietMs = 700;
-
-    /// <summary>How long the transfers of other requests keep this one waiting, whose own connection may be dead.</summary>
-    private const int IndirectMsMax = 45_000;
-
     private readonly NodeContact _contact = health[node];
     private volatile SocketMeter? _meter;
     private Sample _previous;
@@ -53,12 +47,12 @@ internal sealed class RequestProgress(NodeHealth health, Uri node)
         PollSocket(now);
         NodeProgress reports = _contact.Progress;
         long quietSince = Math.Max(due, _lastMoved);
-        if (now - quietSince >= QuietMs && !IgnoresReports)
+        if (now - quietSince >= Timing.ProgressQuietMs && !IgnoresReports)
         {
             reports.Refresh(probe, node);
         }
 
-        long transferred = Math.Max(_lastMoved, Math.Min(reports.LastTransfer, quietSince + IndirectMsMax));
+        long transferred = Math.Max(_lastMoved, Math.Min(reports.LastTransfer, quietSince + Timing.IndirectProgressMsMax));
         long last = Math.Max(transferred, IgnoresReports ? 0 : reports.FindHeld(quietSince, BodyBytes));
         health.LastProgress = Math.Max(health.LastProgress, last);
         return last;

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -9,13 +10,7 @@ namespace Wiber.Client.Transport;
 /// </summary>
 internal sealed class RetryPace(NodeDirectory directory)
 {
-    private static readonly TimeSpan First = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan Longest = TimeSpan.FromMilliseconds(320);
-
-    /// <summary>A longer Retry-After is reduced to this.</summary>
-    public static readonly TimeSpan RetryAfterMax = TimeSpan.FromSeconds(60);
-
-    private TimeSpan _next = First;
+    private TimeSpan _next = Timing.BackoffMin;
     private int _attemptsInRound;
 
     /// <summary>How long to wait before the next attempt.</summary>
@@ -35,15 +30,15 @@ internal sealed class RetryPace(NodeDirectory directory)
 
         _attemptsInRound = 0;
         TimeSpan wait = _next * (0.5 + (Random.Shared.NextDouble() / 2));
-        _next = TimeSpan.FromTicks(Math.Min(_next.Ticks * 2, Longest.Ticks));
+        _next = TimeSpan.FromTicks(Math.Min(_next.Ticks * 2, Timing.BackoffMax.Ticks));
         if (attempt.Error?.Code is not (WiberErrorCodes.Overloaded or WiberErrorCodes.ChangeInProgress)
             && directory.Outage.NoteFailure() is var backoff && backoff > wait)
         {
             // The call still makes a last round shortly before its timeout.
-            wait = TimeSpan.FromTicks(Math.Max(Math.Min(backoff.Ticks, (left - Longest).Ticks), Longest.Ticks));
+            wait = TimeSpan.FromTicks(Math.Max(Math.Min(backoff.Ticks, (left - Timing.BackoffMax).Ticks), Timing.BackoffMax.Ticks));
         }
 
-        TimeSpan asked = attempt.RetryAfter < RetryAfterMax ? attempt.RetryAfter : RetryAfterMax;
+        TimeSpan asked = attempt.RetryAfter < Timing.RetryAfterMax ? attempt.RetryAfter : Timing.RetryAfterMax;
         return asked + wait;
     }
 }
