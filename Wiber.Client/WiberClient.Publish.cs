@@ -56,7 +56,7 @@ public sealed partial class WiberClient
         messages = await CorrectAsync(messages, cancellationToken).ConfigureAwait(false);
         MessageBatchWriter batch = TakeBatchWriter();
         bool isEncoded = _options.Kafka is null
-            && Environment.TickCount64 >= Volatile.Read(ref _jsonOnlyUntil)
+            && _options.Time.NowMs() >= Volatile.Read(ref _jsonOnlyUntil)
             && EncodedBody.TryEncode(topic, messages, batch);
         long? expectedOffset = isEncoded ? null : FindExpectedOffset(messages);
         PublishBody body = isEncoded ? new PublishBody(batch.Frame(), BatchFrame.MediaType)
@@ -73,7 +73,7 @@ public sealed partial class WiberClient
 
         PublishBody UseJson()
         {
-            Volatile.Write(ref _jsonOnlyUntil, Environment.TickCount64 + JsonOnlyMs);
+            Volatile.Write(ref _jsonOnlyUntil, _options.Time.NowMs() + JsonOnlyMs);
             isEncoded = false;
             return PublishBody.Of(messages);
         }
@@ -107,7 +107,7 @@ public sealed partial class WiberClient
                 messages, firstTry, describe(firstTry) with { IsResend = true }, read, cancellationToken).ConfigureAwait(false);
         }
 
-        long start = Environment.TickCount64;
+        long start = _options.Time.NowMs();
         (PublishWindow window, PublishIdentity identity) = await OpenWindowAsync(messages, cancellationToken).ConfigureAwait(false);
         return await SendOpenAsync(
             messages, window, identity with { Partition = partition }, describe, read, start, cancellationToken).ConfigureAwait(false);
@@ -127,7 +127,7 @@ public sealed partial class WiberClient
         {
             ApiRequest request = describe(identity);
             long since = _options.Deadline is null ? Math.Max(start, _exchange.Health.LastProgress) : start;
-            TimeSpan left = request.Timeout - TimeSpan.FromMilliseconds(Environment.TickCount64 - since);
+            TimeSpan left = request.Timeout - TimeSpan.FromMilliseconds(_options.Time.NowMs() - since);
             request = request with { Timeout = left > TimeSpan.Zero ? left : TimeSpan.Zero };
             return await SendAsync(messages, identity, request, read, cancellationToken).ConfigureAwait(false);
         }
@@ -200,7 +200,7 @@ public sealed partial class WiberClient
     private async Task<(PublishWindow Window, PublishIdentity Identity)> OpenWindowAsync(
         IReadOnlyList<OutgoingMessage> messages, CancellationToken cancellationToken)
     {
-        using var deadline = new CallTimer(_options.CallTimeout, _options.Deadline is not null, _probe, cancellationToken);
+        using var deadline = new CallTimer(_options.CallTimeout, _options.Deadline is not null, _probe, _options.Time, cancellationToken);
         try
         {
             while (true)

@@ -73,7 +73,7 @@ public sealed partial class WiberClient
             return published;
         }
 
-        if (first.Error is { Status: null } && Environment.TickCount64 - begun.Start >= FirstAttemptTimeout.TotalMilliseconds / 2)
+        if (first.Error is { Status: null } && _options.Time.NowMs() - begun.Start >= FirstAttemptTimeout.TotalMilliseconds / 2)
         {
             // The connection did not break at once, as it does when a process ends.
             _exchange.Health[begun.Node].NoteSilence(begun.Start);
@@ -114,7 +114,7 @@ public sealed partial class WiberClient
         if (SingleMessage.TryEncode(topic, message, identity, s_single)
             && connection.TryPublish(s_single, topic, acks, partition is not null, timeout, cancellationToken) is { } trying)
         {
-            return new BegunPublish(trying, node, window, identity, Environment.TickCount64);
+            return new BegunPublish(trying, node, window, identity, _options.Time.NowMs());
         }
 
         window.Close(identity.Sequence);

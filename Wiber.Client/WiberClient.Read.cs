@@ -445,6 +445,6 @@ public sealed partial class WiberClient
     public Task WaitUntilSilentAsync(Uri node, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(node);
-        return _probe.WaitUntilSilentAsync(node, ReceiveWait, Environment.TickCount64, cancellationToken);
+        return _probe.WaitUntilSilentAsync(node, ReceiveWait, _options.Time.NowMs(), cancellationToken);
     }
 }

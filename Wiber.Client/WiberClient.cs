@@ -85,13 +85,13 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
 
         IEnumerable<Uri> seeds = config is { View: not null, Addresses: { } addresses } ? addresses.Select(NodeAddress.Normalize) : _nodes;
         _routes = new ClusterRoutes(seeds, config?.View, usesSeedsOnly: proxy is not null) { IsFromFile = config is { Addresses: null } };
-        _directory = new NodeDirectory(_routes);
-        _guard = config is null ? null : new ClusterGuard(config, tls, _options.ConnectTimeout / 2);
-        _exchange = new NodeExchange(_options.ConnectTimeout, tls, ClientToken.Find(_options, config), _guard, _routes, proxy)
+        _directory = new NodeDirectory(_routes) { Outage = new OutageBackoff(_options.Time) };
+        _guard = config is null ? null : new ClusterGuard(config, tls, _options.ConnectTimeout / 2, _options.Time);
+        _exchange = new NodeExchange(_options.ConnectTimeout, tls, ClientToken.Find(_options, config), _guard, _routes, proxy, _options.Time)
         {
             Speaker = _options.Kafka,
         };
-        _report = new AttemptReport(_options.Report);
+        _report = new AttemptReport(_options.Report, _options.Time);
         _probe = new LivenessProbe(_directory, _exchange, _options.ConnectTimeout);
         _sender = new FailoverSender(_directory, _exchange, _report, _probe, _options.Deadline is not null);
         _publishLimit = new SemaphoreSlim(RequestsAtOnceMax);
@@ -129,7 +129,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
     /// <summary>The cluster as its nodes last described it; null before the first response, and with nodes of older releases.</summary>
     internal ClusterView? View => _routes.View;
 
-    /// <summary>When a request of this client last advanced, in <see cref="Environment.TickCount64"/> milliseconds.</summary>
+    /// <summary>When a request of this client last advanced, in <see cref="Clocks.NowMs"/> milliseconds.</summary>
     internal long LastProgress => _exchange.Health.LastProgress;
 
     /// <summary>How long a page, lease or batch should take. It fits well within a deadline that the caller set.</summary>
@@ -280,6 +280,9 @@ public sealed record WiberClientOptions
     /// The Kafka cluster that who answers speaks for, and which takes messages encoded and not in JSON; null for Wiber's nodes.
     /// </summary>
     internal string? Kafka { get; init; }
+
+    /// <summary>The clock of the transport. Consumers and publishers use the system's.</summary>
+    internal TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>The file from which <see cref="Token"/> was read, if any.</summary>
     internal string? TokenPath { get; init; }

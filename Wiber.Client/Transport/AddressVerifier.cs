@@ -5,8 +5,9 @@ namespace Wiber.Client.Transport;
 
 /// <summary>Finds out, without a token, which cluster and node respond at an address. The responses update the routes.</summary>
 /// <param name="routes">The routes.</param>
+/// <param name="time">The clock.</param>
 /// <param name="send">Sends a request to exactly this address, without a token.</param>
-internal sealed class AddressVerifier(ClusterRoutes routes, Func<ApiRequest, Uri, Task<Attempt>> send)
+internal sealed class AddressVerifier(ClusterRoutes routes, TimeProvider time, Func<ApiRequest, Uri, Task<Attempt>> send)
 {
     /// <summary>The connection is closed, because a node disables its POST fast path on one that has carried another request.</summary>
     private static readonly ApiRequest Request = new()
@@ -42,8 +43,8 @@ internal sealed class AddressVerifier(ClusterRoutes routes, Func<ApiRequest, Uri
             }
         }
 
-        var left = TimeSpan.FromMilliseconds(Math.Max(check.Start + limitMs - Environment.TickCount64, 0));
-        await ((Task)check.Result.WaitAsync(left, cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var left = TimeSpan.FromMilliseconds(Math.Max(check.Start + limitMs - time.NowMs(), 0));
+        await ((Task)check.Result.WaitAsync(left, time, cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>
@@ -77,7 +78,7 @@ internal sealed class AddressVerifier(ClusterRoutes routes, Func<ApiRequest, Uri
 
     private Task<Attempt?> Begin(Uri address, int ageMsMax)
     {
-        long now = Environment.TickCount64;
+        long now = time.NowMs();
         lock (_checks)
         {
             if (!_checks.TryGetValue(address, out Check? check)

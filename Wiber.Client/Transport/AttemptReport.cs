@@ -62,7 +62,9 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
             }
 
             // Troubles that come and go are told as rarely as one that stays, until there was none for a while.
-            _interval = quiet > Timing.LogIntervalMax * 2 ? Timing.LogIntervalMin : TimeSpan.FromTicks(Math.Min(_interval.Ticks * 2, Timing.LogIntervalMax.Ticks));
+            _interval = quiet > Timing.LogIntervalMax * 2
+                ? Timing.LogIntervalMin
+                : TimeSpan.FromTicks(Math.Min(_interval.Ticks * 2, Timing.LogIntervalMax.Ticks));
             _toldAt = now;
             _isTold = true;
             line += _failed == 1 ? "" : $"; {Describe(now)}";

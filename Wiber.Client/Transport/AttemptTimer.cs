@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -19,21 +18,22 @@ internal sealed class AttemptTimer : IDisposable
 {
     private static readonly HttpRequestOptionsKey<AttemptTimer> Key = new(nameof(AttemptTimer));
 
-    private readonly CancellationTokenSource _source;
+    private readonly LinkedTimeout _source;
     private readonly NodeContact _node;
 
     /// <summary>The address that the connection leads to, which is not the node's if the request is forwarded.</summary>
     private readonly NodeContact _entry;
     private readonly TimeSpan _timeout;
     private readonly object _sync = new();
-    private readonly long _start = Environment.TickCount64;
+    private readonly long _start;
+    private readonly TimeProvider _time;
     private readonly long _waitMs;
     private readonly CallTimer? _call;
     private readonly RequestBody? _body;
     private readonly NodeHealth _health;
     private readonly bool _holdsSlot;
     private readonly RequestProgress _progress;
-    private readonly Timer _poll;
+    private readonly ITimer _poll;
     private long _expiry;
     private long _connectStart;
     private long _connectedAt;
@@ -42,6 +42,8 @@ internal sealed class AttemptTimer : IDisposable
     public AttemptTimer(
         HttpRequestMessage message, ApiRequest request, NodeHealth health, Uri node, Uri entry, CancellationToken cancellationToken)
     {
+        _time = health.Time;
+        _start = _time.NowMs();
         _node = health[node];
         _entry = health[entry];
         _health = health;
@@ -50,7 +52,7 @@ internal sealed class AttemptTimer : IDisposable
         _call = request.Call;
         _body = message.Content as RequestBody;
         _holdsSlot = request.Limit is not null;
-        _source = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        _source = new LinkedTimeout(_time, cancellationToken);
         _source.CancelAfter(_timeout);
         _expiry = _start + (long)_timeout.TotalMilliseconds;
         message.Options.Set(Key, this);
@@ -60,7 +62,7 @@ internal sealed class AttemptTimer : IDisposable
             BodyBytes = message.Content?.Headers.ContentLength ?? 0,
         };
         MeteredStream.Writer.Value = _progress;
-        _poll = new Timer(static timer => ((AttemptTimer)timer!).Poll(), this, Timing.ProgressPollMs, Timing.ProgressPollMs);
+        _poll = _time.CreatePeriodicTimer(static timer => ((AttemptTimer)timer!).Poll(), this, Timing.ProgressPollMs);
     }
 
     public CancellationToken Token => _source.Token;
@@ -71,7 +73,7 @@ internal sealed class AttemptTimer : IDisposable
         _node.NoteResponse();
         if (_holdsSlot && response.IsSuccessStatusCode)
         {
-            _health.LastProgress = Environment.TickCount64;
+            _health.LastProgress = _time.NowMs();
         }
     }
 
@@ -109,8 +111,8 @@ internal sealed class AttemptTimer : IDisposable
                 timer._entry.NoteHandshake();
             }
 
-            Volatile.Write(ref timer._connectedAt, Environment.TickCount64);
-            timer._node.NoteSetup(Stopwatch.GetElapsedTime(timer._connectStart));
+            Volatile.Write(ref timer._connectedAt, timer._time.NowMs());
+            timer._node.NoteSetup(timer._time.GetElapsedTime(timer._connectStart));
         }
     }
 
@@ -148,14 +150,14 @@ internal sealed class AttemptTimer : IDisposable
             if (expiry > _expiry && _timeout != Timeout.InfiniteTimeSpan)
             {
                 _expiry = expiry;
-                _source.CancelAfter(TimeSpan.FromMilliseconds(Math.Max(expiry - Environment.TickCount64, 0)));
+                _source.CancelAfter(TimeSpan.FromMilliseconds(Math.Max(expiry - _time.NowMs(), 0)));
             }
         }
     }
 
     private void BeginConnect()
     {
-        _connectStart = Stopwatch.GetTimestamp();
+        _connectStart = _time.GetTimestamp();
         _node.NoteConnecting();
         Restart(Timing.SetupTimeMax);
     }
@@ -167,7 +169,7 @@ internal sealed class AttemptTimer : IDisposable
             if (!_isDisposed && !_node.IsSilent && _timeout != Timeout.InfiniteTimeSpan)
             {
                 _source.CancelAfter(_timeout + extra);
-                _expiry = Environment.TickCount64 + (long)(_timeout + extra).TotalMilliseconds;
+                _expiry = _time.NowMs() + (long)(_timeout + extra).TotalMilliseconds;
             }
         }
     }

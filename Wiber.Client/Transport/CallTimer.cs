@@ -9,9 +9,10 @@ internal sealed class CallTimer : IDisposable
     /// <summary>A transfer that keeps breaking halfway moves bytes, but the call gets nowhere.</summary>
     private const int BrokenTransfersMax = 3;
 
-    private readonly long _start = Environment.TickCount64;
+    private readonly long _start;
+    private readonly TimeProvider _time;
     private readonly object _sync = new();
-    private readonly CancellationTokenSource _source;
+    private readonly LinkedTimeout _source;
     private readonly TimeSpan _timeout;
     private readonly bool _isDeadline;
     private long _lastProgress;
@@ -19,13 +20,15 @@ internal sealed class CallTimer : IDisposable
     private bool _hasAttemptProgressed;
     private bool _isDisposed;
 
-    public CallTimer(TimeSpan timeout, bool isDeadline, LivenessProbe? probe, CancellationToken cancellationToken)
+    public CallTimer(TimeSpan timeout, bool isDeadline, LivenessProbe? probe, TimeProvider time, CancellationToken cancellationToken)
     {
+        _time = time;
+        _start = time.NowMs();
         _timeout = timeout;
         _isDeadline = isDeadline;
         _lastProgress = _start;
         Probe = probe;
-        _source = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        _source = new LinkedTimeout(time, cancellationToken);
         _source.CancelAfter(timeout);
         Token = _source.Token;
     }
@@ -35,7 +38,7 @@ internal sealed class CallTimer : IDisposable
     /// <summary>Asks a node about the progress of an overdue attempt.</summary>
     public LivenessProbe? Probe { get; }
 
-    public TimeSpan Left => _timeout - TimeSpan.FromMilliseconds(Environment.TickCount64 - Volatile.Read(ref _lastProgress));
+    public TimeSpan Left => _timeout - TimeSpan.FromMilliseconds(_time.NowMs() - Volatile.Read(ref _lastProgress));
 
     /// <summary>Records when the attempt in flight last made progress.</summary>
     public void NoteProgress(long time)
@@ -54,15 +57,15 @@ internal sealed class CallTimer : IDisposable
         {
             _brokenTransfers += _hasAttemptProgressed && attempt.Error is not null ? 1 : 0;
         }
-        else if (request.IsWrite && !_isDeadline && Environment.TickCount64 - _start < Timing.OverloadMsMax)
+        else if (request.IsWrite && !_isDeadline && _time.NowMs() - _start < Timing.OverloadMsMax)
         {
             // A throttled write has not stalled while it waits as the node has asked.
             long replicated = attempt.Error.Status == (int)System.Net.HttpStatusCode.TooManyRequests
-                ? Environment.TickCount64 + (long)Math.Min(attempt.RetryAfter.TotalMilliseconds, Timing.RetryAfterMax.TotalMilliseconds)
+                ? _time.NowMs() + (long)Math.Min(attempt.RetryAfter.TotalMilliseconds, Timing.RetryAfterMax.TotalMilliseconds)
                 : health[node].Progress.LastReport;
             health.LastProgress = Math.Max(health.LastProgress, replicated);
             Restart(replicated);
-            if (Environment.TickCount64 - _start >= Timing.QueueCheckMs)
+            if (_time.NowMs() - _start >= Timing.QueueCheckMs)
             {
                 health[node].Progress.Refresh(Probe, node);
             }
@@ -76,9 +79,9 @@ internal sealed class CallTimer : IDisposable
     /// <param name="health">Tracks the requests ahead.</param>
     public async Task WaitInQueueAsync(Task turn, NodeHealth health)
     {
-        using Timer? check = turn.IsCompleted || _isDeadline
+        using ITimer? check = turn.IsCompleted || _isDeadline
             ? null
-            : new Timer(_ => Restart(health.LastProgress), null, Timing.QueueCheckMs, Timing.QueueCheckMs);
+            : _time.CreatePeriodicTimer(_ => Restart(health.LastProgress), null, Timing.QueueCheckMs);
         await turn.ConfigureAwait(false);
     }
 

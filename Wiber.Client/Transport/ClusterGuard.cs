@@ -21,9 +21,11 @@ namespace Wiber.Client.Transport;
 /// <param name="config">The cluster.</param>
 /// <param name="tls">Whom to trust where TLS is spoken.</param>
 /// <param name="patience">How long whoever listens may take to say who it is.</param>
-internal sealed class ClusterGuard(ClusterConfig config, SslClientAuthenticationOptions? tls, TimeSpan patience) : IDisposable
+/// <param name="time">The clock; null for the system's.</param>
+internal sealed class ClusterGuard(ClusterConfig config, SslClientAuthenticationOptions? tls, TimeSpan patience, TimeProvider? time = null)
+    : IDisposable
 {
-    private readonly NodeExchange _questions = new(patience, tls);
+    private readonly NodeExchange _questions = new(patience, tls, time: time);
 
     /// <summary>Opens a connection as <see cref="SocketsHttpHandler.ConnectCallback"/>.</summary>
     /// <exception cref="WiberApiException">Another cluster answers there.</exception>

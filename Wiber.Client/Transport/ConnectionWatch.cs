@@ -14,10 +14,10 @@ internal sealed class ConnectionWatch(Uri node)
     public bool IsSilent => _running is { Silence.IsCompletedSuccessfully: true };
 
     /// <param name="probe">Checks the node.</param>
-    /// <param name="due">Since when a response is expected, in <see cref="Environment.TickCount64"/> milliseconds.</param>
+    /// <param name="due">Since when a response is expected, in <see cref="Clocks.NowMs"/> milliseconds.</param>
     public void StartIfOverdue(LivenessProbe probe, long due)
     {
-        if (_running is null && Environment.TickCount64 - due >= Timing.ProgressPollMs && probe.HasAlternative(node))
+        if (_running is null && probe.Time.NowMs() - due >= Timing.ProgressPollMs && probe.HasAlternative(node))
         {
             var source = new CancellationTokenSource();
             _running = (source, probe.WaitUntilSilentAsync(node, TimeSpan.Zero, due, source.Token));

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using Wiber.Client.Api;
 using Wiber.Client.Transport.Policy;
@@ -29,8 +28,8 @@ internal sealed class FailoverSender(
     /// <exception cref="OperationCanceledException">The caller gave up; a write may have been done.</exception>
     public async Task<Attempt> ExchangeAsync(ApiRequest request, CancellationToken cancellationToken)
     {
-        long start = Stopwatch.GetTimestamp();
-        using var deadline = new CallTimer(request.Timeout, hasDeadline, probe, cancellationToken);
+        long start = exchange.Time.GetTimestamp();
+        using var deadline = new CallTimer(request.Timeout, hasDeadline, probe, exchange.Time, cancellationToken);
         request = request with { Call = deadline };
         var pace = new RetryPace(directory);
 
@@ -139,7 +138,7 @@ internal sealed class FailoverSender(
                     report?.NoteFailure(attempt.Error!.Detail, node, pause);
                 }
 
-                await Task.Delay(pause, deadline.Token).ConfigureAwait(false);
+                await Task.Delay(pause, exchange.Time, deadline.Token).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException)
@@ -264,10 +263,10 @@ internal sealed class FailoverSender(
                 error)
             : error;
 
-    private static WiberApiException GaveUp(long start, WiberApiException? last, bool mayBeDone)
+    private WiberApiException GaveUp(long start, WiberApiException? last, bool mayBeDone)
     {
         string cause = last is null ? "every node redirected to another node as the leader" : last.Detail;
-        string detail = $"gave up after {Stopwatch.GetElapsedTime(start).TotalSeconds:0.0} s; last attempt: {cause}";
+        string detail = $"gave up after {exchange.Time.GetElapsedTime(start).TotalSeconds:0.0} s; last attempt: {cause}";
         return mayBeDone
             ? new WiberApiException(WiberErrorCodes.OutcomeUnknown, last?.Status,
                 $"an attempt was not confirmed, so the write may or may not be stored; {detail}", last)

@@ -31,6 +31,8 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
 
     private readonly Dictionary<(Uri Node, int Round), Task<bool>> _checks = [];
 
+    public TimeProvider Time => exchange.Time;
+
     /// <summary>
     /// Returns the wait of a consumer's next long poll. Silence shows only when a poll is overdue, so the poll after a delivery is
     /// short. That costs one request when the messages stop, while an earlier check would cost a second connection.
@@ -44,13 +46,14 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
     /// <summary>How long a request may be in flight before its node is checked.</summary>
     /// <param name="node">The node.</param>
     /// <param name="wait">How long the request allows the node to delay its response.</param>
-    public TimeSpan QuietTime(Uri node, TimeSpan wait) =>
-        IsResponsive(node) ? TimeSpan.FromTicks(Math.Clamp((wait + Timing.CheckStep).Ticks, Timing.QuietMin.Ticks, Timing.QuietMax.Ticks)) : Timing.CheckStep;
+    public TimeSpan QuietTime(Uri node, TimeSpan wait) => IsResponsive(node)
+        ? TimeSpan.FromTicks(Math.Clamp((wait + Timing.CheckStep).Ticks, Timing.QuietMin.Ticks, Timing.QuietMax.Ticks))
+        : Timing.CheckStep;
 
     /// <summary>Completes when the node is silent and another one is not.</summary>
     /// <param name="node">The node.</param>
     /// <param name="wait">How long the node may delay its response.</param>
-    /// <param name="since">When the caller began to wait, in <see cref="Environment.TickCount64"/> milliseconds.</param>
+    /// <param name="since">When the caller began to wait, in <see cref="Clocks.NowMs"/> milliseconds.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
     public async Task WaitUntilSilentAsync(Uri node, TimeSpan wait, long since, CancellationToken cancellationToken)
     {
@@ -61,11 +64,11 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         while (true)
         {
             since = Math.Max(since, contact.LastResponse);
-            long now = Environment.TickCount64;
+            long now = Time.NowMs();
             TimeSpan left = QuietTime(node, wait) - TimeSpan.FromMilliseconds(now - since);
             if (left > TimeSpan.Zero)
             {
-                await Task.Delay(left, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(left, Time, cancellationToken).ConfigureAwait(false);
             }
             else if (await MissesCheckAsync(node, isFirst ? contact.FindSetup(since) : null, cancellationToken).ConfigureAwait(false)
                 && contact.LastResponse < now)
@@ -75,7 +78,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
             }
             else
             {
-                (since, isFirst) = (Environment.TickCount64, false);
+                (since, isFirst) = (Time.NowMs(), false);
             }
         }
     }
@@ -103,7 +106,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         margin == Timeout.InfiniteTimeSpan ? margin : margin - headStart + exchange.Health[node].SetupTime;
 
     private bool IsResponsive(Uri node) => exchange.Health[node] is { IsSilent: false } contact
-        && Environment.TickCount64 - Math.Max(contact.LastResponse, contact.LastHandshake) < Timing.RecentResponseMs;
+        && Time.NowMs() - Math.Max(contact.LastResponse, contact.LastHandshake) < Timing.RecentResponseMs;
 
     /// <summary>
     /// After a failover, many clients connect at once, and checks would multiply the TLS handshakes that delay them. So a connection
@@ -120,7 +123,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
             return false;
         }
 
-        long start = Environment.TickCount64;
+        long start = Time.NowMs();
         Dictionary<Uri, Task<bool>> others = directory.Nodes.Where(other => other != node).Distinct().ToDictionary(other => other, CheckAsync);
         if (!await AnyNodePassesAsync(own, others, cancellationToken).ConfigureAwait(false))
         {
@@ -128,7 +131,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         }
 
         // If the other checks were slow too, this client is overloaded, and the head start says little about the node.
-        headStart = TimeSpan.FromMilliseconds(Math.Max(headStart.TotalMilliseconds - (Environment.TickCount64 - start), 0));
+        headStart = TimeSpan.FromMilliseconds(Math.Max(headStart.TotalMilliseconds - (Time.NowMs() - start), 0));
         if (await PassesAsync(own, Limit(node, headStart), cancellationToken).ConfigureAwait(false))
         {
             return false;
@@ -187,16 +190,16 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         return false;
     }
 
-    private static async Task<bool> PassesAsync(Task<bool> check, TimeSpan limit, CancellationToken cancellationToken)
+    private async Task<bool> PassesAsync(Task<bool> check, TimeSpan limit, CancellationToken cancellationToken)
     {
-        await ((Task)check.WaitAsync(limit, cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)check.WaitAsync(limit, Time, cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
         return check.IsCompleted && await check.ConfigureAwait(false);
     }
 
     private async Task<bool> SendCheckAsync(Uri node, ApiRequest check)
     {
-        long start = Environment.TickCount64;
+        long start = Time.NowMs();
         try
         {
             if (await exchange.TryAsync(check, node, CancellationToken.None).ConfigureAwait(false) is { Headers: { } headers })
@@ -216,15 +219,17 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
 /// <summary>Cancels one attempt when its node goes silent. Until the attempt is overdue, it costs only a timer.</summary>
 internal sealed class AttemptWatch : IDisposable
 {
-    private readonly long _start = Environment.TickCount64;
+    private readonly long _start;
     private readonly CancellationTokenSource _source;
-    private readonly Timer _timer;
+    private readonly ITimer _timer;
 
     public AttemptWatch(LivenessProbe probe, Uri node, TimeSpan wait, CancellationToken cancellationToken)
     {
+        _start = probe.Time.NowMs();
         _source = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Token = _source.Token;
-        _timer = new Timer(state => _ = WatchAsync(probe, node, wait), null, probe.QuietTime(node, wait), Timeout.InfiniteTimeSpan);
+        _timer = probe.Time.CreateTimer(
+            state => _ = WatchAsync(probe, node, wait), null, probe.QuietTime(node, wait), Timeout.InfiniteTimeSpan);
     }
 
     public CancellationToken Token { get; }

@@ -17,7 +17,7 @@ internal sealed partial class NodeExchange
         AttemptTimeout = Timing.MembersTimeout,
     };
 
-    private long _lastMembersRefresh = Environment.TickCount64;
+    private long _lastMembersRefresh;
     private volatile bool _hasResponse;
 
     /// <summary>Null if requests go to the specified address as they are.</summary>
@@ -138,8 +138,9 @@ internal sealed partial class NodeExchange
     private void RefreshMembers(Uri node)
     {
         long last = Volatile.Read(ref _lastMembersRefresh);
-        long now = Environment.TickCount64;
-        if (now - last >= Timing.MembersRefreshMs && Routes is not null && Interlocked.CompareExchange(ref _lastMembersRefresh, now, last) == last)
+        long now = Time.NowMs();
+        if (now - last >= Timing.MembersRefreshMs && Routes is not null
+            && Interlocked.CompareExchange(ref _lastMembersRefresh, now, last) == last)
         {
             _ = RefreshMembersAsync(node);
         }

@@ -42,8 +42,8 @@ internal sealed partial class NodeExchange : IDisposable
         _publishing = new PublishConnections(tls, _token, guard, Health, routes, Verifier, proxy);
 
     /// <summary>Sends through a given handler, which is disposed of with this.</summary>
-    public NodeExchange(HttpMessageHandler handler, string? token = null)
-        : this(new HttpMessageInvoker(handler), new ClientToken(token), owner: null, routes: null)
+    public NodeExchange(HttpMessageHandler handler, string? token = null, TimeProvider? time = null)
+        : this(new HttpMessageInvoker(handler), new ClientToken(token), owner: null, routes: null, time)
     {
     }
 
@@ -53,17 +53,20 @@ internal sealed partial class NodeExchange : IDisposable
         _owner = owner;
         Health = owner?.Health ?? new NodeHealth(time ?? TimeProvider.System);
         _token = token ?? new ClientToken(null);
+        _lastMembersRefresh = Time.NowMs();
         Routes = routes;
         if (routes is not null)
         {
             routes.HasTokens |= HasToken;
-            Verifier = owner?.Verifier ?? new AddressVerifier(routes, (request, address) =>
+            Verifier = owner?.Verifier ?? new AddressVerifier(routes, Time, (request, address) =>
                 SendAsync(request with { IsVerification = true }, address, new Route(address, null, null), CancellationToken.None));
         }
     }
 
     /// <summary>What the requests over these connections showed about the nodes.</summary>
     public NodeHealth Health { get; }
+
+    public TimeProvider Time => Health.Time;
 
     /// <summary>For whom the nodes speak, if not for themselves; errors then name that.</summary>
     public string? Speaker { get; init; }
@@ -90,10 +93,10 @@ internal sealed partial class NodeExchange : IDisposable
     private async Task<Attempt> SendAsync(ApiRequest request, Uri node, Route route, CancellationToken cancellationToken)
     {
         ThrowIfDisposed();
-        long start = Environment.TickCount64;
+        long start = Time.NowMs();
 
         // A member whose own address fails verification may be healthy behind an entry.
-        NodeHealth health = request.IsVerification ? new NodeHealth(Health.Time) : Health;
+        NodeHealth health = request.IsVerification ? new NodeHealth(Time) : Health;
         NodeContact contact = health[node];
         using HttpRequestMessage message = request.ToHttp(route.Address);
         route.AddHeaders((name, value) => message.Headers.TryAddWithoutValidation(name, value));

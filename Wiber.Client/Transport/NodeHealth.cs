@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace Wiber.Client.Transport;
 
-/// <summary>What recent requests showed about each node. Times are in <see cref="Environment.TickCount64"/> milliseconds.</summary>
+/// <summary>What recent requests showed about each node. Times are in <see cref="Clocks.NowMs"/> milliseconds.</summary>
 internal sealed class NodeHealth(TimeProvider time)
 {
     private readonly ConcurrentDictionary<Uri, NodeContact> _nodes = new();
@@ -19,11 +19,11 @@ internal sealed class NodeHealth(TimeProvider time)
         set => Volatile.Write(ref _lastProgress, value);
     }
 
-    public NodeContact this[Uri node] => _nodes.GetOrAdd(node, static _ => new NodeContact());
+    public NodeContact this[Uri node] => _nodes.GetOrAdd(node, static (_, clock) => new NodeContact(clock), time);
 }
 
 /// <summary>This client's contact with one node.</summary>
-internal sealed class NodeContact
+internal sealed class NodeContact(TimeProvider time)
 {
     private const long Never = long.MinValue / 2;
     private const int SetupsKept = 4;
@@ -37,7 +37,7 @@ internal sealed class NodeContact
     private volatile bool _isSilent;
     private TaskCompletionSource<bool>? _pendingSetup;
 
-    public NodeProgress Progress { get; } = new();
+    public NodeProgress Progress { get; } = new(time);
 
     /// <summary>When the node last responded to any request, or a long transfer advanced.</summary>
     public long LastResponse => Volatile.Read(ref _lastResponse);
@@ -55,7 +55,7 @@ internal sealed class NodeContact
 
     /// <summary>For how long every attempt has failed; zero if the last one reached the node.</summary>
     public TimeSpan FailingFor => Volatile.Read(ref _failingSince) is var since and not Never
-        ? TimeSpan.FromMilliseconds(Environment.TickCount64 - since)
+        ? TimeSpan.FromMilliseconds(time.NowMs() - since)
         : TimeSpan.Zero;
 
     /// <summary>
@@ -80,11 +80,11 @@ internal sealed class NodeContact
 
     public void NoteConnecting()
     {
-        Volatile.Write(ref _lastConnecting, Environment.TickCount64);
+        Volatile.Write(ref _lastConnecting, time.NowMs());
         Interlocked.CompareExchange(ref _pendingSetup, new(TaskCreationOptions.RunContinuationsAsynchronously), null);
     }
 
-    public void NoteHandshake() => Volatile.Write(ref _lastHandshake, Environment.TickCount64);
+    public void NoteHandshake() => Volatile.Write(ref _lastHandshake, time.NowMs());
 
     public void NoteSetup(TimeSpan elapsed)
     {
@@ -132,7 +132,7 @@ internal sealed class NodeContact
 
     public void NoteResponse()
     {
-        Volatile.Write(ref _lastResponse, Environment.TickCount64);
+        Volatile.Write(ref _lastResponse, time.NowMs());
         Volatile.Write(ref _failingSince, Never);
         _isSilent = false;
         EndSetup(isReachable: true);
@@ -141,7 +141,7 @@ internal sealed class NodeContact
     /// <summary>A connection was refused, reset or not trusted.</summary>
     public void NoteFailure()
     {
-        Interlocked.CompareExchange(ref _failingSince, Environment.TickCount64, Never);
+        Interlocked.CompareExchange(ref _failingSince, time.NowMs(), Never);
         _isSilent = false;
         EndSetup(isReachable: false);
     }

@@ -6,9 +6,9 @@ using Wiber.Client.Transport.Policy;
 namespace Wiber.Client.Transport;
 
 /// <summary>
-/// The progress that a node reports in its health checks. Times are in <see cref="Environment.TickCount64"/> milliseconds.
+/// The progress that a node reports in its health checks. Times are in <see cref="Clocks.NowMs"/> milliseconds.
 /// </summary>
-internal sealed class NodeProgress
+internal sealed class NodeProgress(TimeProvider time)
 {
     /// <summary>The leader does not track a smaller upload.</summary>
     private const int UploadBytesMin = 16 * 1024;
@@ -30,7 +30,7 @@ internal sealed class NodeProgress
     /// <summary>Requests a new report in the background, unless one was requested a moment ago.</summary>
     public void Refresh(LivenessProbe? probe, Uri node)
     {
-        long now = Environment.TickCount64;
+        long now = time.NowMs();
         if (probe is not null && now - Volatile.Read(ref _lastRefresh) >= Timing.ProgressRefreshMs)
         {
             Volatile.Write(ref _lastRefresh, now);
@@ -44,7 +44,7 @@ internal sealed class NodeProgress
             && long.TryParse(write, CultureInfo.InvariantCulture, out long writeMs)
             && long.TryParse(entry, CultureInfo.InvariantCulture, out long entryMs))
         {
-            _last = new Report(Environment.TickCount64, writeMs, entryMs);
+            _last = new Report(time.NowMs(), writeMs, entryMs);
         }
     }
 

@@ -29,7 +29,8 @@ internal sealed class OutageBackoff(TimeProvider clock)
             TimeSpan outage = clock.GetElapsedTime(_start, now);
             return outage < Timing.FailoverTime
                 ? TimeSpan.Zero
-                : TimeSpan.FromTicks(Math.Min((outage * Fraction).Ticks, Timing.OutageBackoffMax.Ticks)) * (0.5 + (Random.Shared.NextDouble() / 2));
+                : TimeSpan.FromTicks(Math.Min((outage * Fraction).Ticks, Timing.OutageBackoffMax.Ticks))
+                    * (0.5 + (Random.Shared.NextDouble() / 2));
         }
     }
 }

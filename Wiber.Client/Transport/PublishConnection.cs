@@ -86,7 +86,7 @@ internal sealed class PublishConnection : IDisposable
         PublishTimeout timeout,
         CancellationToken cancellationToken)
     {
-        long now = Environment.TickCount64;
+        long now = _time.NowMs();
         var pending = new PendingMessage(this, topic, now, timeout);
         pending.CancelWith(cancellationToken);
         bool isDeferred;
@@ -196,7 +196,7 @@ internal sealed class PublishConnection : IDisposable
                 }
 
                 _inputBytes += read;
-                Volatile.Write(ref _lastRead, Environment.TickCount64);
+                Volatile.Write(ref _lastRead, _time.NowMs());
                 _progress.NoteResponse(_lastRead);
                 TakeAnswers();
             }
@@ -297,7 +297,7 @@ internal sealed class PublishConnection : IDisposable
     {
         // Timers overtake a long queue in the thread pool, and the node must not be blamed for a message that is still here.
         Flush();
-        long now = Environment.TickCount64;
+        long now = _time.NowMs();
         var late = new List<PendingMessage>();
         bool isSilent;
         lock (_gate)

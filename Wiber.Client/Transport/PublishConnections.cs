@@ -65,7 +65,7 @@ internal sealed class PublishConnections(
             await verifier.WaitAsync(node, Timing.VerificationWaitMs, CancellationToken.None).ConfigureAwait(false);
         }
 
-        using var timeout = new CancellationTokenSource(Timing.SetupTimeMax);
+        using var timeout = new CancellationTokenSource(Timing.SetupTimeMax, health.Time);
         PublishConnection? connection = null;
         TimeSpan pause = TimeSpan.Zero;
         try
@@ -141,7 +141,7 @@ internal sealed class PublishConnections(
         public bool TryBegin() =>
             Interlocked.Exchange(ref _lastWanted, time.GetTimestamp()) is var previous and not Never
             && time.GetElapsedTime(previous) < Timing.ConnectionIdleMax
-            && Environment.TickCount64 >= Volatile.Read(ref _notBefore)
+            && time.NowMs() >= Volatile.Read(ref _notBefore)
             && Interlocked.Exchange(ref _isOpening, 1) == 0;
 
         /// <summary>It was tried to open one.</summary>
@@ -150,7 +150,7 @@ internal sealed class PublishConnections(
         public void End(PublishConnection? connection, TimeSpan pause)
         {
             Connection = connection;
-            Volatile.Write(ref _notBefore, Environment.TickCount64 + (long)pause.TotalMilliseconds);
+            Volatile.Write(ref _notBefore, time.NowMs() + (long)pause.TotalMilliseconds);
             Volatile.Write(ref _isOpening, 0);
         }
     }

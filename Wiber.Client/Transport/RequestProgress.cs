@@ -6,7 +6,7 @@ namespace Wiber.Client.Transport;
 /// Determines when a request, or a publish connection, last made progress: bytes moved on its socket, or the node reported that
 /// the writes which it holds advance.
 /// </summary>
-/// <remarks>Times are in <see cref="Environment.TickCount64"/> milliseconds. One thread at a time may poll.</remarks>
+/// <remarks>Times are in <see cref="Clocks.NowMs"/> milliseconds. One thread at a time may poll.</remarks>
 internal sealed class RequestProgress(NodeHealth health, Uri node)
 {
     private readonly NodeContact _contact = health[node];
@@ -43,7 +43,7 @@ internal sealed class RequestProgress(NodeHealth health, Uri node)
     /// <param name="probe">Asks the node about a quiet request; null to watch the socket only.</param>
     public long Poll(long due, LivenessProbe? probe)
     {
-        long now = Environment.TickCount64;
+        long now = health.Time.NowMs();
         PollSocket(now);
         NodeProgress reports = _contact.Progress;
         long quietSince = Math.Max(due, _lastMoved);

@@ -63,7 +63,7 @@ public sealed class ConnectionSetupTests : IDisposable
     [Fact]
     public void A_setup_that_started_before_a_request_is_not_its_check()
     {
-        var contact = new NodeContact();
+        var contact = new NodeContact(TimeProvider.System);
         long before = Environment.TickCount64;
 
         contact.NoteConnecting();

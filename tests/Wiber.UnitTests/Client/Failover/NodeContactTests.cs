@@ -12,7 +12,7 @@ public sealed class NodeContactTests
     [InlineData(1_500, new[] { 20, 1_600, 1_500, 1_700, 1_600 })]
     public void The_setup_time_is_the_shortest_of_the_last_four(int expectedMs, int[] setupsMs)
     {
-        var contact = new NodeContact();
+        var contact = new NodeContact(TimeProvider.System);
 
         Array.ForEach(setupsMs, ms => contact.NoteSetup(TimeSpan.FromMilliseconds(ms)));
 

@@ -40,13 +40,14 @@ public sealed class ProgressTests
     [InlineData(900_000, "890000 890000", true)]
     public void A_report_explains_a_wait_of_about_its_age(long waitedMs, string ages, bool isHeld)
     {
-        var progress = new NodeProgress();
+        var clock = new ManualClock();
+        var progress = new NodeProgress(clock);
         using var response = new HttpResponseMessage();
         response.Headers.Add(WiberHeaders.Progress, ages);
 
         progress.NoteReport(response.Headers);
 
-        Assert.Equal(isHeld, progress.FindHeld(Environment.TickCount64 - waitedMs, bodyBytes: 1 << 20) > 0);
+        Assert.Equal(isHeld, progress.FindHeld(clock.NowMs() - waitedMs, bodyBytes: 1 << 20) > 0);
     }
 
     [Fact]

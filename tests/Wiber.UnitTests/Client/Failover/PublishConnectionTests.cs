@@ -86,6 +86,17 @@ public sealed class PublishConnectionTests : IAsyncLifetime
         Assert.Equal(AttemptOutcome.Answered, (await publish.WaitAsync(Deadline)).Attempt.Outcome);
     }
 
+    [Fact]
+    public async Task A_message_without_a_response_has_an_unknown_outcome_and_closes_the_connection()
+    {
+        Task<(Attempt Attempt, bool)> publish = PublishAsync();
+
+        _clock.Advance(TimeSpan.FromMinutes(11));
+
+        Assert.True(_connection.IsBroken);
+        Assert.Equal(AttemptOutcome.Unknown, (await publish.WaitAsync(Deadline)).Attempt.Outcome);
+    }
+
     private async Task<PublishConnection> OpenAsync()
     {
         await TestCluster.WaitUntilAsync(() => Task.FromResult(_exchange.FindPublishConnection(_node.Uri) is not null), "a publish connection");

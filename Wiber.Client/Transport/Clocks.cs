@@ -1,0 +1,27 @@
+namespace Wiber.Client.Transport;
+
+internal static class Clocks
+{
+    /// <summary>Monotonic milliseconds. For the system's clock, this is the tick count, on which its timers also run.</summary>
+    public static long NowMs(this TimeProvider time) =>
+        time == TimeProvider.System ? Environment.TickCount64 : (long)time.GetElapsedTime(0).TotalMilliseconds;
+
+    public static ITimer CreatePeriodicTimer(this TimeProvider time, TimerCallback callback, object? state, int periodMs) =>
+        time.CreateTimer(callback, state, TimeSpan.FromMilliseconds(periodMs), TimeSpan.FromMilliseconds(periodMs));
+}
+
+/// <summary>A linked token source whose timeout runs on a <see cref="TimeProvider"/>, which the framework's does not support.</summary>
+internal sealed class LinkedTimeout : CancellationTokenSource
+{
+    private readonly CancellationTokenRegistration _link;
+
+    public LinkedTimeout(TimeProvider time, CancellationToken parent)
+        : base(Timeout.InfiniteTimeSpan, time) =>
+        _link = parent.UnsafeRegister(static source => ((LinkedTimeout)source!).Cancel(), this);
+
+    protected override void Dispose(bool disposing)
+    {
+        _link.Dispose();
+        base.Dispose(disposing);
+    }
+}
