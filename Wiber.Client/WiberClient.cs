@@ -85,14 +85,13 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
 
         IEnumerable<Uri> seeds = config is { View: not null, Addresses: { } addresses } ? addresses.Select(NodeAddress.Normalize) : _nodes;
         _routes = new ClusterRoutes(seeds, config?.View, usesSeedsOnly: proxy is not null) { IsFromFile = config is { Addresses: null } };
-        _directory = new NodeDirectory(_routes);
-        _guard = config is null ? null : new ClusterGuard(config, tls, _options.ConnectTimeout / 2);
-        string? token = _options.Token ?? ApiToken.FromEnvironment() ?? ClientLogin.Find(config);
-        _exchange = new NodeExchange(_options.ConnectTimeout, tls, token, _guard, _routes, proxy)
+        _directory = new NodeDirectory(_routes) { Outage = new OutageBackoff(_options.Time) };
+        _guard = config is null ? null : new ClusterGuard(config, tls, _options.ConnectTimeout / 2, _options.Time);
+        _exchange = new NodeExchange(_options.ConnectTimeout, tls, ClientToken.Find(_options, config), _guard, _routes, proxy, _options.Time)
         {
             Speaker = _options.Kafka,
         };
-        _report = new AttemptReport(_options.Report);
+        _report = new AttemptReport(_options.Report, _options.Time);
         _probe = new LivenessProbe(_directory, _exchange, _options.ConnectTimeout);
         _sender = new FailoverSender(_directory, _exchange, _report, _probe, _options.Deadline is not null);
         _publishLimit = new SemaphoreSlim(RequestsAtOnceMax);
@@ -130,7 +129,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
     /// <summary>The cluster as its nodes last described it; null before the first response, and with nodes of older releases.</summary>
     internal ClusterView? View => _routes.View;
 
-    /// <summary>When a request of this client last advanced, in <see cref="Environment.TickCount64"/> milliseconds.</summary>
+    /// <summary>When a request of this client last advanced, in <see cref="Clocks.NowMs"/> milliseconds.</summary>
     internal long LastProgress => _exchange.Health.LastProgress;
 
     /// <summary>How long a page, lease or batch should take. It fits well within a deadline that the caller set.</summary>
@@ -156,7 +155,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
     private static SslClientAuthenticationOptions? TrustOf(WiberClientOptions? options)
     {
         string? path = options?.CertificateAuthority ?? Environment.GetEnvironmentVariable(AuthorityVariable);
-        return string.IsNullOrEmpty(path) ? null : TrustedAuthority.Load(path).CreateClientOptions();
+        return string.IsNullOrEmpty(path) ? null : TrustedAuthority.ClientOptionsOf(path);
     }
 
     private static string TopicPath(string topic) => $"/v1/topics/{PathSegment(topic, "topic", WiberErrorCodes.InvalidTopic)}";
@@ -206,12 +205,15 @@ public sealed record WiberClientOptions
     /// <summary>
     /// Gets the time limit for a call including all retries, in addition to the wait of a long poll. A value that you set is a
     /// deadline, which also ends a transfer in progress. By default, a call fails after 10 seconds without progress. A write that
-    /// no node accepts fails up to one second earlier, while it is still certain that nothing was stored.
+    /// no node accepts fails up to one second earlier, while it is still certain that nothing was stored. Assigning the
+    /// property its current value changes nothing.
     /// </summary>
     public TimeSpan CallTimeout
     {
         get => Deadline ?? IdleTimeout;
-        init => Deadline = value;
+
+        // The configuration binder assigns every property, and uses its current value if the key is missing.
+        init => Deadline = value == CallTimeout ? Deadline : value;
     }
 
     /// <summary>Gets how long a request may make no progress before the next node is tried. The default is 3 seconds.</summary>
@@ -257,13 +259,13 @@ public sealed record WiberClientOptions
 
     /// <summary>
     /// Gets the API token. If null, the client uses WIBER_TOKEN, the file specified by WIBER_TOKEN_FILE, or login.token next to
-    /// cluster.toml. If empty, no token is sent.
+    /// cluster.toml. If empty, no token is sent. A token file is reread when a node rejects the token or a connection fails.
     /// </summary>
     public string? Token { get; init; }
 
     /// <summary>
     /// Gets the path of the PEM file of the CA that signed the node certificates, for a client created from addresses. If null,
-    /// the client uses the file specified by WIBER_CA, or else the system trust store.
+    /// the client uses the file specified by WIBER_CA, or else the system trust store. The file is reread for each new connection.
     /// </summary>
     public string? CertificateAuthority { get; init; }
 
@@ -279,10 +281,17 @@ public sealed record WiberClientOptions
     /// </summary>
     internal string? Kafka { get; init; }
 
+    /// <summary>The clock of the transport. Consumers and publishers use the system's.</summary>
+    internal TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>The file from which <see cref="Token"/> was read, if any.</summary>
+    internal string? TokenPath { get; init; }
+
     /// <summary>The value of <see cref="CallTimeout"/> if the caller set it.</summary>
     internal TimeSpan? Deadline { get; private init; }
 
-    private TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(10);
+    /// <summary>The extra tick distinguishes the default from a deadline of 10 seconds in the setter of <see cref="CallTimeout"/>.</summary>
+    private TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(10) + TimeSpan.FromTicks(1);
 
     /// <summary>
     /// Returns a copy whose calls fail after this time without progress. It replaces a deadline in <see cref="CallTimeout"/>.

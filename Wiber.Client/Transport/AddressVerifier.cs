@@ -1,22 +1,21 @@
 using Wiber.Client.Api;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
 /// <summary>Finds out, without a token, which cluster and node respond at an address. The responses update the routes.</summary>
 /// <param name="routes">The routes.</param>
+/// <param name="time">The clock.</param>
 /// <param name="send">Sends a request to exactly this address, without a token.</param>
-internal sealed class AddressVerifier(ClusterRoutes routes, Func<ApiRequest, Uri, Task<Attempt>> send)
+internal sealed class AddressVerifier(ClusterRoutes routes, TimeProvider time, Func<ApiRequest, Uri, Task<Attempt>> send)
 {
-    private const int IntervalMsMin = 1_000;
-    private const int IntervalMsMax = 60_000;
-
     /// <summary>The connection is closed, because a node disables its POST fast path on one that has carried another request.</summary>
     private static readonly ApiRequest Request = new()
     {
         Method = HttpMethod.Get,
         PathAndQuery = "/healthz",
-        Timeout = TimeSpan.FromSeconds(3),
-        AttemptTimeout = TimeSpan.FromSeconds(3),
+        Timeout = Timing.VerificationTimeout,
+        AttemptTimeout = Timing.VerificationTimeout,
         Headers = new Dictionary<string, string> { ["Connection"] = "close" },
     };
 
@@ -28,7 +27,7 @@ internal sealed class AddressVerifier(ClusterRoutes routes, Func<ApiRequest, Uri
     {
         foreach (Uri address in routes.ListUnverified())
         {
-            Begin(address, isUrgent ? IntervalMsMin : IntervalMsMax);
+            Begin(address, isUrgent ? Timing.VerificationIntervalMsMin : Timing.VerificationIntervalMsMax);
         }
     }
 
@@ -44,8 +43,8 @@ internal sealed class AddressVerifier(ClusterRoutes routes, Func<ApiRequest, Uri
             }
         }
 
-        var left = TimeSpan.FromMilliseconds(Math.Max(check.Start + limitMs - Environment.TickCount64, 0));
-        await ((Task)check.Result.WaitAsync(left, cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var left = TimeSpan.FromMilliseconds(Math.Max(check.Start + limitMs - time.NowMs(), 0));
+        await ((Task)check.Result.WaitAsync(left, time, cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>
@@ -79,13 +78,13 @@ internal sealed class AddressVerifier(ClusterRoutes routes, Func<ApiRequest, Uri
 
     private Task<Attempt?> Begin(Uri address, int ageMsMax)
     {
-        long now = Environment.TickCount64;
+        long now = time.NowMs();
         lock (_checks)
         {
             if (!_checks.TryGetValue(address, out Check? check)
                 || (check.Result.IsCompleted && now - check.Start >= Math.Min(check.IntervalMs, ageMsMax)))
             {
-                int intervalMs = Math.Min(check?.IntervalMs * 2 ?? IntervalMsMin, IntervalMsMax);
+                int intervalMs = Math.Min(check?.IntervalMs * 2 ?? Timing.VerificationIntervalMsMin, Timing.VerificationIntervalMsMax);
                 _checks[address] = check = new Check(Task.Run(() => SendAsync(address)), now, intervalMs);
             }
 

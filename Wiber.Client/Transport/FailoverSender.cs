@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using System.Net;
 using Wiber.Client.Api;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -15,11 +15,6 @@ namespace Wiber.Client.Transport;
 internal sealed class FailoverSender(
     NodeDirectory directory, NodeExchange exchange, AttemptReport? report = null, LivenessProbe? probe = null, bool hasDeadline = true)
 {
-    private static readonly TimeSpan LeaderWaitMax = TimeSpan.FromMilliseconds(500);
-
-    /// <summary>With less than this left a write that is known not to be stored is not sent again; of a short call a quarter.</summary>
-    private static readonly TimeSpan AnswerTimeMax = TimeSpan.FromSeconds(1);
-
     private readonly NodeSelector _nodes = new(directory, exchange, probe);
 
     /// <summary>Sends a request and answers the body of the answer.</summary>
@@ -33,8 +28,8 @@ internal sealed class FailoverSender(
     /// <exception cref="OperationCanceledException">The caller gave up; a write may have been done.</exception>
     public async Task<Attempt> ExchangeAsync(ApiRequest request, CancellationToken cancellationToken)
     {
-        long start = Stopwatch.GetTimestamp();
-        using var deadline = new CallTimer(request.Timeout, hasDeadline, probe, cancellationToken);
+        long start = exchange.Time.GetTimestamp();
+        using var deadline = new CallTimer(request.Timeout, hasDeadline, probe, exchange.Time, cancellationToken);
         request = request with { Call = deadline };
         var pace = new RetryPace(directory);
 
@@ -143,7 +138,7 @@ internal sealed class FailoverSender(
                     report?.NoteFailure(attempt.Error!.Detail, node, pause);
                 }
 
-                await Task.Delay(pause, deadline.Token).ConfigureAwait(false);
+                await Task.Delay(pause, exchange.Time, deadline.Token).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException)
@@ -240,7 +235,7 @@ internal sealed class FailoverSender(
         }
 
         TimeSpan quarter = request.Timeout / 4;
-        return quarter < AnswerTimeMax ? quarter : AnswerTimeMax;
+        return quarter < Timing.ResponseTimeMax ? quarter : Timing.ResponseTimeMax;
     }
 
     /// <summary>
@@ -250,7 +245,7 @@ internal sealed class FailoverSender(
     private static TimeSpan LeaderWait(ApiRequest request, TimeSpan left)
     {
         TimeSpan third = (left < request.AttemptTimeout ? left : request.AttemptTimeout) / 3;
-        return third < LeaderWaitMax ? third : LeaderWaitMax;
+        return third < Timing.LeaderWaitMax ? third : Timing.LeaderWaitMax;
     }
 
     /// <summary>
@@ -268,10 +263,10 @@ internal sealed class FailoverSender(
                 error)
             : error;
 
-    private static WiberApiException GaveUp(long start, WiberApiException? last, bool mayBeDone)
+    private WiberApiException GaveUp(long start, WiberApiException? last, bool mayBeDone)
     {
         string cause = last is null ? "every node redirected to another node as the leader" : last.Detail;
-        string detail = $"gave up after {Stopwatch.GetElapsedTime(start).TotalSeconds:0.0} s; last attempt: {cause}";
+        string detail = $"gave up after {exchange.Time.GetElapsedTime(start).TotalSeconds:0.0} s; last attempt: {cause}";
         return mayBeDone
             ? new WiberApiException(WiberErrorCodes.OutcomeUnknown, last?.Status,
                 $"an attempt was not confirmed, so the write may or may not be stored; {detail}", last)

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -12,41 +13,32 @@ namespace Wiber.Client.Transport;
 /// <param name="margin">How much longer than another node a node may take.</param>
 internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchange, TimeSpan margin)
 {
-    /// <summary>A node that has not responded to anything for this long may be gone, so it is checked early.</summary>
-    private const int RecentMs = 5_000;
-
     /// <summary>A reader or a producer leaves up to two idle connections to a node: one for its requests and one for checks.</summary>
     private const int ExtraChecksMax = 2;
 
     /// <summary>A follower asks its leader for a progress report, so liveness checks must not share that request.</summary>
     private const int ProgressRound = -1;
 
-    /// <summary>The delay before the first check of a node without a recent response, and before other nodes are checked.</summary>
-    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(250);
-
-    private static readonly TimeSpan QuietMin = TimeSpan.FromSeconds(1);
-
-    /// <summary>The long polls of readers and group members end before this time, so idle readers send no checks.</summary>
-    private static readonly TimeSpan QuietMax = TimeSpan.FromSeconds(2) + Step;
-
     private static readonly ApiRequest Check = new()
     {
         Method = HttpMethod.Get,
         PathAndQuery = "/healthz",
-        Timeout = TimeSpan.FromSeconds(5),
-        AttemptTimeout = TimeSpan.FromSeconds(5),
+        Timeout = Timing.CheckTimeout,
+        AttemptTimeout = Timing.CheckTimeout,
     };
 
     private static readonly ApiRequest ProgressCheck = Check with { Headers = new Dictionary<string, string> { [WiberHeaders.Progress] = "true" } };
 
     private readonly Dictionary<(Uri Node, int Round), Task<bool>> _checks = [];
 
+    public TimeProvider Time => exchange.Time;
+
     /// <summary>
     /// Returns the wait of a consumer's next long poll. Silence shows only when a poll is overdue, so the poll after a delivery is
     /// short. That costs one request when the messages stop, while an earlier check would cost a second connection.
     /// </summary>
     public static TimeSpan LimitWait(TimeSpan wait, bool followsDelivery) =>
-        followsDelivery && wait > QuietMin - Step ? QuietMin - Step : wait;
+        followsDelivery && wait > Timing.QuietMin - Timing.CheckStep ? Timing.QuietMin - Timing.CheckStep : wait;
 
     /// <summary>Whether a request could move to another node, without which a check is of no use.</summary>
     public bool HasAlternative(Uri node) => directory.Nodes is not [var only] || only != node;
@@ -54,13 +46,14 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
     /// <summary>How long a request may be in flight before its node is checked.</summary>
     /// <param name="node">The node.</param>
     /// <param name="wait">How long the request allows the node to delay its response.</param>
-    public TimeSpan QuietTime(Uri node, TimeSpan wait) =>
-        IsResponsive(node) ? TimeSpan.FromTicks(Math.Clamp((wait + Step).Ticks, QuietMin.Ticks, QuietMax.Ticks)) : Step;
+    public TimeSpan QuietTime(Uri node, TimeSpan wait) => IsResponsive(node)
+        ? TimeSpan.FromTicks(Math.Clamp((wait + Timing.CheckStep).Ticks, Timing.QuietMin.Ticks, Timing.QuietMax.Ticks))
+        : Timing.CheckStep;
 
     /// <summary>Completes when the node is silent and another one is not.</summary>
     /// <param name="node">The node.</param>
     /// <param name="wait">How long the node may delay its response.</param>
-    /// <param name="since">When the caller began to wait, in <see cref="Environment.TickCount64"/> milliseconds.</param>
+    /// <param name="since">When the caller began to wait, in <see cref="Clocks.NowMs"/> milliseconds.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
     public async Task WaitUntilSilentAsync(Uri node, TimeSpan wait, long since, CancellationToken cancellationToken)
     {
@@ -71,11 +64,11 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         while (true)
         {
             since = Math.Max(since, contact.LastResponse);
-            long now = Environment.TickCount64;
+            long now = Time.NowMs();
             TimeSpan left = QuietTime(node, wait) - TimeSpan.FromMilliseconds(now - since);
             if (left > TimeSpan.Zero)
             {
-                await Task.Delay(left, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(left, Time, cancellationToken).ConfigureAwait(false);
             }
             else if (await MissesCheckAsync(node, isFirst ? contact.FindSetup(since) : null, cancellationToken).ConfigureAwait(false)
                 && contact.LastResponse < now)
@@ -85,7 +78,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
             }
             else
             {
-                (since, isFirst) = (Environment.TickCount64, false);
+                (since, isFirst) = (Time.NowMs(), false);
             }
         }
     }
@@ -113,7 +106,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         margin == Timeout.InfiniteTimeSpan ? margin : margin - headStart + exchange.Health[node].SetupTime;
 
     private bool IsResponsive(Uri node) => exchange.Health[node] is { IsSilent: false } contact
-        && Environment.TickCount64 - Math.Max(contact.LastResponse, contact.LastHandshake) < RecentMs;
+        && Time.NowMs() - Math.Max(contact.LastResponse, contact.LastHandshake) < Timing.RecentResponseMs;
 
     /// <summary>
     /// After a failover, many clients connect at once, and checks would multiply the TLS handshakes that delay them. So a connection
@@ -124,13 +117,13 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         bool isResponsive = IsResponsive(node);
         setup = isResponsive ? null : setup;
         Task<bool> own = setup ?? CheckAsync(node);
-        TimeSpan headStart = setup is not null && margin > Step ? margin - Step : TimeSpan.Zero;
-        if (await PassesAsync(own, isResponsive ? Step : headStart, cancellationToken).ConfigureAwait(false))
+        TimeSpan headStart = setup is not null && margin > Timing.CheckStep ? margin - Timing.CheckStep : TimeSpan.Zero;
+        if (await PassesAsync(own, isResponsive ? Timing.CheckStep : headStart, cancellationToken).ConfigureAwait(false))
         {
             return false;
         }
 
-        long start = Environment.TickCount64;
+        long start = Time.NowMs();
         Dictionary<Uri, Task<bool>> others = directory.Nodes.Where(other => other != node).Distinct().ToDictionary(other => other, CheckAsync);
         if (!await AnyNodePassesAsync(own, others, cancellationToken).ConfigureAwait(false))
         {
@@ -138,7 +131,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         }
 
         // If the other checks were slow too, this client is overloaded, and the head start says little about the node.
-        headStart = TimeSpan.FromMilliseconds(Math.Max(headStart.TotalMilliseconds - (Environment.TickCount64 - start), 0));
+        headStart = TimeSpan.FromMilliseconds(Math.Max(headStart.TotalMilliseconds - (Time.NowMs() - start), 0));
         if (await PassesAsync(own, Limit(node, headStart), cancellationToken).ConfigureAwait(false))
         {
             return false;
@@ -168,7 +161,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         List<Task<bool>> checks = [own, .. others.Values];
         for (int round = 1; round <= ExtraChecksMax; round++)
         {
-            if (await PassesAsync(AnyPassesAsync([.. checks], cancellationToken), Step, cancellationToken).ConfigureAwait(false))
+            if (await PassesAsync(AnyPassesAsync([.. checks], cancellationToken), Timing.CheckStep, cancellationToken).ConfigureAwait(false))
             {
                 return true;
             }
@@ -197,16 +190,16 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         return false;
     }
 
-    private static async Task<bool> PassesAsync(Task<bool> check, TimeSpan limit, CancellationToken cancellationToken)
+    private async Task<bool> PassesAsync(Task<bool> check, TimeSpan limit, CancellationToken cancellationToken)
     {
-        await ((Task)check.WaitAsync(limit, cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)check.WaitAsync(limit, Time, cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
         return check.IsCompleted && await check.ConfigureAwait(false);
     }
 
     private async Task<bool> SendCheckAsync(Uri node, ApiRequest check)
     {
-        long start = Environment.TickCount64;
+        long start = Time.NowMs();
         try
         {
             if (await exchange.TryAsync(check, node, CancellationToken.None).ConfigureAwait(false) is { Headers: { } headers })
@@ -226,15 +219,17 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
 /// <summary>Cancels one attempt when its node goes silent. Until the attempt is overdue, it costs only a timer.</summary>
 internal sealed class AttemptWatch : IDisposable
 {
-    private readonly long _start = Environment.TickCount64;
+    private readonly long _start;
     private readonly CancellationTokenSource _source;
-    private readonly Timer _timer;
+    private readonly ITimer _timer;
 
     public AttemptWatch(LivenessProbe probe, Uri node, TimeSpan wait, CancellationToken cancellationToken)
     {
+        _start = probe.Time.NowMs();
         _source = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Token = _source.Token;
-        _timer = new Timer(state => _ = WatchAsync(probe, node, wait), null, probe.QuietTime(node, wait), Timeout.InfiniteTimeSpan);
+        _timer = probe.Time.CreateTimer(
+            state => _ = WatchAsync(probe, node, wait), null, probe.QuietTime(node, wait), Timeout.InfiniteTimeSpan);
     }
 
     public CancellationToken Token { get; }

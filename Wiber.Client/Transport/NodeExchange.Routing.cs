@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Wiber.Client.Api;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -8,20 +9,15 @@ internal sealed partial class NodeExchange
     /// <summary>A load balancer may pick a node that is itself partitioned from the target.</summary>
     private const int RoutesMax = 3;
 
-    /// <summary>How long a request that could not be forwarded waits for the verification of its node's own address.</summary>
-    private const int VerificationWaitMs = 1_000;
-
-    private const int MembersRefreshMs = 5_000;
-
     private static readonly ApiRequest MembersRequest = new()
     {
         Method = HttpMethod.Get,
         PathAndQuery = "/v1/nodes",
-        Timeout = TimeSpan.FromSeconds(1),
-        AttemptTimeout = TimeSpan.FromSeconds(1),
+        Timeout = Timing.MembersTimeout,
+        AttemptTimeout = Timing.MembersTimeout,
     };
 
-    private long _lastMembersRefresh = Environment.TickCount64;
+    private long _lastMembersRefresh;
     private volatile bool _hasResponse;
 
     /// <summary>Null if requests go to the specified address as they are.</summary>
@@ -30,8 +26,8 @@ internal sealed partial class NodeExchange
     public AddressVerifier? Verifier { get; }
 
     /// <summary>
-    /// Sends a request to a node, and repeats it only if it did not get there. Failures are outcomes; a canceled token counts as
-    /// silence of the node.
+    /// Sends a request to a node, and repeats it only if it did not get there, or was rejected for a token that has been replaced.
+    /// Failures are outcomes; cancellation counts as silence of the node.
     /// </summary>
     public async Task<Attempt> TryAsync(ApiRequest request, Uri node, CancellationToken cancellationToken)
     {
@@ -44,6 +40,7 @@ internal sealed partial class NodeExchange
         for (int count = 1; ; count++)
         {
             Route route = routes.Resolve(node, isLarge: request.Body.Length >= SocketMeter.ChunkBytes);
+            string? token = _token.Value;
             Attempt attempt = await SendAsync(request, node, route, cancellationToken).ConfigureAwait(false);
             _hasResponse |= attempt.Headers is not null;
             if (route.IsIndirect && attempt.Error is { Status: null })
@@ -53,10 +50,18 @@ internal sealed partial class NodeExchange
             }
 
             Verifier!.Start(isUrgent: attempt.Error is { Status: null });
+
+            // A node closes the connections of a revoked token, possibly before the client has read the rejection.
+            bool hasNewToken = attempt.Error is { Code: WiberErrorCodes.Unauthorized } or { Status: null } && _token.TryRenew(token);
             if (attempt.Error is not { } error || attempt.Outcome == AttemptOutcome.Unknown || count == RoutesMax
                 || cancellationToken.IsCancellationRequested)
             {
                 return attempt;
+            }
+
+            if (error.Code == WiberErrorCodes.Unauthorized && hasNewToken)
+            {
+                continue;
             }
 
             if (error.Code == WiberErrorCodes.OtherCluster
@@ -78,7 +83,7 @@ internal sealed partial class NodeExchange
 
             if (route.IsIndirect && !IsRefused(error))
             {
-                await Verifier.WaitAsync(node, VerificationWaitMs, cancellationToken).ConfigureAwait(false);
+                await Verifier.WaitAsync(node, Timing.VerificationWaitMs, cancellationToken).ConfigureAwait(false);
             }
 
             Route next = routes.Resolve(node);
@@ -133,8 +138,9 @@ internal sealed partial class NodeExchange
     private void RefreshMembers(Uri node)
     {
         long last = Volatile.Read(ref _lastMembersRefresh);
-        long now = Environment.TickCount64;
-        if (now - last >= MembersRefreshMs && Routes is not null && Interlocked.CompareExchange(ref _lastMembersRefresh, now, last) == last)
+        long now = Time.NowMs();
+        if (now - last >= Timing.MembersRefreshMs && Routes is not null
+            && Interlocked.CompareExchange(ref _lastMembersRefresh, now, last) == last)
         {
             _ = RefreshMembersAsync(node);
         }
@@ -142,7 +148,7 @@ internal sealed partial class NodeExchange
 
     private async Task RefreshMembersAsync(Uri node)
     {
-        ApiRequest request = MembersRequest with { AttemptTimeout = SetupTimeMax };
+        ApiRequest request = MembersRequest with { AttemptTimeout = Timing.SetupTimeMax };
         await ((Task)TryAsync(request, node, CancellationToken.None)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

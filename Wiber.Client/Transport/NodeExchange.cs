@@ -1,23 +1,21 @@
 using System.Net;
-using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Net.Sockets;
 using Wiber.Client.Api;
+using Wiber.Client.Security;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
 /// <summary>Holds the connections to all nodes, and sends a request to one of them.</summary>
 internal sealed partial class NodeExchange : IDisposable
 {
-    /// <summary>How long a connection may take to open at most: a resolver waits 5 s before it asks its second name server.</summary>
-    public static readonly TimeSpan SetupTimeMax = TimeSpan.FromSeconds(10);
-
     private readonly HttpMessageInvoker _invoker;
 
     /// <summary>Null where the connections are another one's: those of a further token would outlive it.</summary>
     private readonly PublishConnections? _publishing;
 
-    private readonly AuthenticationHeaderValue? _authorization;
+    private readonly ClientToken _token;
 
     /// <summary>Whose connections these are, if they are not its own.</summary>
     private readonly NodeExchange? _owner;
@@ -25,39 +23,42 @@ internal sealed partial class NodeExchange : IDisposable
     private volatile bool _isDisposed;
 
     /// <summary>Makes connections of its own.</summary>
-    /// <param name="connectTimeout">Raises <see cref="SetupTimeMax"/> if it is longer.</param>
+    /// <param name="connectTimeout">Raises <see cref="Timing.SetupTimeMax"/> if it is longer.</param>
     /// <param name="tls">Whom to trust where TLS is spoken; null for whom the system trusts.</param>
-    /// <param name="token">The API token; null or empty for none.</param>
+    /// <param name="token">The API token; null for none.</param>
     /// <param name="guard">Opens the connections; null if any node will do that answers.</param>
     /// <param name="routes">Determines how each node is reached.</param>
     /// <param name="proxy">The forward proxy, or null.</param>
+    /// <param name="time">The clock; null for the system's.</param>
     public NodeExchange(
         TimeSpan connectTimeout,
         SslClientAuthenticationOptions? tls = null,
-        string? token = null,
+        ClientToken? token = null,
         ClusterGuard? guard = null,
         ClusterRoutes? routes = null,
-        IWebProxy? proxy = null)
-        : this(new HttpMessageInvoker(CreateHandler(connectTimeout, tls, guard, routes, proxy)), token, owner: null, routes) =>
-        _publishing = new PublishConnections(tls, _authorization, guard, Health, routes, Verifier, proxy);
+        IWebProxy? proxy = null,
+        TimeProvider? time = null)
+        : this(new HttpMessageInvoker(CreateHandler(connectTimeout, tls, guard, routes, proxy)), token, owner: null, routes, time) =>
+        _publishing = new PublishConnections(tls, _token, guard, Health, routes, Verifier, proxy);
 
     /// <summary>Sends through a given handler, which is disposed of with this.</summary>
-    public NodeExchange(HttpMessageHandler handler, string? token = null)
-        : this(new HttpMessageInvoker(handler), token, owner: null, routes: null)
+    public NodeExchange(HttpMessageHandler handler, string? token = null, TimeProvider? time = null)
+        : this(new HttpMessageInvoker(handler), new ClientToken(token), owner: null, routes: null, time)
     {
     }
 
-    private NodeExchange(HttpMessageInvoker invoker, string? token, NodeExchange? owner, ClusterRoutes? routes)
+    private NodeExchange(HttpMessageInvoker invoker, ClientToken? token, NodeExchange? owner, ClusterRoutes? routes, TimeProvider? time = null)
     {
         _invoker = invoker;
         _owner = owner;
-        Health = owner?.Health ?? new NodeHealth();
-        _authorization = string.IsNullOrEmpty(token) ? null : new AuthenticationHeaderValue("Bearer", token);
+        Health = owner?.Health ?? new NodeHealth(time ?? TimeProvider.System);
+        _token = token ?? new ClientToken(null);
+        _lastMembersRefresh = Time.NowMs();
         Routes = routes;
         if (routes is not null)
         {
             routes.HasTokens |= HasToken;
-            Verifier = owner?.Verifier ?? new AddressVerifier(routes, (request, address) =>
+            Verifier = owner?.Verifier ?? new AddressVerifier(routes, Time, (request, address) =>
                 SendAsync(request with { IsVerification = true }, address, new Route(address, null, null), CancellationToken.None));
         }
     }
@@ -65,14 +66,16 @@ internal sealed partial class NodeExchange : IDisposable
     /// <summary>What the requests over these connections showed about the nodes.</summary>
     public NodeHealth Health { get; }
 
+    public TimeProvider Time => Health.Time;
+
     /// <summary>For whom the nodes speak, if not for themselves; errors then name that.</summary>
     public string? Speaker { get; init; }
 
     /// <summary>The same connections with another token; they are closed with this one.</summary>
-    public NodeExchange WithToken(string? token) => new(_invoker, token, _owner ?? this, Routes) { Speaker = Speaker };
+    public NodeExchange WithToken(string? token) => new(_invoker, new ClientToken(token), _owner ?? this, Routes) { Speaker = Speaker };
 
     /// <summary>Whether requests carry a token.</summary>
-    public bool HasToken => _authorization is not null;
+    public bool HasToken => !string.IsNullOrEmpty(_token.Value);
 
     /// <summary>The connection to a node on which single messages are published; nothing if there is none yet.</summary>
     public PublishConnection? FindPublishConnection(Uri node)
@@ -90,15 +93,15 @@ internal sealed partial class NodeExchange : IDisposable
     private async Task<Attempt> SendAsync(ApiRequest request, Uri node, Route route, CancellationToken cancellationToken)
     {
         ThrowIfDisposed();
-        long start = Environment.TickCount64;
+        long start = Time.NowMs();
 
         // A member whose own address fails verification may be healthy behind an entry.
-        NodeHealth health = request.IsVerification ? new NodeHealth() : Health;
+        NodeHealth health = request.IsVerification ? new NodeHealth(Time) : Health;
         NodeContact contact = health[node];
         using HttpRequestMessage message = request.ToHttp(route.Address);
         route.AddHeaders((name, value) => message.Headers.TryAddWithoutValidation(name, value));
         using var timer = new AttemptTimer(message, request, health, node, route.Address, cancellationToken);
-        message.Headers.Authorization = request.IsVerification ? null : _authorization;
+        message.Headers.Authorization = request.IsVerification ? null : _token.Header;
         try
         {
             HttpResponseMessage response = await _invoker.SendAsync(message, timer.Token).ConfigureAwait(false);
@@ -195,9 +198,9 @@ internal sealed partial class NodeExchange : IDisposable
             UseCookies = false,
             UseProxy = proxy is not null,
             Proxy = proxy,
-            ConnectTimeout = connectTimeout > TimeSpan.Zero && connectTimeout < SetupTimeMax ? SetupTimeMax : connectTimeout,
-            PooledConnectionIdleTimeout = TimeSpan.FromMinutes(1),
-            PooledConnectionLifetime = TimeSpan.FromMinutes(5),
+            ConnectTimeout = connectTimeout > TimeSpan.Zero && connectTimeout < Timing.SetupTimeMax ? Timing.SetupTimeMax : connectTimeout,
+            PooledConnectionIdleTimeout = Timing.ConnectionIdleMax,
+            PooledConnectionLifetime = Timing.ConnectionLifetime,
             ConnectCallback = guard is null ? ConnectAsync : guard.ConnectAsync,
             PlaintextStreamFilter = async (context, token) =>
             {

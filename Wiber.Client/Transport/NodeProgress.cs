@@ -1,24 +1,17 @@
 using System.Globalization;
 using System.Net.Http.Headers;
 using Wiber.Client.Api;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
 /// <summary>
-/// The progress that a node reports in its health checks. Times are in <see cref="Environment.TickCount64"/> milliseconds.
+/// The progress that a node reports in its health checks. Times are in <see cref="Clocks.NowMs"/> milliseconds.
 /// </summary>
-internal sealed class NodeProgress
+internal sealed class NodeProgress(TimeProvider time)
 {
-    private const int RefreshMs = 400;
-
-    /// <summary>How much later than the client the leader may begin to count the age of a write.</summary>
-    private const int SlackMs = 2_000;
-
     /// <summary>The leader does not track a smaller upload.</summary>
     private const int UploadBytesMin = 16 * 1024;
-
-    /// <summary>How long a proxy may take to pass on a body that it has buffered. The upload may also be another client's.</summary>
-    private const int UploadMsMax = 600_000;
 
     private volatile Report _last = new(0, 0, 0);
     private long _lastRefresh;
@@ -37,8 +30,8 @@ internal sealed class NodeProgress
     /// <summary>Requests a new report in the background, unless one was requested a moment ago.</summary>
     public void Refresh(LivenessProbe? probe, Uri node)
     {
-        long now = Environment.TickCount64;
-        if (probe is not null && now - Volatile.Read(ref _lastRefresh) >= RefreshMs)
+        long now = time.NowMs();
+        if (probe is not null && now - Volatile.Read(ref _lastRefresh) >= Timing.ProgressRefreshMs)
         {
             Volatile.Write(ref _lastRefresh, now);
             _ = probe.RequestProgressAsync(node);
@@ -51,7 +44,7 @@ internal sealed class NodeProgress
             && long.TryParse(write, CultureInfo.InvariantCulture, out long writeMs)
             && long.TryParse(entry, CultureInfo.InvariantCulture, out long entryMs))
         {
-            _last = new Report(Environment.TickCount64, writeMs, entryMs);
+            _last = new Report(time.NowMs(), writeMs, entryMs);
         }
     }
 
@@ -65,8 +58,8 @@ internal sealed class NodeProgress
     {
         Report last = _last;
         long waitedMs = last.Time - quietSince;
-        long ageMs = bodyBytes >= UploadBytesMin && waitedMs < UploadMsMax ? last.WriteAgeMs : last.EntryAgeMs;
-        return ageMs > 0 && (waitedMs - SlackMs) / 2 <= ageMs ? last.Time : 0;
+        long ageMs = bodyBytes >= UploadBytesMin && waitedMs < Timing.UploadMsMax ? last.WriteAgeMs : last.EntryAgeMs;
+        return ageMs > 0 && (waitedMs - Timing.ProgressSlackMs) / 2 <= ageMs ? last.Time : 0;
     }
 
     private sealed record Report(long Time, long WriteAgeMs, long EntryAgeMs);

@@ -3,15 +3,17 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
 using Wiber.Client.Messages;
+using Wiber.Client.Security;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
 /// <summary>
-/// The publishing connections of a client, one to each node. Who publishes once and goes needs none: it is opened beside the second
-/// message, and used from then on.
+/// The publishing connections of a client, one to each node. Who publishes once and goes needs none: it is opened beside a message
+/// that follows another within the idle timeout, and used from then on.
 /// </summary>
 /// <param name="tls">Whom to trust where TLS is spoken; null for whom the system trusts.</param>
-/// <param name="authorization">What the client shows; null for nothing.</param>
+/// <param name="apiToken">The client's token.</param>
 /// <param name="guard">Looks who is at an address; null if any node will do that answers.</param>
 /// <param name="health">Tracks the progress of the connections.</param>
 /// <param name="routes">Determines how each node is reached.</param>
@@ -19,25 +21,20 @@ namespace Wiber.Client.Transport;
 /// <param name="proxy">The forward proxy, or null.</param>
 internal sealed class PublishConnections(
     SslClientAuthenticationOptions? tls,
-    AuthenticationHeaderValue? authorization,
+    ClientToken apiToken,
     ClusterGuard? guard,
     NodeHealth health,
     ClusterRoutes? routes,
     AddressVerifier? verifier,
     IWebProxy? proxy) : IDisposable
 {
-    private const int VerificationWaitMs = 1_000;
-
-    /// <summary>A node that has no such connections may be of a later build by then.</summary>
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
-
     private readonly ConcurrentDictionary<Uri, Way> _ways = new();
     private volatile bool _isDisposed;
 
     /// <summary>The connection to a node, if it is open.</summary>
     public PublishConnection? Find(Uri node)
     {
-        Way way = _ways.GetOrAdd(node, static _ => new Way());
+        Way way = _ways.GetOrAdd(node, static (_, time) => new Way(time), health.Time);
         if (way.Connection is { IsBroken: false } open)
         {
             return open;
@@ -65,16 +62,17 @@ internal sealed class PublishConnections(
         if (verifier is not null)
         {
             // The connection keeps its route for life, so it should not be forwarded if the node is reachable.
-            await verifier.WaitAsync(node, VerificationWaitMs, CancellationToken.None).ConfigureAwait(false);
+            await verifier.WaitAsync(node, Timing.VerificationWaitMs, CancellationToken.None).ConfigureAwait(false);
         }
 
-        using var timeout = new CancellationTokenSource(NodeExchange.SetupTimeMax);
+        using var timeout = new CancellationTokenSource(Timing.SetupTimeMax, health.Time);
         PublishConnection? connection = null;
         TimeSpan pause = TimeSpan.Zero;
         try
         {
+            string? sent = apiToken.Value;
             connection = await TryOpenAsync(node, timeout.Token).ConfigureAwait(false);
-            pause = connection is null ? RetryInterval : TimeSpan.Zero;
+            pause = connection is null && !apiToken.TryRenew(sent) ? Timing.UpgradeRetryInterval : TimeSpan.Zero;
         }
         catch (Exception error) when (TransportError.IsFailedTry(error, CancellationToken.None))
         {
@@ -115,13 +113,13 @@ internal sealed class PublishConnections(
         route.AddHeaders((name, value) => request.Headers.TryAddWithoutValidation(name, value));
         request.Headers.Connection.Add("Upgrade");
         request.Headers.Upgrade.Add(new ProductHeaderValue(PublishFrame.Protocol));
-        request.Headers.Authorization = authorization;
+        request.Headers.Authorization = apiToken.Header;
         var progress = new RequestProgress(health, node) { IsPipelined = true };
         HttpResponseMessage response = await invoker.SendAsync(request, cancellationToken).ConfigureAwait(false);
         if (response.StatusCode == HttpStatusCode.SwitchingProtocols)
         {
             return new PublishConnection(
-                await response.Content.ReadAsStreamAsync(CancellationToken.None).ConfigureAwait(false), socket!, node, progress);
+                await response.Content.ReadAsStreamAsync(CancellationToken.None).ConfigureAwait(false), socket!, node, progress, health.Time);
         }
 
         response.Dispose();
@@ -129,22 +127,22 @@ internal sealed class PublishConnections(
     }
 
     /// <summary>The way to a node.</summary>
-    private sealed class Way
+    private sealed class Way(TimeProvider time)
     {
-        private const int Unused = 0;
-        private const int Used = 1;
-        private const int Opening = 2;
+        private const long Never = long.MinValue;
 
-        private int _state;
+        private int _isOpening;
+        private long _lastWanted = Never;
         private long _notBefore;
 
         public PublishConnection? Connection { get; private set; }
 
         /// <summary>Whether the caller is to open a connection.</summary>
         public bool TryBegin() =>
-            Interlocked.CompareExchange(ref _state, Used, Unused) != Unused
-            && Environment.TickCount64 >= Volatile.Read(ref _notBefore)
-            && Interlocked.CompareExchange(ref _state, Opening, Used) == Used;
+            Interlocked.Exchange(ref _lastWanted, time.GetTimestamp()) is var previous and not Never
+            && time.GetElapsedTime(previous) < Timing.ConnectionIdleMax
+            && time.NowMs() >= Volatile.Read(ref _notBefore)
+            && Interlocked.Exchange(ref _isOpening, 1) == 0;
 
         /// <summary>It was tried to open one.</summary>
         /// <param name="connection">The connection; null if there is none.</param>
@@ -152,8 +150,8 @@ internal sealed class PublishConnections(
         public void End(PublishConnection? connection, TimeSpan pause)
         {
             Connection = connection;
-            Volatile.Write(ref _notBefore, Environment.TickCount64 + (long)pause.TotalMilliseconds);
-            Volatile.Write(ref _state, Used);
+            Volatile.Write(ref _notBefore, time.NowMs() + (long)pause.TotalMilliseconds);
+            Volatile.Write(ref _isOpening, 0);
         }
     }
 }
