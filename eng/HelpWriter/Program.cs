@@ -1,16 +1,10 @@
-using System.Xml.Linq;
 using Wiber.PowerShell;
 using Wiber.PowerShell.Help;
 
-if (args is not [var folder, .. var assemblies])
+if (args is not [var folder])
 {
-    Console.Error.WriteLine("usage: Wiber.PowerShell.Help MODULE_FOLDER [ASSEMBLY...]");
+    Console.Error.WriteLine("usage: Wiber.PowerShell.Help MODULE_FOLDER");
     return 2;
-}
-
-foreach (string assembly in assemblies)
-{
-    AssemblyStripper.Copy(assembly, Path.Combine(folder, Path.GetFileName(assembly)));
 }
 
 IReadOnlyList<CmdletDescription> cmdlets = CmdletReader.ReadAll(typeof(ModuleCleanup).Assembly);
@@ -20,6 +14,5 @@ foreach (string gap in gaps)
     Console.Error.WriteLine(gap);
 }
 
-// Indentation would count against the size limit of the module without programs.
-MamlWriter.Write(cmdlets).Save(Path.Combine(folder, "en-US", "Wiber.PowerShell.dll-Help.xml"), SaveOptions.DisableFormatting);
+MamlWriter.Write(cmdlets).Save(Path.Combine(folder, "en-US", "Wiber.PowerShell.dll-Help.xml"));
 return gaps.Length == 0 ? 0 : 1;

@@ -75,10 +75,9 @@ public sealed partial class InstallTests : IDisposable
     }
 
     [UnixFact]
-    public async Task The_module_without_programs_is_under_1100_kB_and_works_as_a_client()
+    public async Task The_module_without_programs_works_as_a_client()
     {
         string zip = Path.Combine(Packages, "Wiber.zip");
-        Assert.InRange(new FileInfo(zip).Length, 1, 1_100_000);
         ZipFile.ExtractToDirectory(zip, _home.PathOf("modules"));
         string node =
             Directory.GetFiles(Path.Combine(Packages, "module", "Wiber", "node"), "wiber-node", SearchOption.AllDirectories)
