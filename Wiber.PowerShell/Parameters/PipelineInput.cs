@@ -68,7 +68,7 @@ internal sealed class PipelineInput
         bool isSelected = (Kind, KindOf(_selector)) is (ObjectKind.Other, _) or (ObjectKind.Handler, ObjectKind.Topic or ObjectKind.Group)
             ? !ReferenceEquals(_selector.GetValue(_cmdlet), _default)
             : Kind == KindOf(_selector) || Kind == related || input.Properties[_selector.Name] is PSNoteProperty;
-        if (!isSelected)
+        if (!isSelected || (Kind == ObjectKind.Other && IsBoundAsText(input, _selector) && Message is null))
         {
             string subject = Kind == ObjectKind.Other ? "object" : Kind.ToString().ToLowerInvariant();
             throw CommandException.InvalidArgument(
@@ -78,6 +78,11 @@ internal sealed class PipelineInput
                 input);
         }
     }
+
+    /// <summary>Whether one of the module's objects, such as a log line, lacks the property, so PowerShell has bound its text.</summary>
+    private static bool IsBoundAsText(PSObject input, PropertyInfo selector) =>
+        input.TypeNames.FirstOrDefault()?.StartsWith("Wiber.", StringComparison.Ordinal) is true && input.Properties[selector.Name] is null
+        && selector.GetCustomAttributes<AliasAttribute>().SelectMany(each => each.AliasNames).All(name => input.Properties[name] is null);
 
     private static ParameterAttribute? ParameterOf(PropertyInfo property) =>
         property.GetCustomAttributes<ParameterAttribute>().FirstOrDefault();

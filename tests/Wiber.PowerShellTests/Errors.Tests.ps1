@@ -320,6 +320,25 @@ Describe 'Binding' {
                 @((Get-WiberNode), "\w+-Wiber(Node|Service)|$ofCluster"), @((Get-WiberCluster), "\w+-Wiber(Node|Service)|$ofCluster"),
                 @((New-WiberSchedule paired '0 2 * * *' paired x -Paused), "\w+-WiberSchedule|$ofCluster")
             )
+
+            # Every other output type gets a stand-in with its properties, whose values name things that exist.
+            $values = @{ Config = $cluster.Config; Topic = 'jobs'; Topics = 'jobs'; Group = 'readers'; Id = 'n1'; Node = 'n1'; Name = 'paired' }
+            $covered = $pairs.ForEach({ $_[0].GetType() })
+            foreach ($type in $cmdlets.OutputType.Type | Sort-Object FullName -Unique | Where-Object { $_ -like 'Wiber.*' -and $_ -notin $covered }) {
+                $row = [pscustomobject] @{ PSTypeName = $type.FullName }
+                foreach ($property in $type.GetProperties().Name) {
+                    $row | Add-Member ScriptProperty $property ([scriptblock]::Create("'$($values[$property] ?? 1)'"))
+                }
+
+                $own = switch -Regex ($type.Name) {
+                    'Token|Quota' { '\w+-Wiber(Token|Quota|Usage)' }
+                    'Worker|Transaction' { "\w+-$_" }
+                    'MirrorCheck' { $ofTopic }
+                    default { ($row.Id ?? $row.Node) ? '\w+-Wiber(Node|Service)' : 'none' }
+                }
+                $pairs += , @($row, "$own|$ofCluster")
+            }
+
             $destructive = $cmdlets.Where({
                     $_.Parameters.WhatIf -and $_.Verb -match '^(Remove|Reset|Stop|Restart|Suspend|Set|Clear|Revoke|Un\w+|Disconnect|Limit)$'
                 })
@@ -328,7 +347,7 @@ Describe 'Binding' {
                 'Topic', 'Group', 'Queue', 'Id', 'Name', 'Offset', 'InputObject', 'TransactionalId', 'Number' | ForEach-Object { $arguments.Remove($_) }
                 foreach ($pair in $pairs.Where({ $cmdlet.Name -notmatch "^($($_[1]))$" })) {
                     $pair[0] | & $cmdlet @arguments -ErrorAction SilentlyContinue -ErrorVariable rejection
-                    if (-not $rejection) { "$($pair[0].GetType().Name) | $cmdlet" }
+                    if (-not $rejection) { "$($pair[0].PSTypeNames[0]) | $cmdlet" }
                 }
             }
             $destructive.Count | Should -BeGreaterThan 25
