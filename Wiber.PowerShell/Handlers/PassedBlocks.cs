@@ -2,6 +2,7 @@ using System.Collections;
 using System.Management.Automation;
 using System.Management.Automation.Language;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
 
@@ -25,7 +26,7 @@ internal sealed class PassedBlocks(PSModuleInfo? caller, Action<Ast> found)
     public object? Unbind(object? value, string name)
     {
         object? plain = Argument.Base(value) is PSCustomObject ? value : Argument.Base(value);
-        if (plain is null or string or ValueType)
+        if (plain is null or string or (ValueType and not ITuple))
         {
             return value;
         }
@@ -45,12 +46,8 @@ internal sealed class PassedBlocks(PSModuleInfo? caller, Action<Ast> found)
 
     private void Visit(object value, string name)
     {
-        // Add-Member also attaches script blocks to hashtables and lists.
-        if (value is ICollection)
-        {
-            VisitMembers(PSObject.AsPSObject(value), name);
-        }
-
+        // Add-Member attaches script blocks to any object.
+        VisitMembers(PSObject.AsPSObject(value), name);
         switch (value)
         {
             case ScriptBlock block when block.Module is { } module && module.SessionState != caller?.SessionState:
@@ -77,8 +74,22 @@ internal sealed class PassedBlocks(PSModuleInfo? caller, Action<Ast> found)
                 }
 
                 break;
-            case PSObject custom:
-                VisitMembers(custom, name);
+            case IEnumerable items and not ICollection
+                when value.GetType().GetInterfaces().Any(each => each.Name == typeof(IReadOnlyCollection<>).Name):
+                Array.ForEach([.. items.Cast<object>()], item => Replace(item, name, assign: null));
+                break;
+            case ITuple tuple:
+                for (int index = 0; index < tuple.Length; index++)
+                {
+                    Replace(tuple[index], name, assign: null);
+                }
+
+                break;
+            case PSReference reference:
+                Replace(reference.Value, name, copy => reference.Value = copy);
+                break;
+            case PSVariable variable:
+                Replace(variable.Value, name, copy => variable.Value = copy);
                 break;
             case not Delegate when value.GetType().Assembly.IsDynamic:
                 VisitClass(value, name);

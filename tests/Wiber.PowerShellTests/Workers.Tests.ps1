@@ -82,6 +82,18 @@ Describe 'A worker' {
         $table.IsShared | Should -BeTrue
     }
 
+    It 'runs a block in a reference, a variable or a member of any object in its own runspace' {
+        $origin, $block = 'session', { $origin }
+        $holders = ([ref] { $origin }), [psvariable]::new('work', $block), ([object]::new() | Add-Member Value $block -PassThru)
+        Register-WiberHandler @from -Attempts 1 { $origin = 'handler'; foreach ($holder in $using:holders) { & $holder.Value } }
+        Receive-Output | Should -Be (@('handler') * 12)
+    }
+
+    It 'rejects a block in <_>' -ForEach '[Collections.Generic.HashSet[object]] @({ })', '[Tuple]::Create(1, { })', '[ValueTuple]::Create(1, { })' {
+        $holder = Invoke-Expression "@{ Work = $_ }"
+        { Register-WiberHandler @from { $using:holder } -ErrorAction Stop } | Should -Throw '$using:holder has a script block*'
+    }
+
     It 'rejects a closure, and warns of the methods of a class' {
         $closure = @{ Work = { 1 }.GetNewClosure() }
         { Register-WiberHandler @from { $using:closure } -ErrorAction Stop } | Should -Throw '$using:closure has a script block*'
