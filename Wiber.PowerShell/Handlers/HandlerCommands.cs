@@ -249,7 +249,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
             WriteWarning(warning);
         }
 
-        var script = new HandlerScript(source, new RunspaceTemplate(this), allowsWhatIf);
+        TimeSpan? initializationLimit = InitializationScript is null ? null : options.TimeLimit;
+        var script = new HandlerScript(source, new RunspaceTemplate(this), allowsWhatIf, initializationLimit);
         WiberClient client = connection.Reopen();
         HandlerRun run;
         try

@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Management.Automation;
 using Wiber.Client.Consuming;
 using Wiber.Client.Processes;
+using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Messages;
 
@@ -11,7 +13,8 @@ namespace Wiber.PowerShell.Handlers;
 /// <param name="source">The script blocks and their variables.</param>
 /// <param name="template">Opens the runspaces.</param>
 /// <param name="allowsWhatIf">Whether a message can succeed although a command ran with -WhatIf.</param>
-internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate template, bool allowsWhatIf)
+/// <param name="timeLimit">How much longer than at registration an initialization may take, or null for no limit.</param>
+internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate template, bool allowsWhatIf, TimeSpan? timeLimit)
 {
     /// <summary>How many runspaces may be stuck in a .NET call before the handler waits for one of them.</summary>
     private const int AbandonedMax = 16;
@@ -24,6 +27,7 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
 
     private readonly List<Task> _abandoned = [];
     private readonly ConcurrentStack<ScriptRunner> _idle = new();
+    private TimeSpan? _replacementLimit;
 
     /// <summary>The block's recent output.</summary>
     public HandlerLog Output { get; } = new();
@@ -41,21 +45,9 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     /// <exception cref="CommandException">The initialization script failed.</exception>
     public async Task AddRunspaceAsync(CancellationToken cancellationToken)
     {
-        cancellationToken.ThrowIfCancellationRequested();
-        var runner = new ScriptRunner(() => new HandlerRunspace(template, source, Output, Warnings));
-        var attempt = new ScriptAttempt(message: null, cancellationToken);
-        await RunOrStopAsync(runner, attempt, cancellationToken).ConfigureAwait(false);
-        Task<string?> outcome = attempt.Outcome.Task;
-        if (outcome is { IsCompletedSuccessfully: true, Result: null })
-        {
-            _idle.Push(runner);
-            return;
-        }
-
-        runner.Dispose();
-        cancellationToken.ThrowIfCancellationRequested();
-        string? reason = outcome.Exception?.InnerException?.Message ?? await outcome.ConfigureAwait(false);
-        throw new CommandException(InitializationFailed, $"the handler's initialization failed: {reason}\n{attempt.Detail}".TrimEnd());
+        long start = Stopwatch.GetTimestamp();
+        await AddRunspaceAsync(limit: null, cancellationToken).ConfigureAwait(false);
+        _replacementLimit ??= timeLimit + Stopwatch.GetElapsedTime(start);
     }
 
     /// <summary>Runs the block for a message, which is <c>$_</c> and the first argument. Returns only if it succeeded.</summary>
@@ -71,7 +63,7 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         while (!_idle.TryPop(out runner) || !runner.IsOpen)
         {
             runner?.Dispose();
-            await AddRunspaceAsync(shutdown).ConfigureAwait(false);
+            await AddRunspaceAsync(_replacementLimit, shutdown).ConfigureAwait(false);
         }
 
         var attempt = new ScriptAttempt(message, cancellationToken);
@@ -80,7 +72,7 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         if (!outcome.IsCompleted)
         {
             await AbandonAsync(runner, outcome).ConfigureAwait(false);
-            await AddRunspaceAsync(shutdown).ConfigureAwait(false);
+            await AddRunspaceAsync(_replacementLimit, shutdown).ConfigureAwait(false);
             throw new OperationCanceledException(cancellationToken);
         }
 
@@ -121,6 +113,40 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await running.WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    private async Task AddRunspaceAsync(TimeSpan? limit, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var runner = new ScriptRunner(() =>
+        {
+            var runspace = new HandlerRunspace(template, source, Output, Warnings);
+            opened.SetResult();
+            return runspace;
+        });
+        var attempt = new ScriptAttempt(message: null, deadline.Token);
+        Task running = RunOrStopAsync(runner, attempt, deadline.Token);
+
+        // Only the script can hang. Opening a runspace is merely slow on a busy machine.
+        await Task.WhenAny(opened.Task, running).ConfigureAwait(false);
+        deadline.CancelAfter(limit ?? Timeout.InfiniteTimeSpan);
+        await running.ConfigureAwait(false);
+        Task<string?> outcome = attempt.Outcome.Task;
+        if (outcome is { IsCompletedSuccessfully: true, Result: null })
+        {
+            _idle.Push(runner);
+            return;
+        }
+
+        runner.Dispose();
+        cancellationToken.ThrowIfCancellationRequested();
+        string? reason = deadline.IsCancellationRequested
+            ? $"it took longer than {Quantity.Time((long)limit!.Value.TotalMilliseconds)} in a replacement runspace; check what it waits "
+                + "for, or increase -TimeLimit"
+            : outcome.Exception?.InnerException?.Message ?? await outcome.ConfigureAwait(false);
+        throw new CommandException(InitializationFailed, $"the handler's initialization failed: {reason}\n{attempt.Detail}".TrimEnd());
     }
 
     /// <summary>Abandons a stuck runspace. Its stop is pending, so the block ends as soon as the call returns.</summary>

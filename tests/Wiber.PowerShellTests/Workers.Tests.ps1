@@ -60,6 +60,17 @@ Describe 'A worker' {
         Receive-WiberMessage @from | Should -HaveCount 4
     }
 
+    It 'ends without failing a job if the initialization of a replacement runspace hangs' {
+        $state = @{ Release = [Threading.ManualResetEventSlim]::new() }
+        Register-WiberHandler @from -Attempts 1 -TimeLimit 1s { ($using:state).Release.Wait() } -InitializationScript {
+            if (($using:state).Logins++) { ($using:state).Release.Wait() }
+        }
+        Wait-Until { (Get-WiberHandler).State -eq 'Failed' } -For 'the handler to end'
+        $state.Release.Set()
+        (Get-WiberHandler).LastError | Should -BeLike '*initialization failed: it took longer than*'
+        Receive-WiberMessage @from | Should -HaveCount 4
+    }
+
     It 'runs passed script blocks in its own runspace, with the variables that they name' {
         $folder = 'accounts'
         function Get-Place([string] $Login) { "$folder/$Login $origin" }
