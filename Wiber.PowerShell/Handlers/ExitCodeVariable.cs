@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Management.Automation;
 using System.Management.Automation.Runspaces;
 using System.Runtime.ExceptionServices;
@@ -18,17 +19,26 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
     private readonly int _thread = Environment.CurrentManagedThreadId;
 
     /// <summary>Exits that have not set the variable yet. A <c>finally</c> block can run other scripts meanwhile.</summary>
-    private readonly Stack<ScriptExit> _unwinding = new();
+    private readonly ConcurrentStack<ScriptExit> _unwinding = new();
+
+    /// <summary>The variables of the attempt's parallel blocks, whose threads inherit its execution context.</summary>
+    private readonly AsyncLocal<ConcurrentStack<ExitCodeVariable>> _parallel = new();
 
     private ScriptExit? _unread;
     private ScriptExit? _overwritten;
     private object? _writer;
 
     public ExitCodeVariable()
-        : base("LASTEXITCODE") => AppDomain.CurrentDomain.FirstChanceException += OnException;
+        : this(value: null) => AppDomain.CurrentDomain.FirstChanceException += OnException;
+
+    private ExitCodeVariable(object? value)
+        : base("LASTEXITCODE", value)
+    {
+    }
 
     /// <summary>The exit that fails the attempt, or null. The block's own exit never sets the variable, and takes precedence.</summary>
-    public ScriptExit? Failure => _unwinding.FirstOrDefault(exit => exit.Code is not 0) ?? _overwritten ?? _unread;
+    public ScriptExit? Failure => _unwinding.FirstOrDefault(exit => exit.Code is not 0) ?? _overwritten ?? _unread
+        ?? _parallel.Value?.Select(each => each.Failure).LastOrDefault(exit => exit is not null);
 
     public override object? Value
     {
@@ -48,7 +58,7 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
             (_overwritten, _unread) = (_overwritten ?? _unread, null);
             if (_unwinding.TryPeek(out ScriptExit? exit) && exit.Code.Equals(value) && exit.HasLeftScript)
             {
-                _unwinding.Pop();
+                _unwinding.TryPop(out _);
                 _unread = exit.Code is 0 || CallSite.IsStatusTested(exit.Call!) ? null : exit;
                 _writer = EngineInternals.CurrentCommand;
             }
@@ -61,6 +71,7 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
     public void Reset(PSVariableIntrinsics globals)
     {
         _unwinding.Clear();
+        _parallel.Value = new();
         (_unread, _overwritten, _writer, base.Value) = (null, null, null, null);
         if (globals.Get(Name) != this)
         {
@@ -73,16 +84,39 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
 
     private void OnException(object? sender, FirstChanceExceptionEventArgs thrown)
     {
+        if (thrown.Exception is not ExitException exception)
+        {
+            return;
+        }
+
+        if (Environment.CurrentManagedThreadId == _thread)
+        {
+            OnExit(exception);
+        }
+        else if (_parallel.Value is { } parallel && EngineInternals.ParallelGlobals is { } globals)
+        {
+            // ForEach-Object resets the variables of a runspace for each input.
+            if (globals[Name] is not ExitCodeVariable variable)
+            {
+                globals[Name] = variable = new ExitCodeVariable((globals[Name] as PSVariable)?.Value);
+                parallel.Push(variable);
+            }
+
+            variable.OnExit(exception);
+        }
+    }
+
+    private void OnExit(ExitException exception)
+    {
         // The exception is rethrown at each level, with a shorter call stack.
-        if (thrown.Exception is ExitException exception && Environment.CurrentManagedThreadId == _thread
-            && !_unwinding.Any(each => each.Exception == exception))
+        if (!_unwinding.Any(each => each.Exception == exception))
         {
             var exit = new ScriptExit(exception);
 
             // A script can exit again in its finally block, which replaces the code.
             if (_unwinding.TryPeek(out ScriptExit? earlier) && earlier.Call == exit.Call)
             {
-                _unwinding.Pop();
+                _unwinding.TryPop(out _);
             }
 
             _unwinding.Push(exit);

@@ -25,8 +25,9 @@ internal sealed class HandlerRunspace : IDisposable
     private readonly SessionState _session;
     private readonly ChildProcesses _children;
     private readonly ExitCodeVariable _exitCode;
+    private readonly SkippedCommands _skipped;
     private RunspaceBaseline? _baseline;
-    private (ScriptAttempt Attempt, SkippedCommands Skipped)? _current;
+    private ScriptAttempt? _current;
 
     public HandlerRunspace(RunspaceTemplate template, HandlerSource source, HandlerLog output, HandlerLog warnings)
     {
@@ -45,6 +46,7 @@ internal sealed class HandlerRunspace : IDisposable
         Define(InitializationName, source.Initialization);
         _children = new ChildProcesses(_runspace);
         _exitCode = new ExitCodeVariable();
+        _skipped = new SkippedCommands(_session.PSVariable);
     }
 
     public bool IsOpen => _runspace.RunspaceStateInfo.State == RunspaceState.Opened;
@@ -93,13 +95,13 @@ internal sealed class HandlerRunspace : IDisposable
         Forward(shell.Streams.Debug, _output);
         Forward(shell.Streams.Progress, null);
 
-        using var skipped = new SkippedCommands(_session);
-        _current = (attempt, skipped);
+        _skipped.Clear();
+        _current = attempt;
         _host.ExitCode = 0;
         _exitCode.Reset(_session.PSVariable);
         string? failure = attempt.Invoke(shell, new Output(value => _output.Add(attempt.Message, value)), _children);
         _current = null;
-        attempt.SkippedCommand = skipped.First;
+        attempt.SkippedCommand = _skipped.First;
         ScriptExit? exit = _exitCode.Failure;
         object code = exit?.Code ?? _host.ExitCode;
         return failure ?? (code is 0 ? null : attempt.Describe($"exit code {code}", exit?.StackTrace));
@@ -117,11 +119,11 @@ internal sealed class HandlerRunspace : IDisposable
     private void OnHostLine(string line)
     {
         // Write-Host and Write-Information also write to the information stream.
-        if (_current is var (attempt, skipped) && Runspace.DefaultRunspace == _runspace
+        if (_current is { } attempt && Runspace.DefaultRunspace == _runspace
             && EngineInternals.CurrentCommand is PSCmdlet command
             && command.MyInvocation.MyCommand.Name is not ("Write-Host" or "Write-Information"))
         {
-            skipped.Observe(command);
+            _skipped.Observe(command);
             _output.Add(attempt.Message, line);
         }
     }

@@ -1,5 +1,7 @@
 using System.Diagnostics;
+using System.Management.Automation;
 using System.Management.Automation.Runspaces;
+using Wiber.PowerShell.Pipeline;
 using Shell = System.Management.Automation.PowerShell;
 
 namespace Wiber.PowerShell.Handlers;
@@ -9,7 +11,7 @@ internal static class StartProcessProxy
 {
     // -PassThru fails for a document that opens in a running program, because no process was started.
     private const string Definition = """
-        $global:wiberTrack = $args[0]
+        $global:wiberTrack, $global:wiberIsNoProcess = $args
         $command = [Management.Automation.CommandMetadata](Get-Command Microsoft.PowerShell.Management\Start-Process)
         $proxy = [Management.Automation.ProxyCommand]
         ${function:global:Start-Process} = $proxy::GetCmdletBindingAttribute($command) + "param($($proxy::GetParamBlock($command)))" + {
@@ -19,7 +21,7 @@ internal static class StartProcessProxy
                     & { process { $global:wiberTrack.Invoke($_); if ($PassThru) { $_ } } }
             }
             catch {
-                if ($PassThru -or "$_" -notlike '*cannot find all the information*') { $PSCmdlet.ThrowTerminatingError($_) }
+                if ($PassThru -or -not $global:wiberIsNoProcess.Invoke($_)) { $PSCmdlet.ThrowTerminatingError($_) }
             }
         }
         """;
@@ -28,6 +30,7 @@ internal static class StartProcessProxy
     {
         using var shell = Shell.Create();
         shell.Runspace = runspace;
-        shell.AddScript(Definition, useLocalScope: true).AddArgument((Action<Process>)ChildProcesses.Track).Invoke();
+        shell.AddScript(Definition, useLocalScope: true).AddArgument((Action<Process>)ChildProcesses.Track)
+            .AddArgument((Func<ErrorRecord, bool>)EngineInternals.IsNoProcessError).Invoke();
     }
 }

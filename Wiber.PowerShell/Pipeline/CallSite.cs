@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Management.Automation;
 using System.Management.Automation.Language;
 using System.Runtime.CompilerServices;
@@ -26,7 +27,10 @@ internal static class CallSite
     {
         NamedBlockAst block => block.Statements.SkipWhile(each => each != node).Skip(1).Take(1).Any(StartsWithStatus),
         StatementBlockAst block when block.Statements.SkipWhile(each => each != node).ElementAtOrDefault(1) is { } next =>
-            StartsWithStatus(next),
+            next is BreakStatementAst { Label: null } && block.Parent is SwitchStatementAst left
+                ? IsStatusTested(left)
+                : StartsWithStatus(next),
+        SwitchStatementAst choice => IsLastMatch(choice, node) && IsAtLastValue(node) && IsStatusTested(choice),
         LoopStatementAst loop and (DoUntilStatementAst or DoWhileStatementAst) => loop.Body == node && StartsWithStatus(loop.Condition),
         TryStatementAst { Finally: { Statements: [var first, ..] } last } when last != node => StartsWithStatus(first),
         IfStatementAst or TryStatementAst or CatchClauseAst => node is not PipelineBaseAst && IsStatusTested(node.Parent),
@@ -39,6 +43,23 @@ internal static class CallSite
             || IsStatusTested(chain),
         _ => false,
     };
+
+    /// <summary>Whether no later clause can match the same value, and overwrite <c>$?</c>.</summary>
+    private static bool IsLastMatch(SwitchStatementAst choice, Ast clause)
+    {
+        string?[] labels =
+        [
+            .. choice.Clauses.SkipWhile(each => each.Item2 != clause)
+                .Select(each => (each.Item1 as ConstantExpressionAst)?.Value.ToString()),
+        ];
+        return clause is StatementBlockAst && (labels.Length <= 1 || ((choice.Flags & (SwitchFlags.Regex | SwitchFlags.Wildcard)) == 0
+            && labels.OfType<string>().Distinct(StringComparer.OrdinalIgnoreCase).Count() == labels.Length));
+    }
+
+    /// <summary>Whether the running switch has no more values. A nested switch would hide its enumerator.</summary>
+    private static bool IsAtLastValue(Ast clause) => clause.Find(ast => ast is SwitchStatementAst, searchNestedScriptBlocks: false) is null
+        && EngineInternals.CurrentSession.PSVariable.GetValue("switch") is ICloneable values
+        && values.Clone() is IEnumerator rest && !rest.MoveNext();
 
     /// <summary>Whether a statement reads <c>$?</c> before another command overwrites it.</summary>
     private static bool StartsWithStatus(Ast statement) =>

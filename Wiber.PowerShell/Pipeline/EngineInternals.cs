@@ -18,6 +18,7 @@ internal static class EngineInternals
     private const EngineFeatures Consumers = EngineFeatures.Consumers;
     private const EngineFeatures Handlers = EngineFeatures.Handlers;
     private const string Core = "System.Management.Automation.";
+    private const string Management = "Microsoft.PowerShell.Commands.Management";
     private const string ForEachObject = "Microsoft.PowerShell.Commands.ForEachObjectCommand";
 
     private static readonly List<(string Name, EngineFeatures Features)> Missing = [];
@@ -45,9 +46,30 @@ internal static class EngineInternals
     private static readonly MemberInfo? StopperStack = Find(Core + "Runspaces.PipelineStopper", "_stack", Handlers);
     private static readonly MemberInfo? Stop = Find(Core + "Runspaces.PipelineStopper", "Stop", Handlers);
     private static readonly MemberInfo? NativeProcess = Find(Core + "NativeCommandProcessor", "_nativeProcess", Handlers);
+    private static readonly MemberInfo? State = Find(Core + "ExecutionContext", "SessionState", Handlers);
+    private static readonly MemberInfo? TopState = Find(Core + "ExecutionContext", "TopLevelSessionState", Handlers);
+    private static readonly MemberInfo? GlobalScope = Find(Core + "SessionStateInternal", "GlobalScope", Handlers);
+    private static readonly MemberInfo? Variables = Find(Core + "SessionStateScope", "Variables", Handlers);
+    private static readonly MemberInfo? TaskName = Find(Core + "PSTasks.PSTaskBase", "RunspaceName", Handlers);
+    private static readonly MemberInfo? NoProcess = Find("ProcessResources, " + Management, "CannotStarttheProcess", Handlers);
 
     /// <summary>The command that the calling thread's runspace is running, or null.</summary>
     public static object? CurrentCommand => Read(Runspace.DefaultRunspace, Context, CurrentProcessor, Command);
+
+    /// <summary>The current scope of the calling thread's runspace. Its SessionStateProxy rejects calls while a script runs.</summary>
+    public static SessionState CurrentSession => (SessionState)Read(Runspace.DefaultRunspace, Context, State)!;
+
+    /// <summary>The global variables of the calling thread's runspace if it belongs to ForEach-Object -Parallel, otherwise null.</summary>
+    public static IDictionary? ParallelGlobals =>
+        Runspace.DefaultRunspace?.Name?.StartsWith((string)((FieldInfo)TaskName!).GetValue(null)!, StringComparison.Ordinal) is true
+            ? (IDictionary?)Read(Runspace.DefaultRunspace, Context, TopState, GlobalScope, Variables)
+            : null;
+
+    /// <summary>
+    /// Whether Start-Process -PassThru succeeded without a new process. A failed start has the same error ID, category and exception
+    /// type, so this compares with PowerShell's resource for the current UI culture.
+    /// </summary>
+    public static bool IsNoProcessError(ErrorRecord error) => Equals(error.Exception.Message, ((PropertyInfo)NoProcess!).GetValue(null));
 
     /// <summary>Returns why a feature is unavailable, or null.</summary>
     public static string? FindObstacle(EngineFeatures feature)
@@ -160,7 +182,8 @@ internal static class EngineInternals
     private static MemberInfo? Find(string type, string name, EngineFeatures features)
     {
         const BindingFlags Any = BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
-        MemberInfo? member = typeof(PSObject).Assembly.GetType(type)?.GetMember(name, Any)
+        Type? owner = type.Contains(',', StringComparison.Ordinal) ? Type.GetType(type) : typeof(PSObject).Assembly.GetType(type);
+        MemberInfo? member = owner?.GetMember(name, Any)
             .FirstOrDefault(each => each is not MethodInfo method || method.GetParameters().Length == 0);
         if (member is null)
         {

@@ -116,6 +116,9 @@ Describe 'A worker' {
     It 'ends without committing after <_>' -ForEach @(
         { $WhatIfPreference = $true; Set-Variable work 1; Set-Variable log 1 -WhatIf:$false }
         { $item = @{ WhatIf = $true }; New-Item TestDrive:/dry @item }
+        { try { Set-Variable work 1 -WhatIf } finally { Set-Variable other 1 } }
+        { $dry = $true; foreach ($items in @(1), @()) { $items | Set-Content TestDrive:/dry -WhatIf:$dry } }
+        { Set-Location TestDrive:; New-Item dry -Force -WhatIf; Set-Location (New-Item (New-Guid) -Type Directory); New-Item dry -Force }
         { function Set-Row { [CmdletBinding(SupportsShouldProcess)] param() $PSCmdlet.ShouldProcess('row') }; Invoke-Expression 'Set-Row -WhatIf' }
     ) {
         $block = $_
@@ -126,6 +129,35 @@ Describe 'A worker' {
     It 'commits after a rehearsal that precedes the real call' {
         Register-WiberHandler @from -Attempts 1 { Set-Variable done 1 -WhatIf; Set-Variable done 1; $done }
         (Receive-Output) -eq 1 | Should -HaveCount 4
+    }
+
+    It 'commits after the rehearsal of a function' {
+        Register-WiberHandler @from -Attempts 1 {
+            function Set-Row { [CmdletBinding(SupportsShouldProcess)] param([string[]] $Id) $PSCmdlet.ShouldProcess($Id); Set-Variable row $Id }
+            Set-Row "$_", b -WhatIf
+            Set-Row "$_", b -Confirm:$false
+        }
+        (Receive-Output) -eq 'True' | Should -HaveCount 4
+    }
+
+    It 'fails only the job whose parallel block ran a failed script' {
+        Set-Content TestDrive:/odd.ps1 'exit $args[0] % 2'
+        Register-WiberHandler @from -Attempts 1 -Parallel 2 {
+            $script = Convert-Path TestDrive:/odd.ps1
+            0, [int] "$_", 0 | ForEach-Object -ThrottleLimit 1 -Parallel { & $using:script $_ }
+        }
+        ($sent | Wait-WiberJob $name -Timeout 60).State | Should -Be Dead, Done, Dead, Done
+    }
+
+    It 'reports a failed Start-Process, whatever the text of its error' {
+        Register-WiberHandler @from -Attempts 1 {
+            # Linux needs no proxy for Start-Process, so the block installs it in another runspace.
+            $shell = [powershell]::Create()
+            [Wiber.PowerShell.ModuleCleanup].Assembly.GetType('Wiber.PowerShell.Handlers.StartProcessProxy')::Define($shell.Runspace)
+            $shell.AddScript('try { Start-Process "./cannot find all the information" -NoNewWindow } catch { "reported" }').Invoke()
+            $shell.Dispose()
+        }
+        Receive-Output | Should -Be (@('reported') * 4)
     }
 
     It 'leaves the jobs of the dry run <_>' -ForEach @(
