@@ -115,7 +115,8 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
         _attempt.Wanted = target;
 
         // The first attempt has the short status timeout, so that one silent node does not delay the cmdlet.
-        if (!TryConnect(target, ClientOptions) && !TryConnect(target, ClientOptions with { StatusTimeout = (TimeSpan)RequestTimeout }))
+        if (!TryConnect(target, ClientOptions)
+            && !TryConnect(target, ClientOptions with { StatusTimeout = (TimeSpan)(Timeout ?? RequestTimeout) }))
         {
             throw new WiberApiException(
                 WiberErrorCodes.Unreachable, null, $"no node responded at {target}; check the address, and that the nodes are running");
@@ -249,7 +250,7 @@ public sealed class WaitWiberClusterCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public object Timeout { get; set; } = TimeSpan.FromSeconds(30);
+    public new object Timeout { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Waits for all nodes, not only for a leader.</summary>
     [Parameter]

@@ -32,7 +32,7 @@ public sealed class OptimizeWiberClusterCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public object Timeout { get; set; } = TimeSpan.FromMinutes(10);
+    public new object Timeout { get; set; } = TimeSpan.FromMinutes(10);
 
     internal override void ProcessInput()
     {

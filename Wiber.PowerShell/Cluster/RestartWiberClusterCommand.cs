@@ -49,8 +49,14 @@ public sealed class RestartWiberClusterCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(1_000, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    [Alias("Timeout")]
     public object NodeTimeout { get; set; } = TimeSpan.FromMinutes(2);
+
+    /// <summary>Specifies the timeout for each node. It overrides -NodeTimeout.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(1_000, 86_400_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public new object? Timeout { get; set; }
 
     /// <summary>Returns the restarted nodes.</summary>
     [Parameter]
@@ -67,9 +73,9 @@ public sealed class RestartWiberClusterCommand : ClusterCommand
         }
 
         var options = new RollingRestartOptions { Nodes = ids, Command = Command };
-        if (MyInvocation.BoundParameters.ContainsKey(nameof(NodeTimeout)))
+        if (Timeout is not null || MyInvocation.BoundParameters.ContainsKey(nameof(NodeTimeout)))
         {
-            options = options with { NodeTimeout = (TimeSpan)NodeTimeout };
+            options = options with { NodeTimeout = (TimeSpan)(Timeout ?? NodeTimeout) };
         }
 
         var restart = new RollingRestart(config, connection.Client, text => Progress("Rolling restart", text), options);

@@ -76,7 +76,7 @@ public sealed class StartWiberClusterCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(1_000, 3_600_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public object Timeout { get; set; } = TimeSpan.FromSeconds(15);
+    public new object Timeout { get; set; } = TimeSpan.FromSeconds(15);
 
     /// <summary>Returns the cluster.</summary>
     [Parameter]

@@ -46,12 +46,20 @@ public abstract class ClusterCommand : WiberCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public object RequestTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>Specifies the timeout for each request to the cluster. It overrides -RequestTimeout.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(100, 3_600_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object? Timeout { get; set; }
+
     /// <summary>
     /// Specifies the API token, if the cluster requires one. Default: the token the session connected with, then $env:WIBER_TOKEN, then the
     /// file named by $env:WIBER_TOKEN_FILE.
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [Alias("T")] // -Timeout would make this abbreviation ambiguous.
     public SecureString? Token { get; set; }
 
     /// <summary>The cluster that is meant.</summary>
@@ -148,8 +156,8 @@ public abstract class ClusterCommand : WiberCommand
         get
         {
             var options = new WiberClientOptions { Report = Detail, Token = Reveal(Token) };
-            return MyInvocation.BoundParameters.ContainsKey(nameof(RequestTimeout))
-                ? options with { CallTimeout = (TimeSpan)RequestTimeout }
+            return Timeout is not null || MyInvocation.BoundParameters.ContainsKey(nameof(RequestTimeout))
+                ? options with { CallTimeout = (TimeSpan)(Timeout ?? RequestTimeout) }
                 : options;
         }
     }

@@ -6,6 +6,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Groups;
@@ -53,7 +54,7 @@ public sealed class WaitWiberConsumerGroupCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public object Timeout { get; set; } = TimeSpan.FromSeconds(30);
+    public new object Timeout { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Returns the finished group.</summary>
     [Parameter]
@@ -64,6 +65,7 @@ public sealed class WaitWiberConsumerGroupCommand : ClusterCommand
         ClusterConnection connection = Connect();
         foreach (string name in Group)
         {
+            HandlerList.Watch(name);
             Guard(name, () =>
             {
                 GroupDescription group = Await(token => WaitAsync(connection, name, token));

@@ -123,7 +123,15 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(1, 604_800_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
+    [Alias("Ti", "Tim", "Time")] // -Timeout would make these abbreviations ambiguous.
     public object? TimeLimit { get; set; }
+
+    /// <summary>Specifies how long one attempt may take. It overrides -TimeLimit.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(1, 604_800_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public new object? Timeout { get; set; }
 
     /// <summary>
     /// Specifies after how long without a heartbeat this member's work is reassigned, from 1s to 5m. Running jobs survive an
@@ -226,7 +234,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
             Member = Member,
             Start = (FetchStart)From,
             Parallel = Parallel,
-            TimeLimit = (TimeSpan?)TimeLimit,
+            TimeLimit = (TimeSpan?)(Timeout ?? TimeLimit),
             SessionTimeout = (TimeSpan)SessionTimeout,
             OnFailure = failures.Add,
             OnNoPartitions = idle.Raise,
@@ -313,6 +321,7 @@ public sealed class GetWiberHandlerCommand : WiberCommand
         var pattern = new NamePattern(Topic);
         foreach (HandlerRun run in HandlerList.Find(Session.Id).Where(each => pattern.IsMatch(each.Topic)))
         {
+            run.IsWatched = true;
             run.Idle.WriteOnce(this);
             if (run.Stall is { } stall)
             {

@@ -50,6 +50,15 @@ internal static class HandlerList
     public static IReadOnlyList<HandlerRun> Find(Guid session) =>
         [.. EntriesOf(session).Where(each => each.Stopping is null).Select(each => each.Run)];
 
+    /// <summary>Records that this session waits for a group or queue.</summary>
+    public static void Watch(string group)
+    {
+        foreach (HandlerRun run in Find(Session.Id).Where(each => each.Group == group))
+        {
+            run.IsWatched = true;
+        }
+    }
+
     /// <summary>Stops a handler, or waits for the stop that is in progress.</summary>
     public static Task RemoveAsync(HandlerRun run, CancellationToken endGrace)
     {

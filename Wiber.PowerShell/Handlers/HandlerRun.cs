@@ -73,8 +73,13 @@ internal sealed class HandlerRun
     /// <summary>The warning that the handler has no partition.</summary>
     public required PendingWarning Idle { get; init; }
 
-    /// <summary>Whether a stop warns on the console, unless the handler has processed messages and none is left.</summary>
+    /// <summary>Whether a stop warns on the console, unless the script has watched the handler finish its messages.</summary>
     public bool WarnsIfUnfinished { get; set; }
+
+    /// <summary>Whether the session has polled the handler or waited for its group, as a batch script does.</summary>
+    public bool IsWatched { get; set; }
+
+    public string Group => _consumer.Group;
 
     /// <summary>Why the running handler's consumer is stalled, or null.</summary>
     public string? Stall => _handling.IsCompleted ? null : _failures.Stall;
@@ -136,7 +141,7 @@ internal sealed class HandlerRun
         _stopping.CancelAfter(TimeSpan.Zero);
         await Task.WhenAny(_handling, Task.Delay(StopPatience, CancellationToken.None)).ConfigureAwait(false);
         await _consumer.CloseAsync(ClosePatience).ConfigureAwait(false);
-        if (WarnsIfUnfinished && !await HasFinishedBatchAsync().ConfigureAwait(false))
+        if (WarnsIfUnfinished && !(IsWatched && await HasFinishedBatchAsync().ConfigureAwait(false)))
         {
             await Console.Error.WriteLineAsync(
                 $"WARNING: The end of the session stopped the handler of {Topic}. Add -Wait to the last Register-WiberHandler to keep "

@@ -4,6 +4,7 @@ using Wiber.Client.Consuming.Queues;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
 
@@ -90,7 +91,13 @@ public sealed class WaitWiberJobCommand : JobCommand
     [DurationTransformation]
     [ValidateDuration(1, 604_800_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public object? Timeout { get; set; }
+    public new object? Timeout { get; set; }
+
+    internal override void ProcessInput()
+    {
+        HandlerList.Watch(Queue);
+        base.ProcessInput();
+    }
 
     internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
         control.WaitAsync(jobs, (TimeSpan?)Timeout, token);

@@ -64,7 +64,7 @@ public sealed class GetWiberLogCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public object? Timeout { get; set; }
+    public new object? Timeout { get; set; }
 
     internal override void ProcessInput()
     {

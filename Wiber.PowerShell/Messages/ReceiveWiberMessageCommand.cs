@@ -113,7 +113,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public object? Timeout { get; set; }
+    public new object? Timeout { get; set; }
 
     /// <summary>
     /// Specifies the order of the messages. Log is the order in which they were stored. Timestamp sorts by sender timestamp, corrected for

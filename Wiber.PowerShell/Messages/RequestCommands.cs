@@ -61,7 +61,7 @@ public sealed class InvokeWiberRequestCommand : AnswerCommand
     [DurationTransformation]
     [ValidateDuration(1, 3_600_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public object? Timeout { get; set; }
+    public new object? Timeout { get; set; }
 
     /// <summary>Specifies the key, as a string or a byte array. Requests with the same key keep their order.</summary>
     [Parameter]

@@ -233,7 +233,7 @@ public sealed class RestartWiberNodeCommand : NodeCommand
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public object Timeout { get; set; } = TimeSpan.FromSeconds(30);
+    public new object Timeout { get; set; } = TimeSpan.FromSeconds(30);
 
     internal override string ActionName => "Restart";
 

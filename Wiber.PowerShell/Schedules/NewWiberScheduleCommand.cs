@@ -62,6 +62,13 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [ValidateNotNullOrEmpty]
     public string? TimeZone { get; set; }
 
+    /// <summary>The abbreviations of -TimeZone that -Timeout would make ambiguous. An alias would also bind a piped Time column.</summary>
+    [Parameter(DontShow = true)]
+    [Alias("Ti", "Tim")]
+    [NoScriptBlock]
+    [ValidateNotNullOrEmpty]
+    public string? Time { get; set; }
+
     /// <summary>Specifies what to publish after downtime: the latest missed run (Once), All of them, or None.</summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     public MissedRuns Missed { get; set; }
@@ -92,7 +99,7 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
         ClusterConnection connection = Connect();
         if (ShouldProcess($"schedule {Name}, cluster of {connection.ConfigOrAddresses}", "Create"))
         {
-            var options = new ScheduleOptions { TimeZone = TimeZone, Missed = Missed, Paused = paused, Replace = Force };
+            var options = new ScheduleOptions { TimeZone = Time ?? TimeZone, Missed = Missed, Paused = paused, Replace = Force };
             Schedule schedule = Await(token => connection.Client.CreateScheduleAsync(Name, Cron, Topic, message, options, token));
             WriteObject(new WiberSchedule(schedule, connection.ConfigOrAddresses));
         }

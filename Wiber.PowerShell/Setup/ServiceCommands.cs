@@ -117,8 +117,14 @@ public sealed class UpdateWiberServiceCommand : ServiceCommand
     [DurationTransformation]
     [ValidateDuration(1_000, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    [Alias("Timeout")]
     public object NodeTimeout { get; set; } = ServiceUpgrade.TimeoutDefault;
+
+    /// <summary>Specifies the timeout for each node. It overrides -NodeTimeout.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(1_000, 86_400_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public new object? Timeout { get; set; }
 
     internal override bool PrefersInstalled => true;
 
@@ -131,7 +137,7 @@ public sealed class UpdateWiberServiceCommand : ServiceCommand
         else if (ShouldProcess($"service {services.NameOf(node)}", "Upgrade"))
         {
             _unfinished = node.Id;
-            Await(token => new ServiceUpgrade(services, node, Detail).RunAsync((TimeSpan)NodeTimeout, token));
+            Await(token => new ServiceUpgrade(services, node, Detail).RunAsync((TimeSpan)(Timeout ?? NodeTimeout), token));
             _unfinished = null;
             WriteService(services, node);
         }

@@ -392,7 +392,7 @@ Describe 'Binding' {
                 Partitions = 3; Retention = '36h'; RetentionBytes = 5GB; RetentionMessages = 7; MessageBytesMax = 999; Acks = 'Leader'
                 Compact = $true; TombstoneRetention = '2d'; CompactionLag = '1500ms'; KeyHash = 'Murmur2'; DeleteFinished = $false
             }
-            Get-OwnParameter New-WiberTopic | Where-Object Name -NotIn Topic, Config, Token, RequestTimeout |
+            Get-OwnParameter New-WiberTopic | Where-Object Name -NotIn Topic, Config, Token, RequestTimeout, Timeout |
                 ForEach-Object Name | Should -BeIn @($settings.Keys)
             $topics = @(New-WiberTopic all @settings; New-WiberTopic plain; New-WiberTopic keyed -Compact; New-WiberTopic work -DeleteFinished)
             $topics.DeleteFinished | Should -Be $false, $false, $false, $true

@@ -78,9 +78,9 @@ Describe 'A mocked cmdlet' {
                         ForEach-Object { "-$($_.Name):" + (@{ ScriptBlock = '{ }'; SwitchParameter = '$true' }[$_.ParameterType.Name] ?? ($_.Name -eq 'Resource' ? 'topics' : '1')) }
                     $pipe = $set.Parameters.Where({ $_.ValueFromPipeline }) ? '@() | ' : ''
 
-                    # All cmdlets inherit -RequestTimeout from one class, so one form is enough there.
+                    # All cmdlets inherit the request timeouts from one class, so one form is enough there.
                     $forms[$kind.GetType().Name] |
-                        Where-Object { $parameter.Name -ne 'RequestTimeout' -or $_ -eq '500ms' } |
+                        Where-Object { $cmdlet.ImplementingType.GetProperty($parameter.Name).DeclaringType.Name -ne 'ClusterCommand' -or $_ -eq '500ms' } |
                         ForEach-Object { "$pipe$cmdlet $required -$($parameter.Name) $_" }
                 }
             }

@@ -20,6 +20,40 @@ Describe 'The module' {
         Remove-Module Wiber
     }
 
+    It 'has -Timeout on every cmdlet that connects to a cluster' {
+        Import-Module $path
+        (Get-Command -Module Wiber -CommandType Cmdlet).Where({ $_.Parameters.Token -and -not $_.Parameters.Timeout }) | Should -BeNullOrEmpty
+        $silent = [Net.Sockets.TcpListener]::new([ipaddress]::Loopback, 0)
+        $silent.Start()
+
+        # The default is 10 seconds.
+        $problem = try { Send-WiberMessage jobs x -Config "http://$($silent.LocalEndpoint)" -Timeout 300ms -ErrorAction Stop } catch { "$_" }
+        $silent.Stop()
+        $problem | Should -Match 'gave up after \d(\.\d)? s'
+        Remove-Module Wiber
+    }
+
+    It 'accepts every abbreviation of a released parameter' {
+        Import-Module $path
+        $released = (Get-Content (Join-Path $PSScriptRoot '..' 'Wiber.UnitTests' 'Released' 'module.txt')) -match '^\w+-Wiber\w+ -\w+$'
+        $broken = foreach ($group in $released | Group-Object { $_.Split(' ')[0] }) {
+            $cmdlet = Get-Command $group.Name
+            $names = @($group.Group; @($cmdlet.Parameters.Keys) -eq 'PipelineObject') -replace '.* -'
+            foreach ($name in $names) {
+                $parameter = $cmdlet.ResolveParameter($name)
+                $others = @($names.Where({ $_ -ne $parameter.Name -and $_ -notin $parameter.Aliases }))
+                foreach ($length in 1..$name.Length) {
+                    $prefix = $name.Substring(0, $length)
+                    if ($others -like "$prefix*") { continue }
+                    try { $null = $cmdlet.ResolveParameter($prefix) } catch { "$cmdlet -$prefix" }
+                }
+            }
+        }
+        $released.Count | Should -BeGreaterThan 400
+        "$broken" | Should -BeNullOrEmpty
+        Remove-Module Wiber
+    }
+
     It 'is imported fast' {
         # Processor time, for others may use the machine too.
         $script = @"

@@ -108,7 +108,7 @@ Describe 'A token from a vault' {
     It 'copies every setting of a token through CSV, and never widens its rules' {
         $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
         $settings = @{ Role = 'Write'; Topic = 'a', 'b.*'; Group = 'g*'; TransactionalId = 't'; ExpiresIn = '1d'; InFile = $true }
-        Get-OwnParameter New-WiberToken | Where-Object Name -NotIn Name, AsPlainText, OutFile, Config, Token, RequestTimeout |
+        Get-OwnParameter New-WiberToken | Where-Object Name -NotIn Name, AsPlainText, OutFile, Config, Token, RequestTimeout, Timeout |
             ForEach-Object Name | Should -BeIn @($settings.Keys)
         $created = New-WiberToken csv @settings
         try {

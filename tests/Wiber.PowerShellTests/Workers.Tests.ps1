@@ -223,6 +223,17 @@ Describe 'A worker' {
         "$lines" | Should -BeLike "*stopped the handler of $name. Add -Wait*"
     }
 
+    It 'is warned if its script ends without waiting, even if no job is left' -Tag NotOnWine {
+        $lines = Invoke-PowerShell "$connect `$left = [Threading.CountdownEvent]::new(4)
+            `$null = Register-WiberHandler $name -Queue $name { (`$using:left).Signal() }; `$null = `$left.Wait(60000)" 2>&1
+        "$lines" | Should -BeLike "*stopped the handler of $name. Add -Wait*"
+    }
+
+    It 'takes -Timeout as its time limit' {
+        Register-WiberHandler @from -Attempts 1 -Timeout 100ms { Start-Sleep 60 }
+        ($sent[0] | Wait-WiberJob $name -Timeout 60).LastError | Should -BeLike 'time limit of 100ms*'
+    }
+
     It 'runs, fails, postpones and commits jobs in Constrained Language Mode' {
         Set-Content TestDrive:/fail.ps1 'exit 1'
         $script = {
