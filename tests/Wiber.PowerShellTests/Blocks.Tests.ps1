@@ -1,14 +1,12 @@
 # Runs each block of Blocks.txt in a new pwsh and as a handler, and compares the outcomes and the output.
+# Starting pwsh costs far more than the handler, so Blocks.json caches its results for one version. See CONTRIBUTING.md.
 
 BeforeDiscovery {
+    $index = 0
     $rows = foreach ($line in (Get-Content (Join-Path $PSScriptRoot 'Blocks.txt')) -match '^[^#]') {
         $code, $result, $rule = $line -split ' ==> '
-        @{ Code = $code; Result = $result; Rule = $rule }
+        @{ Code = $code; Result = $result; Rule = $rule; UsesCache = $index++ % 8 -and $code -notmatch 'Culture| -f ' }
     }
-
-    # Each row starts a pwsh, so the whole table takes minutes.
-    $step = $env:WIBER_BLOCKS -eq 'all' ? 1 : 8
-    $rows = for ($i = 0; $i -lt $rows.Count; $i += $step) { $rows[$i] }
 }
 
 Describe 'A handler, three times in a row and three times in parallel' -Skip:$IsWindows {
@@ -16,6 +14,10 @@ Describe 'A handler, three times in a row and three times in parallel' -Skip:$Is
         Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
         $cluster = Start-ScenarioCluster -Nodes 1
         $reference = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'reference' 'powershell-handlers.md')
+        $cacheFile = Join-Path $PSScriptRoot 'Blocks.json'
+        $version = "$($PSVersionTable.PSVersion.Major).$($PSVersionTable.PSVersion.Minor)"
+        $isRecording = -not (Test-Path $cacheFile)
+        $cache = ($isRecording ? $null : (Get-Content $cacheFile -Raw | ConvertFrom-Json -AsHashtable)[$version]) ?? [ordered] @{}
         Push-Location $TestDrive
         Set-Content ok.ps1 'exit 0'
         Set-Content fail.ps1 'exit 1'
@@ -25,19 +27,27 @@ Describe 'A handler, three times in a row and three times in parallel' -Skip:$Is
         Set-Content cleaning.ps1 'try { exit 1 } finally { ./ok.ps1; $null = $LASTEXITCODE }'
         Set-Content library.ps1 'function Get-Price { 5 }'
         Set-Content Staff.psm1 'function Get-Staff { "ana" }; function Add-Staff { ./fail.ps1 }; function Remove-Staff { Write-Error no }'
+
+        function Invoke-Fresh {
+            param([string] $Code)
+            $lines = Invoke-PowerShell -NonInteractive (
+                '$ErrorActionPreference = "Stop"; $PSNativeCommandUseErrorActionPreference = $true; $WarningPreference = "Ignore"; ' +
+                '$ProgressPreference = "Ignore"; $_ = @{ Payload = "x" }; ' +
+                "& { $Code } `$_ *>&1 | " + '& { process { if ($null -ne $_) { [Console]::WriteLine("$_") } } }; exit 0') 2>$null
+            "$($LASTEXITCODE ? 'Failed' : 'Done') $lines".Trim()
+        }
     }
 
     AfterAll {
         Pop-Location
         Stop-ScenarioCluster $cluster
+        if ($isRecording) {
+            @{ $version = $cache } | ConvertTo-Json | Set-Content $cacheFile
+        }
     }
 
     It 'runs <Code>' -ForEach $rows {
-        $lines = Invoke-PowerShell -NonInteractive (
-            '$ErrorActionPreference = "Stop"; $PSNativeCommandUseErrorActionPreference = $true; $WarningPreference = "Ignore"; ' +
-            '$ProgressPreference = "Ignore"; $_ = @{ Payload = "x" }; ' +
-            "& { $Code } `$_ *>&1 | " + '& { process { if ($null -ne $_) { [Console]::WriteLine("$_") } } }; exit 0') 2>$null
-        $expected = "$($LASTEXITCODE ? 'Failed' : 'Done') $lines".Trim()
+        $expected = $UsesCache -and $cache[$Code] ? $cache[$Code] : ($cache[$Code] = Invoke-Fresh $Code)
         if ($Rule) {
             $expected | Should -Not -Be $Result
             $reference -match "^\|[^|]*$([regex]::Escape($Rule))" | Should -HaveCount 1
