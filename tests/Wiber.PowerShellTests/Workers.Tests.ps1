@@ -60,6 +60,17 @@ Describe 'A worker' {
         Receive-WiberMessage @from | Should -HaveCount 4
     }
 
+    It 'ends without failing a job if the initialization of a replacement runspace hangs' {
+        $state = @{ Release = [Threading.ManualResetEventSlim]::new() }
+        Register-WiberHandler @from -Attempts 1 -TimeLimit 1s { ($using:state).Release.Wait() } -InitializationScript {
+            if (($using:state).Logins++) { ($using:state).Release.Wait() }
+        }
+        Wait-Until { (Get-WiberHandler).State -eq 'Failed' } -For 'the handler to end'
+        $state.Release.Set()
+        (Get-WiberHandler).LastError | Should -BeLike '*initialization failed: it took longer than*'
+        Receive-WiberMessage @from | Should -HaveCount 4
+    }
+
     It 'runs passed script blocks in its own runspace, with the variables that they name' {
         $folder = 'accounts'
         function Get-Place([string] $Login) { "$folder/$Login $origin" }
@@ -82,6 +93,18 @@ Describe 'A worker' {
         $table.IsShared | Should -BeTrue
     }
 
+    It 'runs a block in a reference, a variable or a member of any object in its own runspace' {
+        $origin, $block = 'session', { $origin }
+        $holders = ([ref] { $origin }), [psvariable]::new('work', $block), ([object]::new() | Add-Member Value $block -PassThru)
+        Register-WiberHandler @from -Attempts 1 { $origin = 'handler'; foreach ($holder in $using:holders) { & $holder.Value } }
+        Receive-Output | Should -Be (@('handler') * 12)
+    }
+
+    It 'rejects a block in <_>' -ForEach '[Collections.Generic.HashSet[object]] @({ })', '[Tuple]::Create(1, { })', '[ValueTuple]::Create(1, { })' {
+        $holder = Invoke-Expression "@{ Work = $_ }"
+        { Register-WiberHandler @from { $using:holder } -ErrorAction Stop } | Should -Throw '$using:holder has a script block*'
+    }
+
     It 'rejects a closure, and warns of the methods of a class' {
         $closure = @{ Work = { 1 }.GetNewClosure() }
         { Register-WiberHandler @from { $using:closure } -ErrorAction Stop } | Should -Throw '$using:closure has a script block*'
@@ -93,6 +116,9 @@ Describe 'A worker' {
     It 'ends without committing after <_>' -ForEach @(
         { $WhatIfPreference = $true; Set-Variable work 1; Set-Variable log 1 -WhatIf:$false }
         { $item = @{ WhatIf = $true }; New-Item TestDrive:/dry @item }
+        { try { Set-Variable work 1 -WhatIf } finally { Set-Variable other 1 } }
+        { $dry = $true; foreach ($items in @(1), @()) { $items | Set-Content TestDrive:/dry -WhatIf:$dry } }
+        { Set-Location TestDrive:; New-Item dry -Force -WhatIf; Set-Location (New-Item (New-Guid) -Type Directory); New-Item dry -Force }
         { function Set-Row { [CmdletBinding(SupportsShouldProcess)] param() $PSCmdlet.ShouldProcess('row') }; Invoke-Expression 'Set-Row -WhatIf' }
     ) {
         $block = $_
@@ -103,6 +129,35 @@ Describe 'A worker' {
     It 'commits after a rehearsal that precedes the real call' {
         Register-WiberHandler @from -Attempts 1 { Set-Variable done 1 -WhatIf; Set-Variable done 1; $done }
         (Receive-Output) -eq 1 | Should -HaveCount 4
+    }
+
+    It 'commits after the rehearsal of a function' {
+        Register-WiberHandler @from -Attempts 1 {
+            function Set-Row { [CmdletBinding(SupportsShouldProcess)] param([string[]] $Id) $PSCmdlet.ShouldProcess($Id); Set-Variable row $Id }
+            Set-Row "$_", b -WhatIf
+            Set-Row "$_", b -Confirm:$false
+        }
+        (Receive-Output) -eq 'True' | Should -HaveCount 4
+    }
+
+    It 'fails only the job whose parallel block ran a failed script' {
+        Set-Content TestDrive:/odd.ps1 'exit $args[0] % 2'
+        Register-WiberHandler @from -Attempts 1 -Parallel 2 {
+            $script = Convert-Path TestDrive:/odd.ps1
+            0, [int] "$_", 0 | ForEach-Object -ThrottleLimit 1 -Parallel { & $using:script $_ }
+        }
+        ($sent | Wait-WiberJob $name -Timeout 60).State | Should -Be Dead, Done, Dead, Done
+    }
+
+    It 'reports a failed Start-Process, whatever the text of its error' {
+        Register-WiberHandler @from -Attempts 1 {
+            # Linux needs no proxy for Start-Process, so the block installs it in another runspace.
+            $shell = [powershell]::Create()
+            [Wiber.PowerShell.ModuleCleanup].Assembly.GetType('Wiber.PowerShell.Handlers.StartProcessProxy')::Define($shell.Runspace)
+            $shell.AddScript('try { Start-Process "./cannot find all the information" -NoNewWindow } catch { "reported" }').Invoke()
+            $shell.Dispose()
+        }
+        Receive-Output | Should -Be (@('reported') * 4)
     }
 
     It 'leaves the jobs of the dry run <_>' -ForEach @(
@@ -166,6 +221,17 @@ Describe 'A worker' {
             `$null = Register-WiberHandler $name -Queue $name -ShutdownGrace 0 { Start-Sleep 60 }" 2>&1
         $lines | Should -HaveCount 1
         "$lines" | Should -BeLike "*stopped the handler of $name. Add -Wait*"
+    }
+
+    It 'is warned if its script ends without waiting, even if no job is left' -Tag NotOnWine {
+        $lines = Invoke-PowerShell "$connect `$left = [Threading.CountdownEvent]::new(4)
+            `$null = Register-WiberHandler $name -Queue $name { (`$using:left).Signal() }; `$null = `$left.Wait(60000)" 2>&1
+        "$lines" | Should -BeLike "*stopped the handler of $name. Add -Wait*"
+    }
+
+    It 'takes -Timeout as its time limit' {
+        Register-WiberHandler @from -Attempts 1 -Timeout 100ms { Start-Sleep 60 }
+        ($sent[0] | Wait-WiberJob $name -Timeout 60).LastError | Should -BeLike 'time limit of 100ms*'
     }
 
     It 'runs, fails, postpones and commits jobs in Constrained Language Mode' {
