@@ -76,7 +76,7 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, ICluster
             ];
         }
 
-                ClusterFinding content = FindConflict() ?? FindCorruptData() ?? ClusterFinding.Ok("Folder", node.Id, $"{folder} is writable");
+        ClusterFinding content = FindConflict() ?? FindCorruptData() ?? ClusterFinding.Ok("Folder", node.Id, $"{folder} is writable");
         return [content, CheckSpace(free), CheckSync(latency)];
     }
 

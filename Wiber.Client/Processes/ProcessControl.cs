@@ -74,10 +74,10 @@ internal readonly record struct LinuxProcessStat(char State, string StartTicks, 
 
     // Numbered as in proc(5), where the state is field 3; the fields before it are cut off.
     private const int StateField = 3;
-        private const int ThreadsField = 20;
+    private const int ThreadsField = 20;
     private const int StartTimeField = 22;
 
-        /// <summary>
+    /// <summary>
     /// Whether the process has exited. The state is that of the main thread, and the process keeps its files, locks and ports until
     /// its last thread has exited, which can be in a sync.
     /// </summary>

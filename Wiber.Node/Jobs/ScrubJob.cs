@@ -29,7 +29,7 @@ internal sealed class ScrubJob(
         DiskFullException? failure = ScrubLog();
         Repair(StorageLayout.Vote, log.RepairSlots);
         Repair(StorageLayout.Members, log.RepairSlots);
-                SkipIfLocked(log.RefreshCommitMark);
+        SkipIfLocked(log.RefreshCommitMark);
         Repair(ArchiveManifest.Path, _ => archive.RepairManifest());
         foreach (string path in _constants.Keys)
         {

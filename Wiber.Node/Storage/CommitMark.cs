@@ -61,7 +61,7 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
         }
     }
 
-        /// <summary>Whether the next start would find a mark at or past an entry. For any thread.</summary>
+    /// <summary>Whether the next start would find a mark at or past an entry. For any thread.</summary>
     public bool Reaches(LogIndex index)
     {
         try

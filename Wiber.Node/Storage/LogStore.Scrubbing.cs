@@ -31,7 +31,7 @@ internal sealed partial class LogStore
         }
     }
 
-        /// <summary>Rewrites <c>committed</c> if it lags. That is not a sign of a faulty disk, because the file is not synced.</summary>
+    /// <summary>Rewrites <c>committed</c> if it lags. That is not a sign of a faulty disk, because the file is not synced.</summary>
     public void RefreshCommitMark()
     {
         if (_commitMark.Reaches(LastIndex))

@@ -18,9 +18,8 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
     private readonly RecoveryProgress _progress = new(parts);
     private readonly LogSurgery _surgery = new(parts.Disk, parts.LogOptions.Group);
     private FolderInspection? _inspection;
-        private long _inspectedMs;
+    private long _inspectedMs;
     private HashSet<string> _inspectedNames = [];
-
     private volatile PeerLog? _report;
 
     /// <inheritdoc cref="RecoveryProgress.IntervalMs"/>
@@ -68,13 +67,12 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
 
     private FolderInspection Inspect(long nowMs)
     {
-                // The listing shows a file that an operator has put back, and fails if the path leads to another folder.
+        // The listing shows a file that an operator has put back, and fails if the path leads to another folder.
         IReadOnlyList<string> names = parts.Disk.List("");
         if (_inspection is null or { Fault.IsUnreadable: true } || nowMs - _inspectedMs >= InspectionIntervalMs
             || !_inspectedNames.SetEquals(names))
         {
             _inspectedNames = [.. names];
-
             (_inspection, _inspectedMs) = (new FolderInspection(parts.Disk, parts.LogOptions, applied), nowMs);
             _report = Hopeful(_inspection.Report);
         }

@@ -44,7 +44,7 @@ internal sealed record Survey(PeerLog Self, IReadOnlyList<Member> Asked, IReadOn
         // An entry past the longest log was committed only if a majority has lost it. A power cut tears the last write of a
         // majority too, but then no node has a record of a sync. A replaced disk is null here, and may have had anything.
         IReadOnlyList<NodeId> voters = longest.Members.Membership.Voters;
-                PeerLog?[] logs = [.. voters.Select(voter => Find(voter.Value) is { } log && log.Id == voter ? log : null)];
+        PeerLog?[] logs = [.. voters.Select(voter => Find(voter.Value) is { } log && log.Id == voter ? log : null)];
         PeerLog?[] doubtful = [.. logs.Where(log => log is null || log.Possible > longest.End)];
 
         // A majority that lacks a committed entry has been reverted, so it may have lost any later entry too.

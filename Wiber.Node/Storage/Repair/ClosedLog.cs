@@ -8,7 +8,7 @@ internal sealed class ClosedLog
     private readonly IDisk _disk;
     private readonly uint _group;
     private readonly List<(SegmentFile File, SegmentHeader? Header)> _segments;
-        private readonly LogLink? _mark;
+    private readonly LogLink? _mark;
     private readonly List<LogEnd> _termStarts = [];
 
     /// <param name="disk">The data folder.</param>
@@ -81,12 +81,12 @@ internal sealed class ClosedLog
         return null;
     }
 
-        /// <summary>An entry with its term, or with an earlier one if no intact header proves that.</summary>
+    /// <summary>An entry with its term, or with an earlier one if no intact header proves that.</summary>
     public LogEnd EndAt(LogIndex index) => _termStarts.FindLast(start => start.Index <= index) with { Index = index };
 
     private GapEnd FindRequired(LogIndex index) => new(index, _mark?.Index == index ? _mark.Value.Checksum : null);
 
-        private void Advance(LogEnd next)
+    private void Advance(LogEnd next)
     {
         if (next.Term != Newest.Term)
         {
@@ -100,8 +100,7 @@ internal sealed class ClosedLog
     private bool Scan(SegmentFile segment, SegmentHeader? header)
     {
         using TolerantFile file = segment.Open(_disk);
-                Advance(new LogEnd(header?.Previous.Term ?? Newest.Term, segment.First.Previous));
-
+        Advance(new LogEnd(header?.Previous.Term ?? Newest.Term, segment.First.Previous));
         Synced = LogEnd.Max(Synced, Newest);
         ulong write = header?.FirstWrite ?? 0;
         ScannedRecord? last = null;
@@ -119,7 +118,7 @@ internal sealed class ClosedLog
                 Membership = new PlacedMembership(entry.Index, Raft.Membership.Of(entry));
             }
 
-                        last = record;
+            last = record;
             Advance(LogEnd.Of(record.Link));
         }
 

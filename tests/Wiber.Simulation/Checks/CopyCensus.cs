@@ -46,12 +46,15 @@ internal sealed class CopyCensus(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
         }
     }
 
-        /// <summary>
-    /// Whether a revert has left no trace that a node's entry was committed: another node has forgotten the entry, and no majority lacks
-    /// an entry that this node has applied.
+    /// <summary>
+    /// Whether reverts have left no trace that a node's entry was committed: only a minority still has a record of it, intact or not,
+    /// and no majority lacks an entry that this node has applied.
     /// </summary>
     public bool IsHiddenByRevert(SimulatedNode node, LogEnd entry) =>
-        nodes.Any(other => other != node && other.Record.Reverted.Contains(entry)) && !IsLackedByMajority(node.StoredIndex);
+        nodes.Any(other => other != node && other.Record.Reverted.Contains(entry))
+        && checker.MembershipsInForce.Any(members =>
+            2 * members.Voters.Count(id => NodeOf(id).Record.Holds(entry.Index, entry.Term)) <= members.Voters.Count)
+        && !IsLackedByMajority(node.StoredIndex);
 
     /// <summary>
     /// Whether the cluster must wait for an operator: a committed entry has no intact copy, or a majority may have lost an entry, and
@@ -63,13 +66,13 @@ internal sealed class CopyCensus(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
         bool HasLostData(NodeId id) => NodeOf(id) is var node
             && (node.Id != id || node.HasLostVote || node.Record.Links.Any(link => lost.Contains(LogEnd.Of(link))));
 
-                bool isRevertProven = lost.Count > 0 && IsLackedByMajority(nodes.Max(node => node.StoredIndex));
+        bool isRevertProven = lost.Count > 0 && IsLackedByMajority(nodes.Max(node => node.StoredIndex));
         return HasLostCommitted || lost.Any(checker.IsCommitted) || isRevertProven || checker.MembershipsInForce.Any(members =>
             members.Voters.Any(HasLostData)
             && 2 * members.Voters.Count(id => HasLostData(id) || NodeOf(id).HasUncertainEnd) > members.Voters.Count);
     }
 
-        private bool IsLackedByMajority(LogIndex index) =>
+    private bool IsLackedByMajority(LogIndex index) =>
         checker.MembershipsInForce.All(members => 2 * members.Voters.Count(id => NodeOf(id).Record.LastIndex < index) > members.Voters.Count);
 
     private SimulatedNode NodeOf(NodeId id) => nodes[NodeProfile.NumberOf(id.Value)];

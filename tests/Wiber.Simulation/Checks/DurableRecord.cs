@@ -41,13 +41,13 @@ internal sealed class DurableRecord(string node)
     /// <summary>The entries that were durable, and then lost by corruption or a revert.</summary>
     public IReadOnlySet<LogEnd> Forgotten => _forgotten;
 
-        /// <summary>The forgotten entries that the disk lacked after its last revert.</summary>
+    /// <summary>The forgotten entries that the disk lacked after its last revert.</summary>
     public IReadOnlySet<LogEnd> Reverted { get; private set; } = new HashSet<LogEnd>();
 
     public IEnumerable<LogLink> Links => _log.Select(LogLink.To);
 
     /// <summary>Takes over the entries of the disk that this older copy has replaced as forgotten ones.</summary>
-        public void Replace(DurableRecord newer)
+    public void Replace(DurableRecord newer)
     {
         _forgotten.UnionWith([.. newer._forgotten, LogEnd.Of(newer.Previous), .. newer.Links.Select(LogEnd.Of)]);
         Reverted = _forgotten.Except(Links.Select(LogEnd.Of)).ToHashSet();

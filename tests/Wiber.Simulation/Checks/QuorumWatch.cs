@@ -13,7 +13,7 @@ internal sealed class QuorumWatch(string node, int timeoutTicksMin)
 
     private readonly Dictionary<NodeId, int> _heard = [];
     private Term _term;
-        private int _ticks;
+    private int _ticks;
     private int _voters;
 
     public void Ticked() => _ticks++;
@@ -23,12 +23,11 @@ internal sealed class QuorumWatch(string node, int timeoutTicksMin)
     /// <summary>To be called after every turn.</summary>
     public void Look(RaftCore core)
     {
-                // A voter that is demoted has counted toward the quorum until now.
+        // A voter that is demoted has counted toward the quorum until now.
         bool hasShrunk = core.Membership.Voters.Count < _voters;
         _voters = core.Membership.Voters.Count;
         if (core.Role != Role.Leader || core.CurrentTerm != _term || hasShrunk)
         {
-
             _term = core.Role == Role.Leader ? core.CurrentTerm : Term.Zero;
             _ticks = 0;
             _heard.Clear();

@@ -51,7 +51,7 @@ internal sealed class ConditionalWriter(World world, int client, IReadOnlyList<S
         var filter = new MessageFilter { Key = "0"u8.ToArray(), Current = true };
         var read = new TopicRead { Topic = SimulatedClient.CompactedTopic, Partition = 0, Filter = filter, MessagesMax = 1, BytesMax = 1 };
         SimulatedNode node = _call.Leader;
-                long? offset = null;
+        long? offset = null;
         if (node.IsUp && node.Core.Role == Role.Leader && node.Broker.FindTopic(read.Topic) is not null
             && node.Broker.CountUnindexed(read.Topic) == 0)
         {

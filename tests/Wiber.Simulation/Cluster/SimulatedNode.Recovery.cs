@@ -36,7 +36,7 @@ internal sealed partial class SimulatedNode
 
     public bool HasUncertainEnd => UncertainEnd.IsRecorded(_disk) || (_mayBeTorn && _recovery is not null);
 
-        public LogIndex StoredIndex => _brokerStore.Load().Applied.Index;
+    public LogIndex StoredIndex => _brokerStore.Load().Applied.Index;
 
     private bool IsRefetching => _disk.Paths.Any(path => path.StartsWith(ReplacedFolder.Name, StringComparison.Ordinal));
 
@@ -138,7 +138,7 @@ internal sealed partial class SimulatedNode
             RecoveryAction action = _recovery!.Step(NowMs);
             if (!isAccepted)
             {
-                                CheckRepair(action, before, synced);
+                CheckRepair(action, before, synced);
             }
             else if (action is RecoveryAction.Rebuild && CapacityBytes is not null)
             {
@@ -164,7 +164,6 @@ internal sealed partial class SimulatedNode
         IEnumerable<LogEnd> dropped = action is RecoveryAction.Cut { Gap.After.Index: var kept }
             ? Record.Links.Where(link => link.Index > kept && link.Index <= synced).Select(LogEnd.Of)
                 .Where(entry => !Census.IsHiddenByRevert(this, entry))
-
             : [];
         Census.CheckKept(this, action is RecoveryAction.Wait ? [] : before.Concat(dropped));
         if (action is RecoveryAction.Rebuild)

@@ -31,7 +31,7 @@ internal sealed partial class SimulatedNode
 
     public bool IsWaitingForSpace => _storage!.IsWaitingForSpace;
 
-        /// <summary>Whether the node must rebuild, and a second copy of its files would reach into the reserve.</summary>
+    /// <summary>Whether the node must rebuild, and a second copy of its files would reach into the reserve.</summary>
     public bool LacksSpaceToRebuild => HasLostVote && _space.Measure() is { ReserveBytes: > 0 } usage && usage.HeadroomBytes < _disk.UsedBytes;
 
     public string DescribeDisk() => $"{_disk.UsedBytes} of {CapacityBytes} bytes used, archive {_archive!.View.Bytes}";
@@ -58,7 +58,7 @@ internal sealed partial class SimulatedNode
         };
     }
 
-        /// <summary>The operator's second step after a rebuild without enough space.</summary>
+    /// <summary>The operator's second step after a rebuild without enough space.</summary>
     private void DeleteCorruptFolder() =>
         _disk.Paths.Where(path => path.StartsWith($"{CorruptFolder.Name}/", StringComparison.Ordinal)).ToList().ForEach(_disk.Delete);
 

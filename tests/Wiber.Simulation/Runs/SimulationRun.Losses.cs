@@ -41,7 +41,7 @@ public sealed partial class SimulationRun
         }
     }
 
-        /// <summary>Ends a reported wait, but only for disk space, or if the cluster cannot know that nothing is lost. Returns whether it did.</summary>
+    /// <summary>Ends a reported wait, but only for disk space, or if the cluster cannot know that nothing is lost. Returns whether it did.</summary>
     private bool ActAsOperator()
     {
         if (_tick % OperatorTicks != OperatorTicks - 1)

@@ -64,7 +64,7 @@ public sealed class ScrubJobTests : IDisposable
         AssertHolds(reopened, _entries.Entries);
     }
 
-        [UnixFact("Windows locks open files")]
+    [UnixFact("Windows locks open files")]
     public void A_deleted_commit_mark_is_rewritten_and_receives_the_later_writes()
     {
         _log.Persist([Batch(_entries.AppendMembership(1, "n1", "n2", "n3"))]);

@@ -69,7 +69,7 @@ public sealed class DoctorTests : IDisposable
         Assert.NotEmpty(MessageOf((await RunAsync("--machine")).Report, result, "Folder", _nodes[0].Id));
     }
 
-        [Fact]
+    [Fact]
     public async Task The_offsets_of_a_conflicting_history_are_read_from_the_folder()
     {
         DirectoryInfo folder = Directory.CreateDirectory(Path.Combine(_directory, "data", _nodes[0].Id));

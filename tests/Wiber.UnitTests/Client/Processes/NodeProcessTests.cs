@@ -269,7 +269,7 @@ public sealed class NodeProcessTests
         }
     }
 
-        [LinuxFact]
+    [LinuxFact]
     public void A_process_whose_main_thread_has_exited_is_alive_while_it_has_other_threads()
     {
         LinuxProcessStat exiting = LinuxProcessStat.TryRead(Environment.ProcessId)!.Value with { State = 'Z' };

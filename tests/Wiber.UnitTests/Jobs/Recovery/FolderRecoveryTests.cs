@@ -101,7 +101,7 @@ public sealed class FolderRecoveryTests : IDisposable
         Assert.Equal(LogLink.Start, report.Start?.Link);
     }
 
-        [Fact]
+    [Fact]
     public void A_recovering_node_reports_its_commit_with_the_term_so_that_it_limits_votes()
     {
         LogLink applied = _entries.LinkTo(9);

@@ -96,7 +96,7 @@ public sealed class RecoveryRuleTests
         Assert.Equal(Open, Limit(Log(1) with { Committed = End(11) }, Follower));
     }
 
-        [Fact]
+    [Fact]
     public void A_majority_that_lacks_a_committed_entry_does_not_prove_that_later_entries_were_uncommitted()
     {
         PeerLog corrupt = Self with { Synced = End(14), Possible = End(14) };
