@@ -46,7 +46,8 @@ public sealed partial class WiberClient
                     ReplyHeaders.TimeoutMs, ((long)timeout.TotalMilliseconds).ToString(CultureInfo.InvariantCulture)),
                 new MessageHeader(ReplyHeaders.CorrelationId, correlationId));
             stored = await PublishAsync(topic, sent, Acks.Quorum, cancellationToken: deadline.Token).ConfigureAwait(false);
-            ReplyAddress address = (stored.Duplicate ? await FindOriginalAddressAsync(stored, deadline.Token).ConfigureAwait(false) : null)
+            bool isRetry = stored.Duplicate && request is not { Id: null, FirstTry: null };
+            ReplyAddress address = (isRetry ? await FindOriginalAddressAsync(request, stored, deadline.Token).ConfigureAwait(false) : null)
                 ?? new ReplyAddress { Topic = ReplyAddress.RepliesTopic, Partition = partition, CorrelationId = correlationId };
 
             // Nodes look for it among what came since, in one partition of many: others' answers are not read.
@@ -64,7 +65,7 @@ public sealed partial class WiberClient
         catch (OperationCanceledException error) when (!cancellationToken.IsCancellationRequested)
         {
             string advice = stored is { Duplicate: true } && request.Id is not null
-                ? ", or use a new id: a request with this id was stored earlier, and it or its reply may have expired"
+                ? ", or use a new id: an earlier request has this id, and it had another payload, or it or its reply has expired"
                 : "";
             throw new WiberApiException(
                 WiberErrorCodes.NoAnswer,
@@ -116,10 +117,10 @@ public sealed partial class WiberClient
     }
 
     /// <summary>
-    /// Reads the reply address of the request that a duplicate repeats; null if it is deleted or the token may not read it.
+    /// Reads the reply address of the request that a duplicate repeats; null if it is deleted, unreadable or has another payload.
     /// The correlation id cannot be derived from the message id, because only its secrecy protects a reply from other tokens.
     /// </summary>
-    private async Task<ReplyAddress?> FindOriginalAddressAsync(PublishAnswer duplicate, CancellationToken cancellationToken)
+    private async Task<ReplyAddress?> FindOriginalAddressAsync(OutgoingMessage request, PublishAnswer duplicate, CancellationToken cancellationToken)
     {
         try
         {
@@ -130,7 +131,11 @@ public sealed partial class WiberClient
                 partition: duplicate.Partition,
                 consistency: ReadConsistency.Linearizable,
                 cancellationToken: cancellationToken).ConfigureAwait(false);
-            return page.Messages is [var original] && original.Offset == duplicate.Offset ? ReplyAddress.Find(original) : null;
+            return page.Messages is [var original] && original.Offset == duplicate.Offset
+                && original.GetStoredPayload().Span.SequenceEqual(request.Payload.Span)
+                && ReplyAddress.Find(original) is { Topic: ReplyAddress.RepliesTopic } address
+                    ? address
+                    : null;
         }
         catch (WiberApiException error) when (!error.IsTransient)
         {

@@ -68,6 +68,9 @@ public sealed class RequestTests(SingleNode node) : IClassFixture<SingleNode>, I
         Message second = await restarted.RequestAsync("retried", request, options);
 
         Assert.Equal((first.Id, "tea!"), (second.Id, second.GetText()));
+        WiberApiException other = await Assert.ThrowsAsync<WiberApiException>(() => restarted.RequestAsync(
+            "retried", OutgoingMessage.Text("coffee") with { Id = request.Id }, new RequestOptions { Timeout = TimeSpan.FromMilliseconds(500) }));
+        Assert.Equal(WiberErrorCodes.NoAnswer, other.Code);
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => worker);
     }
