@@ -126,13 +126,6 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [Alias("Ti", "Tim", "Time")] // -Timeout would make these abbreviations ambiguous.
     public object? TimeLimit { get; set; }
 
-    /// <summary>Specifies how long one attempt may take. It overrides -TimeLimit.</summary>
-    [Parameter]
-    [DurationTransformation]
-    [ValidateDuration(1, 604_800_000)]
-    [ArgumentCompleter(typeof(WaitCompleter))]
-    public new object? Timeout { get; set; }
-
     /// <summary>
     /// Specifies after how long without a heartbeat this member's work is reassigned, from 1s to 5m. Running jobs survive an
     /// outage of at least half that time.
@@ -234,7 +227,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
             Member = Member,
             Start = (FetchStart)From,
             Parallel = Parallel,
-            TimeLimit = (TimeSpan?)(Timeout ?? TimeLimit),
+            TimeLimit = (TimeSpan?)TimeLimit,
             SessionTimeout = (TimeSpan)SessionTimeout,
             OnFailure = failures.Add,
             OnNoPartitions = idle.Raise,

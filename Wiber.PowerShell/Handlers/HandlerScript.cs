@@ -22,6 +22,9 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     /// <summary>How long a stopped script block may take to end. PowerShell cannot interrupt a .NET call.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>A short time limit must not let one slow login end the handler.</summary>
+    private static readonly TimeSpan ReplacementLimitMin = TimeSpan.FromSeconds(15);
+
     private static readonly Failure InitializationFailed = new(
         "InitializationFailed", ErrorCategory.InvalidOperation, "Correct the -InitializationScript.", EndsPipeline: true);
 
@@ -38,7 +41,8 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     /// <summary>Returns the error for a block that would commit messages without doing their work.</summary>
     public static CommandException DryRunError(string command) => CommandException.InvalidArgument(
         $"the script block calls {command} with -WhatIf, but the handler would commit its messages; for a dry run, pipe "
-        + "Receive-WiberMessage -WhatIf into ForEach-Object; to commit anyway, add -WhatIf:$false to Register-WiberHandler",
+        + "Receive-WiberMessage -WhatIf into ForEach-Object; to commit anyway, as after a rehearsal that the block does not repeat with "
+        + "the same arguments and without pipeline input, add -WhatIf:$false to Register-WiberHandler",
         "Remove -WhatIf from the script block.");
 
     /// <summary>Opens and initializes a runspace in advance, so that this does not count toward an attempt's time limit.</summary>
@@ -47,7 +51,7 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     {
         long start = Stopwatch.GetTimestamp();
         await AddRunspaceAsync(limit: null, cancellationToken).ConfigureAwait(false);
-        _replacementLimit ??= timeLimit + Stopwatch.GetElapsedTime(start);
+        _replacementLimit ??= (timeLimit < ReplacementLimitMin ? ReplacementLimitMin : timeLimit) + Stopwatch.GetElapsedTime(start);
     }
 
     /// <summary>Runs the block for a message, which is <c>$_</c> and the first argument. Returns only if it succeeded.</summary>

@@ -89,7 +89,8 @@ internal sealed class PassedBlocks(PSModuleInfo? caller, Action<Ast> found)
                 Replace(reference.Value, name, copy => reference.Value = copy);
                 break;
             case PSVariable variable:
-                Replace(variable.Value, name, copy => variable.Value = copy);
+                bool isWritable = (variable.Options & (ScopedItemOptions.ReadOnly | ScopedItemOptions.Constant)) == 0;
+                Replace(variable.Value, name, isWritable ? copy => variable.Value = copy : null);
                 break;
             case not Delegate when value.GetType().Assembly.IsDynamic:
                 VisitClass(value, name);

@@ -224,7 +224,7 @@ public abstract class MessageReadCommand : ClusterCommand
     /// <summary>Refuses what could only be ignored.</summary>
     internal override void Begin()
     {
-        string[] streaming = ["Wait", "Timeout", "Group"];
+        string[] streaming = this is ReceiveWiberMessageCommand ? ["Wait", "Timeout", "Group"] : [];
         if (IsGiven(nameof(Consistency)) && streaming.FirstOrDefault(IsGiven) is { } other)
         {
             throw CommandException.InvalidArgument(

@@ -6,6 +6,7 @@ using System.Management.Automation.Runspaces;
 using System.Reflection;
 using System.Runtime.ExceptionServices;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Handlers;
 
 namespace Wiber.PowerShell.Pipeline;
 
@@ -51,7 +52,8 @@ internal static class EngineInternals
     private static readonly MemberInfo? GlobalScope = Find(Core + "SessionStateInternal", "GlobalScope", Handlers);
     private static readonly MemberInfo? Variables = Find(Core + "SessionStateScope", "Variables", Handlers);
     private static readonly MemberInfo? TaskName = Find(Core + "PSTasks.PSTaskBase", "RunspaceName", Handlers);
-    private static readonly MemberInfo? NoProcess = Find("ProcessResources, " + Management, "CannotStarttheProcess", Handlers);
+    private static readonly MemberInfo? NoProcess =
+        Find("ProcessResources, " + Management, "CannotStarttheProcess", ChildProcesses.AreListed ? default : Handlers);
 
     /// <summary>The command that the calling thread's runspace is running, or null.</summary>
     public static object? CurrentCommand => Read(Runspace.DefaultRunspace, Context, CurrentProcessor, Command);

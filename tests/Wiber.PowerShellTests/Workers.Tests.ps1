@@ -65,7 +65,7 @@ Describe 'A worker' {
         Register-WiberHandler @from -Attempts 1 -TimeLimit 1s { ($using:state).Release.Wait() } -InitializationScript {
             if (($using:state).Logins++) { ($using:state).Release.Wait() }
         }
-        Wait-Until { (Get-WiberHandler).State -eq 'Failed' } -For 'the handler to end'
+        Wait-Until { (Get-WiberHandler).State -eq 'Failed' } -For 'the handler to end' -Seconds 60
         $state.Release.Set()
         (Get-WiberHandler).LastError | Should -BeLike '*initialization failed: it took longer than*'
         Receive-WiberMessage @from | Should -HaveCount 4
@@ -100,7 +100,8 @@ Describe 'A worker' {
         Receive-Output | Should -Be (@('handler') * 12)
     }
 
-    It 'rejects a block in <_>' -ForEach '[Collections.Generic.HashSet[object]] @({ })', '[Tuple]::Create(1, { })', '[ValueTuple]::Create(1, { })' {
+    It 'rejects a block in <_>' -ForEach '[Collections.Generic.HashSet[object]] @({ })', '[Tuple]::Create(1, { })', '[ValueTuple]::Create(1, { })',
+        '[psvariable]::new("work", { }, "ReadOnly")' {
         $holder = Invoke-Expression "@{ Work = $_ }"
         { Register-WiberHandler @from { $using:holder } -ErrorAction Stop } | Should -Throw '$using:holder has a script block*'
     }
@@ -229,9 +230,11 @@ Describe 'A worker' {
         "$lines" | Should -BeLike "*stopped the handler of $name. Add -Wait*"
     }
 
-    It 'takes -Timeout as its time limit' {
-        Register-WiberHandler @from -Attempts 1 -Timeout 100ms { Start-Sleep 60 }
-        ($sent[0] | Wait-WiberJob $name -Timeout 60).LastError | Should -BeLike 'time limit of 100ms*'
+    It 'keeps its time limit under a default for -Timeout' {
+        $PSDefaultParameterValues = $PSDefaultParameterValues + @{ '*-Wiber*:Timeout' = 60 }
+        Register-WiberHandler @from -Attempts 1 -TimeLimit 100ms { Start-Sleep 30 }
+        ($sent[0] | Wait-WiberJob $name).LastError | Should -BeLike 'time limit of 100ms*'
+        Get-WiberMessage $name -Consistency Linearizable | Should -HaveCount 4
     }
 
     It 'runs, fails, postpones and commits jobs in Constrained Language Mode' {
