@@ -62,6 +62,10 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
         {
             // Who called has gone, or was no node; what is wrong with its certificate was said.
         }
+        catch (OperationCanceledException) when (((IHttpRequestLifetimeFeature)this).RequestAborted.IsCancellationRequested)
+        {
+            // The server has stopped during a request, as it does at the end of a recovery.
+        }
 #pragma warning disable CA1031 // A thread's exception would end the process, and this one is of one caller.
         catch (Exception exception)
 #pragma warning restore CA1031
