@@ -401,6 +401,7 @@ internal sealed class NodeServices : IAsyncDisposable
         await Applier.DisposeAsync();
         _checkpointer.Dispose();
         _snapshots.Dispose();
+        _data.Log.Finish();
         _data.Dispose();
     }
 

@@ -6,7 +6,7 @@ namespace Wiber.Node.Storage;
 
 /// <summary>
 /// The last entry that a member has synced. Without it, a log that has lost its end looks like a torn write. The mark is a lower
-/// bound, so advancing it needs no sync, and an invalid one is ignored.
+/// bound, so advancing it needs no sync, and an invalid one is ignored. After a graceful stop it is final: the log ends exactly there.
 /// </summary>
 /// <param name="disk">The data folder.</param>
 /// <param name="diskNumber">Identifies the log that the mark belongs to.</param>
@@ -23,7 +23,10 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
     public static LogIndex Read(IDisk disk, ulong? diskNumber) => Read(disk, diskNumber, ShortBytes)?.Link.Index ?? LogIndex.Zero;
 
     /// <summary>Returns null if there is no valid mark with a term and a checksum.</summary>
-    public static LogLink? ReadLink(IDisk disk, ulong? diskNumber) => Read(disk, diskNumber, Bytes)?.Link;
+    public static LogLink? ReadLink(IDisk disk, ulong? diskNumber) =>
+        (Read(disk, diskNumber, Bytes) ?? Read(disk, diskNumber, Bytes, isFinal: true))?.Link;
+
+    public static bool IsFinal(IDisk disk, ulong? diskNumber) => Read(disk, diskNumber, Bytes, isFinal: true) is not null;
 
     /// <summary>The disk number of a valid mark, which identifies the log even if the identity file is lost.</summary>
     public static ulong? ReadDiskNumber(IDisk disk) => Read(disk, null, ShortBytes)?.Disk;
@@ -39,8 +42,31 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
         }
     }
 
+    /// <summary>
+    /// Replaces a final mark durably, before the log can grow. It does so without reading the file, because an earlier attempt may have
+    /// reached only the page cache.
+    /// </summary>
+    public void Resume(LogLink last)
+    {
+        if (!disk.Exists(StorageLayout.CommitMark))
+        {
+            return;
+        }
+
+        try
+        {
+            _file = disk.Open(StorageLayout.CommitMark);
+            Write(_file, last, isFinal: false);
+            _file.Sync();
+        }
+        catch (DiskFullException)
+        {
+            Clear(disk);
+        }
+    }
+
     /// <summary>Marks a durable entry, if this node is a member.</summary>
-    public void Advance(LogLink last, Membership membership)
+    public void Advance(LogLink last, Membership membership, bool isFinal = false)
     {
         if (_file is null && !membership.Members.Any(member => member.Id.Disk == diskNumber))
         {
@@ -52,8 +78,7 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
             _file ??= disk.Exists(StorageLayout.CommitMark)
                 ? disk.Open(StorageLayout.CommitMark)
                 : disk.Create(StorageLayout.CommitMark, Bytes);
-            Encode(_buffer, last, diskNumber);
-            _file.Write([_buffer], 0);
+            Write(_file, last, isFinal);
         }
         catch (StorageException exception) when (exception is DiskFullException or FileAccessException)
         {
@@ -84,7 +109,7 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
 
     public void Dispose() => _file?.Dispose();
 
-    private static (LogLink Link, ulong Disk)? Read(IDisk disk, ulong? diskNumber, int bytes)
+    private static (LogLink Link, ulong Disk)? Read(IDisk disk, ulong? diskNumber, int bytes, bool isFinal = false)
     {
         if (!disk.Exists(StorageLayout.CommitMark))
         {
@@ -100,11 +125,11 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
             new Term(BinaryPrimitives.ReadUInt64LittleEndian(stored[20..])),
             BinaryPrimitives.ReadUInt32LittleEndian(stored[28..]));
         diskNumber ??= BinaryPrimitives.ReadUInt64LittleEndian(stored[8..]);
-        Encode(expected, link, diskNumber.Value);
+        Encode(expected, link, diskNumber.Value, isFinal);
         return stored[..count].SequenceEqual(expected[..bytes]) ? (link, diskNumber.Value) : null;
     }
 
-    private static void Encode(Span<byte> target, LogLink link, ulong diskNumber)
+    private static void Encode(Span<byte> target, LogLink link, ulong diskNumber, bool isFinal)
     {
         BinaryPrimitives.WriteUInt64LittleEndian(target, link.Index.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(target[8..], diskNumber);
@@ -114,6 +139,13 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
         // A CRC over data and its CRC is constant, so the second checksum must skip the first one to depend on the index.
         uint first = Crc32C.Compute(target[..16]);
         BinaryPrimitives.WriteUInt32LittleEndian(target[16..], first);
-        BinaryPrimitives.WriteUInt32LittleEndian(target[32..], ~Crc32C.Update(~first, target[20..32]));
+        uint second = ~Crc32C.Update(~first, target[20..32]);
+        BinaryPrimitives.WriteUInt32LittleEndian(target[32..], isFinal ? ~second : second);
+    }
+
+    private void Write(IDiskFile file, LogLink last, bool isFinal)
+    {
+        Encode(_buffer, last, diskNumber, isFinal);
+        file.Write([_buffer], 0);
     }
 }

@@ -117,6 +117,7 @@ internal sealed partial class LogStore : IDisposable
                 return store;
             }
 
+            store._commitMark.Resume(recovery.Last);
             metered.SyncFolder("");
             return store;
         }
@@ -344,6 +345,26 @@ internal sealed partial class LogStore : IDisposable
             {
                 _failure = e;
                 throw;
+            }
+        }
+    }
+
+    /// <summary>Ends all writes, and records where the log ends, so that corruption there leaves no doubt about later entries.</summary>
+    public void Finish()
+    {
+        lock (_writer)
+        {
+            try
+            {
+                if (_failure is null)
+                {
+                    _failure = new ObjectDisposedException(nameof(LogStore));
+                    _commitMark.Advance(_log.Last, _memberships.Current.Membership, isFinal: true);
+                }
+            }
+            catch (StorageException)
+            {
+                // The next start treats the stop as a crash.
             }
         }
     }

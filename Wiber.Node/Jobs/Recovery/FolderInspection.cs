@@ -25,7 +25,8 @@ internal sealed class FolderInspection
         ulong? number = Read<ulong?>(() => ReadIdentity(options), Unusable) ?? CommitMark.ReadDiskNumber(disk);
         Term? term = Read<Term?>(ReadTerm, Unusable);
 
-        var log = new ClosedLog(disk, options.Group, term ?? LogEnd.Unknown.Term, CommitMark.ReadLink(disk, number));
+        var log = new ClosedLog(
+            disk, options.Group, term ?? LogEnd.Unknown.Term, CommitMark.ReadLink(disk, number), CommitMark.IsFinal(disk, number));
         if (term < log.Newest.Term)
         {
             Fault ??= Unusable($"{disk.Root}/{StorageLayout.Vote}: corrupt: the stored Raft vote is older than the log");

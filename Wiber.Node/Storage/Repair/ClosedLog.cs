@@ -15,7 +15,8 @@ internal sealed class ClosedLog
     /// <param name="group">The Raft group.</param>
     /// <param name="term">The node's term, which no entry exceeds.</param>
     /// <param name="mark">See <see cref="CommitMark"/>.</param>
-    public ClosedLog(IDisk disk, uint group, Term term, LogLink? mark)
+    /// <param name="isMarkFinal">Whether the log ended at the mark when the node stopped.</param>
+    public ClosedLog(IDisk disk, uint group, Term term, LogLink? mark, bool isMarkFinal)
     {
         (_disk, _group, _mark) = (disk, group, mark);
         _segments = [.. SegmentFile.List(disk, StorageLayout.LogFolder).Select(file => (file, file.ReadHeader(disk)))];
@@ -23,7 +24,9 @@ internal sealed class ClosedLog
         Synced = LogEnd.Of(mark ?? default);
         bool isEndKnown = false;
         _segments.ForEach(each => isEndKnown = Scan(each.File, each.Header));
-        Possible = isEndKnown && Newest >= Synced ? Newest : LogEnd.OfTerm(term);
+        Possible = isEndKnown && Newest >= Synced ? Newest
+            : isMarkFinal && Newest.Index <= mark?.Index ? LogEnd.Max(Newest, Synced)
+            : LogEnd.OfTerm(term);
         Synced = _segments.Count == 0 && mark is null ? Possible : Synced;
     }
 

@@ -114,6 +114,17 @@ internal sealed partial class SimulatedNode
         _disk.RestartProcess();
     }
 
+    /// <summary>The process ends gracefully as far as its log can tell.</summary>
+    public void Exit()
+    {
+        if (IsUp)
+        {
+            Guard(_store!.Finish);
+        }
+
+        Kill();
+    }
+
     /// <summary>Ends the process and gives all that the broker has stored, in the form of its snapshots.</summary>
     public byte[] EndWithState()
     {

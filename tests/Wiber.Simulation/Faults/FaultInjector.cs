@@ -251,6 +251,10 @@ internal sealed class FaultInjector(
         {
             node.LosePower();
         }
+        else if (world.Events.NowUs / World.TickUs % 3 == 0)
+        {
+            node.Exit();
+        }
         else
         {
             node.Kill();

@@ -122,6 +122,28 @@ public sealed class FolderRecoveryTests : IDisposable
         Assert.IsType<RecoveryAction.Serve>(recovery.Step(1));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_graceful_stop_proves_where_the_log_ended_until_the_next_start(bool restarts)
+    {
+        using (LogStore log = LogStore.Open(_intact, Own))
+        {
+            log.Finish();
+        }
+
+        _intact.RestartMachine(Survival.Everything);
+        if (restarts)
+        {
+            LogStore.Open(_intact, Own).Dispose();
+            _intact.RestartMachine(Survival.Nothing);
+        }
+
+        _intact.WriteAll(Segments[^1], _intact.ReadAll(Segments[^1])[..SegmentHeader.Bytes]);
+
+        Assert.Equal(restarts ? LogIndex.MaxValue : _entries.Last, new FolderInspection(_intact, Own, default).Report.Possible.Index);
+    }
+
     [Fact]
     public void A_log_that_starts_before_its_first_membership_still_has_a_start()
     {
