@@ -398,6 +398,14 @@ Describe 'The guide to nightly jobs' {
                 "Customers, 2026`n`nCity`tCustomer`nx`ta" = 'a x'
                 "sep=,`n`"Customer `" , City `na,`"x;`ny`"" = "a x;`ny"
                 "Customer`nLee, Ana" = 'Lee, Ana '
+                "#,Customer,City`n#1,a,`"x`n`ny`"`n2,b,24`" z" = "a x`n`ny b 24`" z"
+                "Customer;Name, first, last;City;;`na;b;x;;" = 'a x'
+                "Title`nCustomer,City`na,`"x`nb,y`nc,z" = '*unbalanced quote in line 3*'
+                "Customer,City`na,1,50" = '*3 fields instead of 2*'
+                "Customer`nCustomer,City`na,x" = '*more than one header*'
+                "Customer;;`nCustomer;City;Amount`na;x;1" = '*more than one header*'
+                "Sorted by;Customer`nCustomer;City`na;x" = '*more than one header*'
+                'Customer,City' = ''
                 "Client,City`na,x" = '*no header with the column Customer*'
                 "Customer,City`n,x" = '*a row without a Customer*'
                 "Customer,City`na,x`na,y" = '*Different payloads have the ID*'
