@@ -40,6 +40,9 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
     public ScriptExit? Failure => _unwinding.FirstOrDefault(exit => exit.Code is not 0) ?? _overwritten ?? _unread
         ?? _parallel.Value?.Select(each => each.Failure).LastOrDefault(exit => exit is not null);
 
+    /// <summary>Whether anything but a script's exit has set the variable.</summary>
+    public bool WasSetByProgram { get; private set; }
+
     public override object? Value
     {
         get
@@ -62,6 +65,10 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
                 _unread = exit.Code is 0 || CallSite.IsStatusTested(exit.Call!) ? null : exit;
                 _writer = EngineInternals.CurrentCommand;
             }
+            else
+            {
+                WasSetByProgram = true;
+            }
 
             base.Value = value;
         }
@@ -71,6 +78,7 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
     public void Reset(PSVariableIntrinsics globals)
     {
         _unwinding.Clear();
+        WasSetByProgram = false;
         _parallel.Value = new();
         (_unread, _overwritten, _writer, base.Value) = (null, null, null, null);
         if (globals.Get(Name) != this)

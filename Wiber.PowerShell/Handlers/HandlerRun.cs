@@ -18,6 +18,9 @@ internal sealed class HandlerRun
     /// <summary>How long to wait for the cluster to confirm the last commit.</summary>
     private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(2);
 
+    /// <summary>How long a signal that reached the programs may take to begin a shutdown.</summary>
+    private static readonly TimeSpan SignalDelay = TimeSpan.FromMilliseconds(500);
+
     private readonly CancellationTokenSource _ending = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenSource _endGrace = new();
@@ -194,7 +197,12 @@ internal sealed class HandlerRun
         var given = new WiberGroupMessage(message, payload, _cluster.ToString(), _consumer.Group, _consumer.Member, commit: null);
         try
         {
-            await _script.RunAsync(given, _ending.Token, cancellationToken).ConfigureAwait(false);
+            if (!await _script.RunAsync(given, _ending.Token, cancellationToken).ConfigureAwait(false))
+            {
+                _script.Warnings.Add(given, "A signal such as Ctrl+C may have interrupted a program, so the message will run again.");
+                await RepeatAsync(message, cancellationToken).ConfigureAwait(false);
+                return;
+            }
         }
         catch (Exception error) when (error is CommandException || (error is MessageFailedException && _isInterrupted))
         {
@@ -212,6 +220,25 @@ internal sealed class HandlerRun
         if (message.Job?.Postponement is null)
         {
             _rate.Count();
+        }
+    }
+
+    /// <summary>Has a message run again without counting an attempt. A background handler outlives Ctrl+C.</summary>
+    private async Task RepeatAsync(Message message, CancellationToken cancellationToken)
+    {
+        await Task.Delay(SignalDelay, _ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_ending.IsCancellationRequested)
+        {
+            throw new AttemptInterruptedException();
+        }
+
+        if (message.Job is { } job)
+        {
+            job.Postpone(SignalDelay);
+        }
+        else
+        {
+            await RunScriptAsync(message, cancellationToken).ConfigureAwait(false);
         }
     }
 }

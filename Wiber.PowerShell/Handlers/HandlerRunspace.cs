@@ -21,6 +21,7 @@ internal sealed class HandlerRunspace : IDisposable
     private readonly HandlerLog _output;
     private readonly HandlerLog _warnings;
     private readonly HandlerHost _host;
+    private readonly StrayJumps _jumps;
     private readonly Runspace _runspace;
     private readonly SessionState _session;
     private readonly ChildProcesses _children;
@@ -34,7 +35,8 @@ internal sealed class HandlerRunspace : IDisposable
         (_source, _output, _warnings) = (source, output, warnings);
         _host = new HandlerHost(OnHostLine);
         _runspace = template.Open(_host);
-        _session = ((EngineIntrinsics)_runspace.SessionStateProxy.GetVariable("ExecutionContext")).SessionState;
+        var engine = (EngineIntrinsics)_runspace.SessionStateProxy.GetVariable("ExecutionContext");
+        _session = engine.SessionState;
 
         // Automatic variables, such as $PID, keep their values.
         foreach ((string name, object? value) in source.Variables.Where(each => _session.PSVariable.Get(each.Key) is null))
@@ -44,9 +46,11 @@ internal sealed class HandlerRunspace : IDisposable
 
         Define(BlockName, source.Block);
         Define(InitializationName, source.Initialization);
+        _jumps = new StrayJumps(_runspace);
         _children = new ChildProcesses(_runspace);
         _exitCode = new ExitCodeVariable();
         _skipped = new SkippedCommands(_session.PSVariable);
+        engine.InvokeCommand.PostCommandLookupAction = OnLookup;
     }
 
     public bool IsOpen => _runspace.RunspaceStateInfo.State == RunspaceState.Opened;
@@ -78,6 +82,7 @@ internal sealed class HandlerRunspace : IDisposable
     public void Dispose()
     {
         _exitCode.Dispose();
+        _jumps.Dispose();
         _children.Dispose();
         _runspace.Dispose();
     }
@@ -96,12 +101,17 @@ internal sealed class HandlerRunspace : IDisposable
         Forward(shell.Streams.Progress, null);
 
         _skipped.Clear();
+        _jumps.Clear();
         _current = attempt;
         _host.ExitCode = 0;
         _exitCode.Reset(_session.PSVariable);
         string? failure = attempt.Invoke(shell, new Output(value => _output.Add(attempt.Message, value)), _children);
         _current = null;
+        attempt.UsesPrograms |= _exitCode.WasSetByProgram;
         attempt.SkippedCommand = _skipped.First;
+        failure ??= _jumps.StackTrace is { } jump
+            ? attempt.Describe("break or continue outside a loop ended the script block; use return instead", jump)
+            : null;
         ScriptExit? exit = _exitCode.Failure;
         object code = exit?.Code ?? _host.ExitCode;
         return failure ?? (code is 0 ? null : attempt.Describe($"exit code {code}", exit?.StackTrace));
@@ -114,6 +124,15 @@ internal sealed class HandlerRunspace : IDisposable
                 log?.Add(attempt.Message, record);
             }
         };
+    }
+
+    private void OnLookup(object? sender, CommandLookupEventArgs lookup)
+    {
+        if (_current is { } attempt)
+        {
+            string? name = lookup.Command is AliasInfo alias ? alias.Definition : lookup.Command?.Name;
+            attempt.UsesPrograms |= lookup.Command is ApplicationInfo || name is "Start-Process" or "Start-Job";
+        }
     }
 
     private void OnHostLine(string line)

@@ -25,11 +25,12 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     /// <summary>A short time limit must not let one slow login end the handler.</summary>
     private static readonly TimeSpan ReplacementLimitMin = TimeSpan.FromSeconds(15);
 
-    private static readonly Failure InitializationFailed = new(
+    public static readonly Failure InitializationFailed = new(
         "InitializationFailed", ErrorCategory.InvalidOperation, "Correct the -InitializationScript.", EndsPipeline: true);
 
     private readonly List<Task> _abandoned = [];
     private readonly ConcurrentStack<ScriptRunner> _idle = new();
+    private readonly SignalSentinel _signals = new();
     private TimeSpan? _replacementLimit;
 
     /// <summary>The block's recent output.</summary>
@@ -54,14 +55,15 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         _replacementLimit ??= (timeLimit < ReplacementLimitMin ? ReplacementLimitMin : timeLimit) + Stopwatch.GetElapsedTime(start);
     }
 
-    /// <summary>Runs the block for a message, which is <c>$_</c> and the first argument. Returns only if it succeeded.</summary>
+    /// <summary>Runs the block for a message, which is <c>$_</c> and the first argument.</summary>
     /// <param name="message">The message.</param>
     /// <param name="shutdown">Canceled when the handler needs no more runspaces.</param>
     /// <param name="cancellationToken">Stops the block and the programs that it started.</param>
+    /// <returns>True if it succeeded, or false if its outcome is unknown, because its programs may have received a signal.</returns>
     /// <exception cref="MessageFailedException">The block failed.</exception>
     /// <exception cref="OperationCanceledException">The block was stopped.</exception>
     /// <exception cref="CommandException">The handler cannot continue, for a reason other than this message.</exception>
-    public async Task RunAsync(WiberMessage message, CancellationToken shutdown, CancellationToken cancellationToken)
+    public async Task<bool> RunAsync(WiberMessage message, CancellationToken shutdown, CancellationToken cancellationToken)
     {
         ScriptRunner? runner;
         while (!_idle.TryPop(out runner) || !runner.IsOpen)
@@ -71,6 +73,7 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         }
 
         var attempt = new ScriptAttempt(message, cancellationToken);
+        int signals = _signals.Mark();
         await RunOrStopAsync(runner, attempt, cancellationToken).ConfigureAwait(false);
         Task<string?> outcome = attempt.Outcome.Task;
         if (!outcome.IsCompleted)
@@ -81,6 +84,12 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         }
 
         _idle.Push(runner);
+        if (attempt.UsesPrograms && _signals.WasSignaledSince(signals))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return false;
+        }
+
         if (await outcome.ConfigureAwait(false) is { } reason)
         {
             Exception error = cancellationToken.IsCancellationRequested
@@ -89,15 +98,13 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
             throw AttemptError.WithDetail(error, attempt.Detail);
         }
 
-        if (!allowsWhatIf && attempt.SkippedCommand is { } command)
-        {
-            throw DryRunError(command);
-        }
+        return !allowsWhatIf && attempt.SkippedCommand is { } command ? throw DryRunError(command) : true;
     }
 
     /// <summary>Closes the idle runspaces.</summary>
     public async Task CloseAsync()
     {
+        _signals.Dispose();
         while (_idle.TryPop(out ScriptRunner? runner))
         {
             runner.Dispose();

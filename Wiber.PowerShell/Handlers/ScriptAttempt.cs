@@ -30,6 +30,9 @@ internal sealed class ScriptAttempt(WiberMessage? message, CancellationToken can
     /// <summary>A command that skipped its work because of -WhatIf, or null.</summary>
     public string? SkippedCommand { get; set; }
 
+    /// <summary>Whether the script may have started a program.</summary>
+    public bool UsesPrograms { get; set; }
+
     /// <summary>Completes with null if the attempt succeeded, otherwise with the reason. Continuations run inline.</summary>
     public TaskCompletionSource<string?> Outcome { get; } = new();
 
