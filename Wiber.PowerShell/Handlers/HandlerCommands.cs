@@ -179,7 +179,9 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [Parameter]
     public SwitchParameter Wait { get; set; }
 
-    internal override void ProcessInput() => Guard(Topic, Register, isEnd: Wait);
+    internal override void ProcessInput() => Guard(Topic, Register);
+
+    internal override bool EndsScript(Failure failure) => Wait || failure.Id == HandlerScript.InitializationFailed.Id;
 
     internal override void End() => _foreground?.Run(StopToken);
 
@@ -276,7 +278,10 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
         // The handler goes on, whatever the pipeline does with this.
         run.Idle.WriteOnce(this);
-        WriteObject(Await(run.DescribeAsync));
+        if (_foreground is null)
+        {
+            WriteObject(Await(run.DescribeAsync));
+        }
     }
 }
 

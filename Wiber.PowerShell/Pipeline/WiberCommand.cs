@@ -190,10 +190,17 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
 
     internal void Tell(Exception error, Failure failure, object? target)
     {
-        var record = new ErrorRecord(error, failure.Id, failure.Category, target ?? (error as CommandException)?.Target)
+        // PowerShell appends the cmdlet's type to the ID only for errors that the cmdlet reports through its runtime.
+        string id = EndsScript(failure) ? $"{failure.Id},{GetType().FullName}" : failure.Id;
+        var record = new ErrorRecord(error, id, failure.Category, target ?? (error as CommandException)?.Target)
         {
             ErrorDetails = new ErrorDetails(MessageOf(error) + SuggestRemedy(failure)) { RecommendedAction = failure.Action },
         };
+        if (EndsScript(failure))
+        {
+            throw new RuntimeException(error.Message, error, record) { WasThrownFromThrowStatement = true };
+        }
+
         if (failure.EndsPipeline)
         {
             ThrowTerminatingError(record);
@@ -201,6 +208,9 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
 
         WriteError(record);
     }
+
+    /// <summary>Whether a failure acts like a <c>throw</c> statement. A cmdlet's terminating error ends only its own statement.</summary>
+    internal virtual bool EndsScript(Failure failure) => false;
 
     /// <summary>Returns text to append to the error message. PowerShell's default error view hides the recommended action.</summary>
     internal virtual string SuggestRemedy(Failure failure) => "";

@@ -69,10 +69,16 @@ function Read-FromNode {
 
 # Runs a script in a process of its own, as the one that runs the scenarios was started: by pwsh, or by dotnet where it is a tool of that.
 function Invoke-PowerShell {
-    param([string] $Script, [string[]] $Response, [switch] $NonInteractive)
+    param([string] $Script, [string[]] $Response, [switch] $NonInteractive, [switch] $NewProcessGroup)
     $program = (Get-Process -Id $PID).Path
     $start = @(if ((Split-Path $program -LeafBase) -eq 'dotnet') { Join-Path $PSHOME 'pwsh.dll' })
     $start += @(if ($NonInteractive) { '-NonInteractive' })
+    if ($NewProcessGroup) {
+        # Linux only. A test run in the background has inherited an ignored SIGINT.
+        $start = @('--wait', 'env', '--default-signal=INT', $program) + $start
+        $program = 'setsid'
+    }
+
     if ($Response) {
         $Response | & $program @start -NoProfile -Command $Script
     }

@@ -150,6 +150,19 @@ Describe 'A worker' {
         ($sent | Wait-WiberJob $name -Timeout 60).State | Should -Be Dead, Done, Dead, Done
     }
 
+    It 'is <State> after <Block>' -ForEach @(
+        @{ State = 'Dead'; Block = { TestDrive:/stray.ps1; 'work' } }
+        @{ State = 'Dead'; Block = { [CmdletBinding()] param() process { try { 1, 2 | ForEach-Object { break } } finally { Get-Date } } } }
+        @{ State = 'Done'; Block = { foreach ($row in 1, 2) { TestDrive:/stray.ps1 } } }
+        @{ State = 'Done'; Block = { [CmdletBinding()] param() do { 1 | ForEach-Object { break } } while ($true); continue } }
+    ) {
+        Set-Content TestDrive:/stray.ps1 'continue'
+        Register-WiberHandler @from -Attempts 1 $Block
+        $jobs = $sent | Wait-WiberJob $name -Timeout 60
+        $jobs.State | Should -Be (@($State) * 4)
+        "$($jobs[0].LastError)" | Should -BeLike ($State -eq 'Dead' ? '*outside a loop*line*' : '')
+    }
+
     It 'reports a failed Start-Process, whatever the text of its error' {
         Register-WiberHandler @from -Attempts 1 {
             # Linux needs no proxy for Start-Process, so the block installs it in another runspace.
@@ -200,12 +213,41 @@ Describe 'A worker' {
         (Receive-WiberMessage @from).Payload | Should -Be 2, 3, 4
     }
 
+    It 'leaves the jobs <Left> after kill <Signal> during <Call>' -Skip:(-not $IsLinux) -ForEach @(
+        @{ Signal = '-INT 0'; Call = 'sh work.sh'; Left = 2, 3, 4 }
+        @{ Signal = '-TERM 0'; Call = 'Start-Process sh work.sh -Wait'; Left = 2, 3, 4 }
+        @{ Signal = '-TERM $PPID'; Call = 'sh work.sh'; Left = 3, 4 }
+    ) {
+        # Job 1 has no program. Both jobs end only after the shutdown has begun.
+        $folder = New-Item (Join-Path $TestDrive $name) -ItemType Directory
+        Set-Content $folder/work.sh "trap 'exit 0' INT TERM; until [ -e started ]; do sleep .05; done; kill $Signal
+            until [ -e release ]; do sleep .05; done"
+        Invoke-PowerShell -NewProcessGroup "$connect Set-Location '$folder'
+            Register-WiberHandler $name -Queue $name -Parallel 2 -Attempts 1 -ShutdownGrace 1m {
+                if (`$_.Payload -eq 2) { $Call; return }
+                Set-Content started ''
+                while (-not (Test-Path release)) { Start-Sleep -Milliseconds 50 }
+            } -Wait" 2>&1 | ForEach-Object { if ("$_" -like '*stopping*') { Set-Content $folder/release '' } }
+        $jobs = Receive-WiberMessage @from
+        $jobs.Payload | Sort-Object | Should -Be $Left
+        $jobs.Attempt | Get-Unique | Should -Be 1
+    }
+
+    It 'repeats a job whose program received the Ctrl+C for another command, with <_>' -Skip:(-not $IsLinux) -ForEach '-Queue', '-Group' {
+        $folder = New-Item (Join-Path $TestDrive $name) -ItemType Directory
+        Set-Content $folder/work.sh 'trap "exit 0" INT; until [ -e ready ]; do sleep .05; done; mkdir once && kill -INT 0; echo $1 >> done'
+        Invoke-PowerShell -NewProcessGroup "$connect Set-Location '$folder'
+            Register-WiberHandler $name $_ $name -Attempts 1 { & (Get-Command sh) work.sh `$_.Payload }
+            try { Set-Content ready ''; Start-Sleep 60 } finally { `$null = Wait-WiberConsumerGroup $name -Timeout 60 }"
+        Get-Content $folder/done | Sort-Object | Should -Be 1, 2, 3, 4
+    }
+
     It 'finishes its job when -Wait is stopped, as by Ctrl+C' {
         $release = Join-Path $TestDrive $name
         $worker = Start-Pipeline $cluster.Config "Register-WiberHandler $name -Queue $name -ShutdownGrace 1m -Wait {
             Set-Content '$release.started' ''
             while (-not (Test-Path '$release')) { Start-Sleep -Milliseconds 50 } }"
-        Wait-Until { $worker.Output.Count -and (Test-Path "$release.started") } -For 'the job'
+        Wait-Until { Test-Path "$release.started" } -For 'the job'
         $worker.Running.IsCompleted | Should -BeFalse
         $stopping = $worker.Shell.BeginStop($null, $null)
         Set-Content $release ''
@@ -230,11 +272,28 @@ Describe 'A worker' {
         "$lines" | Should -BeLike "*stopped the handler of $name. Add -Wait*"
     }
 
+    It 'ends its script with exit code 1 and no output after <_>' -Tag NotOnWine -ForEach @(
+        '{ } -InitializationScript { throw 1 }'
+        '{ Set-Variable work 1 -WhatIf } -Wait'
+        '{ Invoke-Expression ''Set-Variable work 1 -WhatIf'' } -Wait'
+    ) {
+        Invoke-PowerShell "$connect Register-WiberHandler $name -Queue $name $_; 'continued'" 2>$null | Should -BeNullOrEmpty
+        $LASTEXITCODE | Should -Be 1
+    }
+
     It 'keeps its time limit under a default for -Timeout' {
         $PSDefaultParameterValues = $PSDefaultParameterValues + @{ '*-Wiber*:Timeout' = 60 }
         Register-WiberHandler @from -Attempts 1 -TimeLimit 100ms { Start-Sleep 30 }
         ($sent[0] | Wait-WiberJob $name).LastError | Should -BeLike 'time limit of 100ms*'
         Get-WiberMessage $name -Consistency Linearizable | Should -HaveCount 4
+    }
+
+    It 'shows its jobs and output in Constrained Language Mode' -Tag NotOnWine {
+        $lines = Invoke-PowerShell "`$ExecutionContext.SessionState.LanguageMode = 'ConstrainedLanguage'; $connect
+            `$null = Register-WiberHandler $name -Queue $name -Attempts 1 { 'written' + [char] 7; throw 'broken' }
+            Send-WiberMessage $name 5 -Id fifth -PassThru | Wait-WiberJob $name -Timeout 60 | Out-String -Width 200
+            (Get-WiberHandler).Output | Out-String -Width 200"
+        "$lines" | Should -Match 'Dead +1 +fifth +broken.* written\?'
     }
 
     It 'runs, fails, postpones and commits jobs in Constrained Language Mode' {
