@@ -146,6 +146,27 @@ Describe 'A token from a vault' {
         finally { Revoke-WiberToken till }
     }
 
+    It 'is replaced in the token file of a running handler' {
+        $global:PSDefaultParameterValues.Remove('*-Wiber*:Token')
+        $admin = @{ Token = Get-Secret wiber }
+        $null = 'old', 'new' | ForEach-Object { New-WiberToken "rotated-$_" -Role Admin -OutFile (Join-Path $folder $_) @admin }
+        $previous, $env:WIBER_TOKEN_FILE = $env:WIBER_TOKEN_FILE, (Join-Path $folder old)
+        try {
+            Connect-WiberCluster -Config $file
+            $first = Send-WiberMessage rotated 1 -PassThru @admin
+            Register-WiberHandler rotated -Queue rotated -Attempts 1 { Send-WiberMessage rotated.out $_.Payload }
+            ($first | Wait-WiberJob rotated -Timeout 60 @admin).State | Should -Be Done
+            Move-Item (Join-Path $folder new) $env:WIBER_TOKEN_FILE -Force
+            Revoke-WiberToken rotated-old @admin
+            (Send-WiberMessage rotated 2 -PassThru @admin | Wait-WiberJob rotated -Timeout 60 @admin).State | Should -Be Done
+        }
+        finally {
+            Get-WiberHandler | Unregister-WiberHandler
+            $env:WIBER_TOKEN_FILE = $previous
+            Get-WiberToken rotated-* @admin | Revoke-WiberToken @admin
+        }
+    }
+
     It 'completes names too' {
         $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
         Wait-Until { (TabExpansion2 'Get-WiberTopic or' 17).CompletionMatches.CompletionText -eq 'orders' } 'the completion'
