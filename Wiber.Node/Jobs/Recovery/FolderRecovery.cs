@@ -113,7 +113,11 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
 
         if (facts.AcceptedLoss is { } loss)
         {
-            UncertainEnd.Clear(disk);
+            if (action is RecoveryAction.Cut accepted)
+            {
+                UncertainEnd.Lower(disk, accepted.Required);
+            }
+
             _finder.ConfirmAccepted(loss);
         }
 

@@ -66,22 +66,33 @@ internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IJob
             node.Votes.Update(survey, nowMs);
         }
 
-        bool isCertain = node.Votes.Uncertain <= status.DurableEnd;
-        bool isWaiting = !isCertain && status.Leader is null && survey is not null;
-        bool isAccepted = isWaiting && _finder.IsAccepted(status.LastIndex);
-        if (_isUncertaintyStored && (isCertain || isAccepted))
+        if (node.Votes.Uncertain > status.DurableEnd)
+        {
+            return status.Leader is null && survey is not null ? WaitOrAccept(survey, status.LastIndex) : null;
+        }
+
+        if (_isUncertaintyStored)
         {
             UncertainEnd.Clear(parts.Disk);
-            node.Votes.EndUncertainty();
+            node.Votes.LowerUncertain(default);
             _isUncertaintyStored = false;
         }
 
-        if (isAccepted)
+        return null;
+    }
+
+    private RecoveryAction.Wait? WaitOrAccept(Survey survey, LogIndex last)
+    {
+        LogEnd required = RecoveryRule.LimitVotesAfterLoss(node.Votes.Uncertain, survey);
+        if (!_finder.IsAccepted(last))
         {
-            _finder.ConfirmAccepted(status.LastIndex);
+            return required < node.Votes.Uncertain ? RecoveryText.UncertainEnd(survey, last) : RecoveryText.LongerLog(survey, last);
         }
 
-        return isWaiting && !isAccepted ? RecoveryText.UncertainEnd(survey!, status.LastIndex) : null;
+        UncertainEnd.Lower(parts.Disk, required);
+        node.Votes.LowerUncertain(required);
+        _finder.ConfirmAccepted(last);
+        return null;
     }
 
     private RecoveryAction Repair(long nowMs)

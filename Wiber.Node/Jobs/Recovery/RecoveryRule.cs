@@ -49,6 +49,9 @@ internal static class RecoveryRule
     public static LogEnd LimitVotes(LogEnd possible, Survey survey) =>
         survey.FindWitness() is { } witness ? LogEnd.Min(possible, witness.End) : possible;
 
+    /// <summary>The same after an operator has accepted the loss, which covers no entry that a reachable log still has.</summary>
+    public static LogEnd LimitVotesAfterLoss(LogEnd possible, Survey survey) => LogEnd.Min(possible, survey.Longest.End);
+
     private static RecoveryAction RepairEntries(RecoveryFacts facts, Fault.Entries fault)
     {
         (Survey survey, LogGap gap) = (facts.Survey, fault.Gap);
@@ -83,7 +86,9 @@ internal static class RecoveryRule
 
         // After entries were applied, only a salvage keeps the later messages and their offsets.
         LogIndex? loss = survey.Committed <= gap.After.Index ? gap.After.Index : null;
-        return loss is not null && loss == facts.AcceptedLoss ? new Cut(gap, default) : RecoveryText.NoCopy(survey, gap, loss);
+        return loss is not null && loss == facts.AcceptedLoss
+            ? new Cut(gap, LimitVotesAfterLoss(survey.Self.Possible, survey))
+            : RecoveryText.NoCopy(survey, gap, loss);
     }
 
     private static bool HasArchiveSource(Survey survey) =>

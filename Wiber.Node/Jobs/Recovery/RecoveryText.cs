@@ -27,6 +27,10 @@ internal static class RecoveryText
         + WayOut(survey, Accept(survey.Self.Id, last)),
         last);
 
+    public static Wait LongerLog(Survey survey, LogIndex last) => new(
+        $"it has lost a write after log entry {last} that it may have acknowledged, and votes for no node with a shorter log than "
+        + $"{survey.Longest.Id}. Start the other nodes, and end their waits");
+
     public static Wait NoMajority(Survey survey) => new(
         "its data is corrupt, but may include the last copy of acknowledged messages; it will rebuild when a majority without it "
         + $"has a leader, free space and all data. {WayOut(survey, Salvage)}");

@@ -24,7 +24,7 @@ internal sealed record Survey(PeerLog Self, IReadOnlyList<Member> Asked, IReadOn
     public LogIndex Committed => Peers.Append(Self).Max(each => each.Committed.Index);
 
     /// <summary>The node that would win an election. A node that recovers does so only if no serving node is as far.</summary>
-    private PeerLog Longest =>
+    public PeerLog Longest =>
         Peers.Append(Self).Where(each => each.Is(PeerTraits.Electable)).MaxBy(each => (each.End, !each.Is(PeerTraits.Recovering))) ?? Self;
 
     /// <summary>Returns a node whose log reaches every committed entry, or null if none can be shown to.</summary>

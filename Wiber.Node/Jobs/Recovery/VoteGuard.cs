@@ -70,11 +70,11 @@ internal sealed class VoteGuard(PersistentState state, LogEnd uncertain, long el
     }
 
     /// <summary>Called when the log has reached <see cref="Uncertain"/>, or an operator has accepted the loss.</summary>
-    public void EndUncertainty()
+    public void LowerUncertain(LogEnd end)
     {
         lock (_gate)
         {
-            _uncertain = default;
+            _uncertain = end;
         }
     }
 

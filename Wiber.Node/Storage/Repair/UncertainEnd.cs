@@ -22,6 +22,13 @@ internal static class UncertainEnd
         disk.SyncFolder("");
     }
 
+    public static void Lower(IDisk disk, LogEnd end)
+    {
+        Record(disk, end);
+        List(disk).FindAll(name => Parse(name) > end).ForEach(disk.Delete);
+        disk.SyncFolder("");
+    }
+
     public static void Clear(IDisk disk)
     {
         List(disk).ForEach(disk.Delete);

@@ -97,6 +97,16 @@ public sealed class RecoveryRuleTests
     }
 
     [Fact]
+    public void An_accepted_loss_covers_no_entry_that_a_reachable_node_still_has()
+    {
+        var after = new LogLink(Self.End.Index, Self.Term, 0);
+        var fault = new Fault.Entries(new LogGap(default, 0, after, 0, new GapEnd(new LogIndex(14), null), ""), default);
+        var facts = new RecoveryFacts(fault, SurveyOf(Self with { Possible = Open }, Follower with { End = End(12) }));
+
+        Assert.Equal(End(12), Assert.IsType<RecoveryAction.Cut>(RecoveryRule.Decide(facts with { AcceptedLoss = after.Index })).Required);
+    }
+
+    [Fact]
     public void A_majority_that_lacks_a_committed_entry_does_not_prove_that_later_entries_were_uncommitted()
     {
         PeerLog corrupt = Self with { Synced = End(14), Possible = End(14) };
