@@ -33,6 +33,9 @@ internal sealed class MessageProgram(
     /// <summary>Whether the program stays on the worker's terminal, where it can prompt but also receives Ctrl+C.</summary>
     public bool UsesTerminal { get; init; }
 
+    /// <summary>Detects a signal to the worker's process group; null if the programs are not in that group.</summary>
+    public SignalSentinel? Signals { get; init; }
+
     /// <summary>Handles a message; gives what the program wrote to its standard output, if that is kept.</summary>
     /// <exception cref="MessageFailedException">It failed.</exception>
     /// <exception cref="CommandException">The program cannot be started, which is no fault of the message.</exception>
@@ -41,6 +44,7 @@ internal sealed class MessageProgram(
     {
         cancellationToken.ThrowIfCancellationRequested();
         using var postponement = new PostponeFile();
+        int mark = Signals?.Mark() ?? 0;
         using RunningProgram program = Start(message, postponement);
         var lastWords = new LastText();
         Task listening = ListenAsync(program.Error, lastWords);
@@ -55,8 +59,9 @@ internal sealed class MessageProgram(
         int exitCode = await program.Exit;
         await Task.WhenAny(Task.WhenAll(listening, answering), Task.Delay(ErrorPatience, CancellationToken.None));
 
-        // Many programs exit with 0 after SIGTERM, without having finished their work.
-        if (exitCode == 0 && !isStopped)
+        // Many programs exit with 0 after SIGINT or SIGTERM, without having finished their work.
+        bool isSignaled = Signals?.WasSignaledSince(mark) == true;
+        if (exitCode == 0 && !isStopped && !isSignaled)
         {
             postponement.Apply(message);
             return !answering.IsCompletedSuccessfully
@@ -70,7 +75,7 @@ internal sealed class MessageProgram(
                 : answering.Result;
         }
 
-        if (IsInterrupted(exitCode) && !isStopped)
+        if ((isSignaled || IsInterrupted(exitCode)) && !isStopped)
         {
             // A service manager may signal both processes. A shutdown must not count as a failed attempt.
             await Task.Delay(SignalDelay, interrupt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -80,6 +85,7 @@ internal sealed class MessageProgram(
         throw cancellationToken.IsCancellationRequested
             ? AttemptError.WithDetail(new OperationCanceledException(cancellationToken), words)
             : interrupt.IsCancellationRequested ? new AttemptInterruptedException()
+            : exitCode == 0 ? new MessageFailedException("a signal may have interrupted the program")
             : new MessageFailedException(words.Length > 0 ? $"exit code {exitCode}: {words}" : $"exit code {exitCode}");
     }
 

@@ -21,6 +21,8 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
 
     public Stream? Output => output;
 
+    public static bool SharesProcessGroup(bool usesTerminal) => !OperatingSystem.IsWindows() && (usesTerminal || !SessionStarter.IsNeeded);
+
     /// <summary>Starts a program.</summary>
     /// <param name="start">The program.</param>
     /// <param name="input">Its standard input.</param>
@@ -32,7 +34,7 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
             // The group ignores Ctrl+C, and can be sent a Ctrl+Break of its own.
             start.CreateNewProcessGroup = true;
         }
-        else if (!usesTerminal && SessionStarter.IsNeeded)
+        else if (!SharesProcessGroup(usesTerminal))
         {
             return SessionStarter.Start(start, input);
         }

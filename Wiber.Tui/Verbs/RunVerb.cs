@@ -4,6 +4,7 @@ using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
+using Wiber.Client.Processes;
 using Wiber.Client.Services;
 using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
@@ -116,6 +117,8 @@ internal static class RunVerb
                 ProgramCheck.Require(arguments.GetRequiredValue(program)[0]);
             }
 
+            bool usesTerminal = arguments.GetValue(shutdownGrace) is null or 0;
+            using SignalSentinel? signals = RunningProgram.SharesProcessGroup(usesTerminal) ? new() : null;
             var handler = new MessageProgram(
                 arguments.GetRequiredValue(program),
                 groupName,
@@ -124,7 +127,8 @@ internal static class RunVerb
                 arguments.GetValue(reply),
                 context.CancellationToken)
             {
-                UsesTerminal = arguments.GetValue(shutdownGrace) is null or 0,
+                UsesTerminal = usesTerminal,
+                Signals = signals,
             };
             using var work = new ProgramWork(arguments.GetValue(max) ?? long.MaxValue, grace, context.Error, context.CancellationToken);
             GroupConsumerOptions options = membership.Read(context, arguments.GetRequiredValue(topic)) with

@@ -232,6 +232,35 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     }
 
     [Fact]
+    public async Task A_program_that_exits_with_0_at_Ctrl_C_has_not_done_its_job()
+    {
+        if (!OperatingSystem.IsLinux() || !File.Exists("/usr/bin/script"))
+        {
+            return;
+        }
+
+        await _client.PublishAsync("trapped", OutgoingMessage.Text($"trap 'exit 0' INT; : > {Out}; while :; do sleep 0.05; done"));
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        using Process terminal = StartOnTerminal("run trapped --queue trapped");
+        try
+        {
+            while (!File.Exists(Out))
+            {
+                await Task.Delay(20, deadline.Token);
+            }
+
+            await terminal.StandardInput.WriteAsync('\x03');
+            await terminal.StandardOutput.ReadToEndAsync(deadline.Token);
+        }
+        finally
+        {
+            terminal.Kill(entireProcessTree: true);
+        }
+
+        Assert.Equal(0, (await _client.GetGroupAsync("trapped")).Jobs!.Done);
+    }
+
+    [Fact]
     public async Task By_default_a_program_can_open_the_terminal()
     {
         if (!OperatingSystem.IsLinux() || !File.Exists("/usr/bin/script"))
