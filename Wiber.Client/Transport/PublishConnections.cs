@@ -9,8 +9,8 @@ using Wiber.Client.Transport.Policy;
 namespace Wiber.Client.Transport;
 
 /// <summary>
-/// The publishing connections of a client, one to each node. Who publishes once and goes needs none: it is opened beside a message
-/// that follows another within the idle timeout, and used from then on.
+/// A client's publish connections, one per node. A single publish needs none, so a connection opens in the background when a second
+/// message follows within the idle timeout.
 /// </summary>
 /// <param name="tls">Whom to trust where TLS is spoken; null for whom the system trusts.</param>
 /// <param name="apiToken">The client's token.</param>
