@@ -154,7 +154,7 @@ public sealed partial class WiberClient
             Timeout = BackupStartPatience,
             AttemptTimeout = BackupStartPatience,
         };
-        Attempt attempt = await _exchange.TryAsync(request, source, cancellationToken).ConfigureAwait(false);
+        Attempt attempt = await _sender.TryAsync(request, source, cancellationToken).ConfigureAwait(false);
         cancellationToken.ThrowIfCancellationRequested();
         return attempt.Response ?? throw attempt.Error ?? NotOfThisApi(null);
     }

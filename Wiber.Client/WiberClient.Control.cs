@@ -19,13 +19,12 @@ public sealed partial class WiberClient
     internal async Task<WiberApiException?> CheckReadyAsync(NodeConfig node, CancellationToken cancellationToken)
     {
         ApiRequest request = Get("/readyz", TimeSpan.Zero) with { AttemptTimeout = CommandTimeout };
-        Attempt attempt = await _exchange.TryAsync(request, node.ClientUri, cancellationToken).ConfigureAwait(false);
-        cancellationToken.ThrowIfCancellationRequested();
+        Attempt attempt = await _sender.TryAsync(request, node.ClientUri, cancellationToken).ConfigureAwait(false);
         return attempt.Error;
     }
 
-    /// <inheritdoc cref="ClusterRoutes.FindEntryMember"/>
-    internal string? FindEntryMember(NodeConfig node) => _routes.FindEntryMember(node.ClientUri);
+    /// <inheritdoc cref="Transport.Policy.LinkTable.FindEntryMember"/>
+    internal string? FindEntryMember(NodeConfig node) => WithLinks(links => links.FindEntryMember(node.ClientUri));
 
     internal async Task<LogStream> OpenLogAsync(NodeConfig node, string query, CancellationToken cancellationToken)
     {
@@ -38,13 +37,12 @@ public sealed partial class WiberClient
 
     private async Task<Attempt> SendToNodeAsync(NodeConfig node, ApiRequest request, CancellationToken cancellationToken)
     {
-        Attempt attempt = await _exchange.TryAsync(request, node.ClientUri, cancellationToken).ConfigureAwait(false);
+        Attempt attempt = await _sender.TryAsync(request, node.ClientUri, cancellationToken).ConfigureAwait(false);
         if (attempt.Outcome == AttemptOutcome.Answered)
         {
             return attempt;
         }
 
-        cancellationToken.ThrowIfCancellationRequested();
         throw attempt.Error switch
         {
             { Code: "unknown_path" } error => new WiberApiException(

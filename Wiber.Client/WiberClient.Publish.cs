@@ -7,6 +7,7 @@ using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 using Wiber.Client.Telemetry;
 using Wiber.Client.Transport;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client;
 
@@ -125,10 +126,7 @@ public sealed partial class WiberClient
     {
         try
         {
-            ApiRequest request = describe(identity);
-            long since = _options.Deadline is null ? Math.Max(start, _exchange.Health.LastProgress) : start;
-            TimeSpan left = request.Timeout - TimeSpan.FromMilliseconds(_options.Time.NowMs() - since);
-            request = request with { Timeout = left > TimeSpan.Zero ? left : TimeSpan.Zero };
+            ApiRequest request = describe(identity) with { Start = start };
             return await SendAsync(messages, identity, request, read, cancellationToken).ConfigureAwait(false);
         }
         catch (WiberApiException error) when (error.MayBeStored)
@@ -200,14 +198,13 @@ public sealed partial class WiberClient
     private async Task<(PublishWindow Window, PublishIdentity Identity)> OpenWindowAsync(
         IReadOnlyList<OutgoingMessage> messages, CancellationToken cancellationToken)
     {
-        using var deadline = new CallTimer(_options.CallTimeout, _options.Deadline is not null, _probe, _options.Time, cancellationToken);
+        CallBudget budget = _sender.Policy.Run(policy => new CallBudget(policy, _options.CallTimeout, policy.Time.Now));
         try
         {
             while (true)
             {
                 PublishWindow window = _window;
-                Task<PublishIdentity?> opening = window.TryOpenAsync(deadline.Token);
-                await deadline.WaitInQueueAsync(opening, _exchange.Health).ConfigureAwait(false);
+                Task<PublishIdentity?> opening = _sender.Policy.WaitInQueueAsync(budget, window.TryOpenAsync, cancellationToken);
                 if (await opening.ConfigureAwait(false) is { } identity)
                 {
                     return (window, identity);

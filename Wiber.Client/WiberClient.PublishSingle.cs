@@ -12,10 +12,6 @@ public sealed partial class WiberClient
     [ThreadStatic]
     private static MessageBatchWriter? s_single;
 
-    /// <summary>The first attempt of a single message precedes the failover loop, and must leave it time for another node.</summary>
-    private TimeSpan FirstAttemptTimeout =>
-        _options.CallTimeout / 2 < _options.AttemptTimeout ? _options.CallTimeout / 2 : _options.AttemptTimeout;
-
     /// <summary>
     /// Publishes a message, and completes when it is acknowledged. Retries within the call never create duplicates. A second
     /// call publishes a second message, unless the message has its own <see cref="OutgoingMessage.Id"/> or comes from
@@ -73,12 +69,6 @@ public sealed partial class WiberClient
             return published;
         }
 
-        if (first.Error is { Status: null } && _options.Time.NowMs() - begun.Start >= FirstAttemptTimeout.TotalMilliseconds / 2)
-        {
-            // The connection did not break at once, as it does when a process ends.
-            _exchange.Health[begun.Node].NoteSilence(begun.Start);
-        }
-
         return await SendOpenAsync(
             [message],
             begun.Window,
@@ -95,24 +85,23 @@ public sealed partial class WiberClient
     private BegunPublish? TryBegin(
         string topic, OutgoingMessage message, Acks? acks, int? partition, CancellationToken cancellationToken)
     {
-        Uri node = _directory.Preferred;
+        Uri node = _sender.Policy.Run(static policy => policy.Links.Preferred);
         PublishWindow window = _window;
         if (message.FirstTry is not null
             || message.ExpectedOffset is not null
             || acks is < Acks.Quorum or > Acks.None
             || cancellationToken.IsCancellationRequested
             || (_options.CorrectTimestamps && IsToCorrect(message))
-            || _exchange.FindPublishConnection(node) is not { } connection
+            || _publishing?.Find(node) is not { } connection
             || window.TryOpen() is not { } opened)
         {
             return null;
         }
 
         PublishIdentity identity = opened with { Partition = partition };
-        var timeout = new PublishTimeout(FirstAttemptTimeout, _options.Deadline, _probe);
         s_single ??= new MessageBatchWriter();
         if (SingleMessage.TryEncode(topic, message, identity, s_single)
-            && connection.TryPublish(s_single, topic, acks, partition is not null, timeout, cancellationToken) is { } trying)
+            && connection.TryPublish(s_single, topic, acks, partition is not null, cancellationToken) is { } trying)
         {
             return new BegunPublish(trying, node, window, identity, _options.Time.NowMs());
         }

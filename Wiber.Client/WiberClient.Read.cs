@@ -433,7 +433,7 @@ public sealed partial class WiberClient
     public Task<WebSocket> OpenWebSocketAsync(Uri node, string pathAndQuery, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(node);
-        return _exchange.ConnectAsync(node, pathAndQuery, cancellationToken);
+        return _sender.ConnectAsync(node, pathAndQuery, cancellationToken);
     }
 
     /// <summary>
@@ -445,6 +445,6 @@ public sealed partial class WiberClient
     public Task WaitUntilSilentAsync(Uri node, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(node);
-        return _probe.WaitUntilSilentAsync(node, ReceiveWait, _options.Time.NowMs(), cancellationToken);
+        return _sender.WaitUntilSilentAsync(node, ReceiveWait, cancellationToken);
     }
 }

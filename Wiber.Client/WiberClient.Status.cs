@@ -7,6 +7,7 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Diagnostics;
 using Wiber.Client.Processes;
 using Wiber.Client.Transport;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client;
 
@@ -83,8 +84,9 @@ public sealed partial class WiberClient
             others.Select(member => member.Url!), refusals, cancellationToken).ConfigureAwait(false);
         otherAnswers = await Task.WhenAll(others.Zip(otherAnswers, (member, answer) =>
             AskThroughOthersAsync(member.Url!, answer, first, refusals, cancellationToken))).ConfigureAwait(false);
-        await Task.WhenAll(others.Where(_ => isFirst).Select(member =>
-            _exchange.Verifier!.WaitAsync(member.Url!, FirstVerificationMs, cancellationToken))).ConfigureAwait(false);
+        await _sender.Policy.WaitAsync(
+            policy => !isFirst || !others.Any(member => policy.Links[member.Url!].IsVerifying(FirstVerificationMs)),
+            cancellationToken).ConfigureAwait(false);
         (ClusterMember Member, NodeStatus? Answer)[] elsewhere = [.. others.Zip(otherAnswers)];
         NodeStatus[] all = answers.Concat(otherAnswers).OfType<NodeStatus>().ToArray();
         NodeStatus? leader = all.Where(answer => answer.Role == "leader").MaxBy(answer => answer.Term);
@@ -125,16 +127,16 @@ public sealed partial class WiberClient
             Task<(Uri Node, NodeStatus? Status)> first = await Task.WhenAny(open).ConfigureAwait(false);
             open.Remove(first);
             (Uri node, NodeStatus? status) = await first.ConfigureAwait(false);
-            if (_routes.FindAddress(status?.Leader) is { } leader && _routes.FindMember(node) != status!.Node)
+            if (WithLinks(links => links.FindAddress(status?.Leader)) is { } leader && FindMemberAt(node) != status!.Node)
             {
                 // A load balancer may pick another node for the next request.
-                _directory.Prefer(leader);
+                Prefer(leader);
                 break;
             }
 
             if (status?.Role == "leader")
             {
-                _directory.Prefer(node);
+                Prefer(node);
                 break;
             }
         }
@@ -162,7 +164,7 @@ public sealed partial class WiberClient
         Uri node, ApiRequest request, JsonTypeInfo<T> type, CancellationToken cancellationToken)
         where T : class
     {
-        Attempt attempt = await _exchange.TryAsync(request, node, cancellationToken).ConfigureAwait(false);
+        Attempt attempt = await _sender.TryAsync(request, node, cancellationToken).ConfigureAwait(false);
         cancellationToken.ThrowIfCancellationRequested();
         return attempt.Outcome == AttemptOutcome.Answered
             ? Read(attempt.Answer, type)
@@ -196,13 +198,17 @@ public sealed partial class WiberClient
         && (View is not null || answers.All(answer => answer?.Node != member.Id));
 
     /// <summary>Whether no member advertises an address, which may then stand for any of them.</summary>
-    private bool IsAlias(Uri address) => View is not null && _routes.FindMember(address) is null;
+    private bool IsAlias(Uri address) => View is not null && FindMemberAt(address) is null;
+
+    private string? FindMemberAt(Uri address) => WithLinks(links => links.FindMember(address));
+
+    private Route FindRoute(Uri node) => WithLinks(links => links.Resolve(node));
 
     private string? FindEntry(ClusterNodeStatus node) =>
-        node.Role is not null && _routes.Resolve(new Uri(node.Url)) is { IsIndirect: true } route ? NodeAddress.Format(route.Address) : null;
+        node.Role is not null && FindRoute(new Uri(node.Url)) is { IsIndirect: true } route ? NodeAddress.Format(route.Address) : null;
 
     /// <summary>Nodes of older releases cannot forward a status request, so a follower's report of its leader has to do.</summary>
-    private string? FindReportedLeader(NodeStatus[] answers) => View is not null || _routes.IsFromFile
+    private string? FindReportedLeader(NodeStatus[] answers) => View is not null || _config is { Addresses: null }
         ? null
         : answers.FirstOrDefault(answer => answer.Leader is { } leader && ClusterLinks.IsConnected(answer, leader)
             && answers.All(each => each.Node != leader))?.Leader;
@@ -211,7 +217,7 @@ public sealed partial class WiberClient
     private async Task<NodeStatus?> AskThroughOthersAsync(
         Uri node, NodeStatus? answer, NodeStatus?[] peers, ConcurrentDictionary<Uri, WiberApiException> refusals, CancellationToken cancellationToken)
     {
-        if (_routes.FindMember(node) is not { } id || answer?.Node == id || refusals.ContainsKey(node))
+        if (FindMemberAt(node) is not { } id || answer?.Node == id || refusals.ContainsKey(node))
         {
             return answer;
         }
@@ -219,12 +225,12 @@ public sealed partial class WiberClient
         if (answer is null)
         {
             bool isLocal = _config?.FindNode(id) is { } own && Directory.Exists(own.DataDirectory);
-            if (isLocal || _routes.Resolve(node).IsIndirect || !peers.Any(peer => peer is not null && ClusterLinks.IsConnected(peer, id)))
+            if (isLocal || FindRoute(node).IsIndirect || !peers.Any(peer => peer is not null && ClusterLinks.IsConnected(peer, id)))
             {
                 return null;
             }
 
-            _routes.Detour(node);
+            _sender.Policy.Run(policy => policy.Links[node].NoteReachedByPeers());
         }
 
         // A load balancer may pick a node of an older release, which responds for itself instead of forwarding the request.

@@ -54,7 +54,7 @@ public sealed partial class WiberClient
     /// <summary>Gets the addresses of the known nodes.</summary>
     internal IReadOnlyList<Uri> NodeAddresses => _nodes;
 
-    internal bool HasToken => _exchange.HasToken;
+    internal bool HasToken => _sender.HasToken;
 
     /// <summary>Whether a node has rejected this client's token.</summary>
     internal bool IsRejectionOfToken(WiberApiException? error) =>
@@ -76,7 +76,7 @@ public sealed partial class WiberClient
         }
     }
 
-    internal void Prefer(Uri node) => _directory.Prefer(node);
+    internal void Prefer(Uri node) => WithLinks(links => links.Preferred = node);
 
     /// <summary>Sends a request that its node does not complete until it has asked all other nodes.</summary>
     private Task<byte[]> SendToAllAsync(ApiRequest request, CancellationToken cancellationToken) => _sender.SendAsync(

@@ -7,6 +7,7 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client;
 
@@ -30,13 +31,11 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
 
     /// <summary>The addresses that the caller specified, or those of the configuration's nodes in their order.</summary>
     private readonly Uri[] _nodes;
-    private readonly ClusterRoutes _routes;
-    private readonly NodeDirectory _directory;
     private readonly ClusterGuard? _guard;
-    private readonly NodeExchange _exchange;
-    private readonly LivenessProbe _probe;
-    private readonly FailoverSender _sender;
-    private readonly AttemptReport _report;
+    private readonly RequestSender _sender;
+
+    /// <summary>Null for a client from <see cref="WithToken"/>, whose connections would outlive it.</summary>
+    private readonly PublishConnections? _publishing;
     private volatile PublishWindow _window = new();
 
     /// <summary>See <see cref="ApiRequest.Limit"/>.</summary>
@@ -79,21 +78,15 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         IWebProxy? proxy = ForwardProxy.Find(_options, config);
         if (proxy is not null)
         {
-            // AttemptTimer does not see a tunnel being opened, so it cannot add time for the handshakes.
+            // The policy does not see a tunnel being opened, so it cannot add time for the handshakes.
             _options = _options with { StatusTimeout = CommandTimeout };
         }
 
         IEnumerable<Uri> seeds = config is { View: not null, Addresses: { } addresses } ? addresses.Select(NodeAddress.Normalize) : _nodes;
-        _routes = new ClusterRoutes(seeds, config?.View, usesSeedsOnly: proxy is not null) { IsFromFile = config is { Addresses: null } };
-        _directory = new NodeDirectory(_routes) { Outage = new OutageBackoff(_options.Time) };
+        var links = new LinkTable(seeds, config?.View) { UsesSeedsOnly = proxy is not null, IsFromFile = config is { Addresses: null } };
         _guard = config is null ? null : new ClusterGuard(config, tls, _options.ConnectTimeout / 2, _options.Time);
-        _exchange = new NodeExchange(_options.ConnectTimeout, tls, ClientToken.Find(_options, config), _guard, _routes, proxy, _options.Time)
-        {
-            Speaker = _options.Kafka,
-        };
-        _report = new AttemptReport(_options.Report, _options.Time);
-        _probe = new LivenessProbe(_directory, _exchange, _options.ConnectTimeout);
-        _sender = new FailoverSender(_directory, _exchange, _report, _probe, _options.Deadline is not null);
+        _sender = new RequestSender(_options, new ConnectionOptions(tls, _guard, proxy), links, ClientToken.Find(_options, config));
+        _publishing = new PublishConnections(_sender, _options);
         _publishLimit = new SemaphoreSlim(RequestsAtOnceMax);
         _readLimit = new SemaphoreSlim(RequestsAtOnceMax);
     }
@@ -103,12 +96,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         _config = other._config;
         _options = other._options;
         _nodes = other._nodes;
-        _routes = other._routes;
-        _directory = other._directory;
-        _exchange = other._exchange.WithToken(token);
-        _report = other._report;
-        _probe = other._probe;
-        _sender = new FailoverSender(_directory, _exchange, _report, _probe, _options.Deadline is not null);
+        _sender = other._sender.WithToken(token);
         _publishLimit = other._publishLimit;
         _readLimit = other._readLimit;
     }
@@ -127,10 +115,10 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
     public ulong ProducerId => _window.ProducerId;
 
     /// <summary>The cluster as its nodes last described it; null before the first response, and with nodes of older releases.</summary>
-    internal ClusterView? View => _routes.View;
+    internal ClusterView? View => WithLinks(links => links.View);
 
     /// <summary>When a request of this client last advanced, in <see cref="Clocks.NowMs"/> milliseconds.</summary>
-    internal long LastProgress => _exchange.Health.LastProgress;
+    internal long LastProgress => _sender.Policy.Run(policy => policy.LastProgress);
 
     /// <summary>How long a page, lease or batch should take. It fits well within a deadline that the caller set.</summary>
     internal TimeSpan TransferDuration =>
@@ -142,7 +130,8 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
     /// <summary>Closes the connections.</summary>
     public void Dispose()
     {
-        _exchange.Dispose();
+        _sender.Dispose();
+        _publishing?.Dispose();
         _guard?.Dispose();
         _window.Dispose();
         _measuring.Dispose();
@@ -184,6 +173,8 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         null,
         $"cannot parse the node's response: {error?.Message ?? "it does not match the request"}",
         error);
+
+    private T WithLinks<T>(Func<LinkTable, T> step) => _sender.Policy.Run(policy => step(policy.Links));
 
     private ApiRequest Get(string pathAndQuery, TimeSpan waiting) => new()
     {
@@ -283,6 +274,9 @@ public sealed record WiberClientOptions
 
     /// <summary>The clock of the transport. Consumers and publishers use the system's.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>Replaces the client's connections, or null. The client disposes it.</summary>
+    internal HttpMessageHandler? Handler { get; init; }
 
     /// <summary>The file from which <see cref="Token"/> was read, if any.</summary>
     internal string? TokenPath { get; init; }

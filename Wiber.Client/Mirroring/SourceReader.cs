@@ -1,5 +1,5 @@
 using Wiber.Client.Api;
-using Wiber.Client.Transport;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Mirroring;
 
@@ -20,7 +20,7 @@ internal sealed class SourceReader(PartitionPair pair, MirrorCheckpoint checkpoi
     public async Task<FetchAnswer> FetchAsync(long from, CancellationToken cancellationToken)
     {
         MirroredCluster source = pair.Context.Source;
-        TimeSpan wait = isFollowing ? LivenessProbe.LimitWait(FollowWait, _hadMessages) : TimeSpan.Zero;
+        TimeSpan wait = isFollowing ? Timing.LimitWait(FollowWait, _hadMessages) : TimeSpan.Zero;
         FetchAnswer page = await pair.Calls.RunAsync(
             () => source.Client.FetchPageAsync(
                 pair.Topic,

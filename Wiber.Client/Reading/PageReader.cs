@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Transport;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Reading;
 
@@ -51,7 +51,7 @@ internal sealed class PageReader : IAsyncDisposable
         if (_prefetch is not { Page.IsFaulted: false } prefetch || prefetch.Start != start)
         {
             await CancelPrefetchAsync().ConfigureAwait(false);
-            return await MeasureAsync(start, LivenessProbe.LimitWait(wait, _hadMessages), _cancellationToken).ConfigureAwait(false);
+            return await MeasureAsync(start, Timing.LimitWait(wait, _hadMessages), _cancellationToken).ConfigureAwait(false);
         }
 
         _prefetch = null;

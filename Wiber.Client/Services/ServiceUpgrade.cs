@@ -64,11 +64,11 @@ internal sealed class ServiceUpgrade(ServiceManager services, NodeConfig node, A
                 + "service again to downgrade it");
         }
 
-        using var exchange = new NodeExchange(RequestTimeout, TrustedAuthority.ClientOptionsOf(services.Config));
+        using var sender = new RequestSender(new WiberClientOptions(), new ConnectionOptions(TrustedAuthority.ClientOptionsOf(services.Config)));
         new BackupSchedule(services).UpdateProgram();
         report($"restarting {Name} with version {version}");
         await services.InstallAsync(node, cancellationToken).ConfigureAwait(false);
-        await WaitUntilReadyAsync(exchange, timeout, cancellationToken).ConfigureAwait(false);
+        await WaitUntilReadyAsync(sender, timeout, cancellationToken).ConfigureAwait(false);
         NodePidFile? after = installed.FindProcess(node);
         if (after is null || after.Version != version || after.StartToken == before?.StartToken)
         {
@@ -80,11 +80,11 @@ internal sealed class ServiceUpgrade(ServiceManager services, NodeConfig node, A
         return version;
     }
 
-    private async Task WaitUntilReadyAsync(NodeExchange exchange, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task WaitUntilReadyAsync(RequestSender sender, TimeSpan timeout, CancellationToken cancellationToken)
     {
         long start = Stopwatch.GetTimestamp();
         string? reported = null;
-        while ((await exchange.TryAsync(Readiness, node.ClientUri, cancellationToken).ConfigureAwait(false)).Error is { } error)
+        while ((await sender.TryAsync(Readiness, node.ClientUri, cancellationToken).ConfigureAwait(false)).Error is { } error)
         {
             string? failure = error.Code == WiberErrorCodes.Unreachable
                 ? await services.FindFailureAsync(node, cancellationToken).ConfigureAwait(false)

@@ -16,14 +16,14 @@ internal sealed record ApiRequest
 
     public required string PathAndQuery { get; init; }
 
-    /// <summary>The timeout of the whole call; see <see cref="CallTimer"/>.</summary>
+    /// <summary>The timeout of the whole call; see <see cref="Policy.CallBudget"/>.</summary>
     public required TimeSpan Timeout { get; init; }
 
     /// <summary>How long an attempt may make no progress before the next node is tried.</summary>
     public required TimeSpan AttemptTimeout { get; init; }
 
-    /// <summary>The timer that an attempt reports its progress to; null for a request without retries.</summary>
-    public CallTimer? Call { get; init; }
+    /// <summary>When the call began, if it has already waited inside the client, in <see cref="Clocks.NowMs"/> milliseconds.</summary>
+    public long? Start { get; init; }
 
     public ReadOnlyMemory<byte> Body { get; init; }
 
@@ -55,8 +55,11 @@ internal sealed record ApiRequest
     /// <summary>True if a follower is to forward the request, because this client cannot reach the leader.</summary>
     public bool IsToForward { get; init; }
 
-    /// <summary>True for a request of <see cref="AddressVerifier"/>, which carries no token.</summary>
+    /// <summary>True for a request that goes to exactly its address, without a token.</summary>
     public bool IsVerification { get; init; }
+
+    /// <summary>True for a request that takes over its connection.</summary>
+    public bool IsUpgrade { get; init; }
 
     /// <summary>True for a read through the Kafka bridge, which waits for a transfer that this client cannot see.</summary>
     public bool IsBridged { get; init; }
@@ -80,6 +83,14 @@ internal sealed record ApiRequest
 
     /// <summary>True if an attempt without an answer may have changed something.</summary>
     public bool IsWrite => Method != HttpMethod.Get && Method != HttpMethod.Head;
+
+    public static ApiRequest Get(string pathAndQuery, int timeoutMs) => new()
+    {
+        Method = HttpMethod.Get,
+        PathAndQuery = pathAndQuery,
+        Timeout = TimeSpan.FromMilliseconds(timeoutMs),
+        AttemptTimeout = TimeSpan.FromMilliseconds(timeoutMs),
+    };
 
     public HttpRequestMessage ToHttp(Uri node)
     {

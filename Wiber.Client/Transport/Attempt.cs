@@ -1,5 +1,7 @@
 using System.Net.Http.Headers;
+using System.Net.WebSockets;
 using Wiber.Client.Api;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -13,11 +15,19 @@ internal sealed record Attempt(AttemptOutcome Outcome)
     /// <summary>The position of a message that was sent over a publish connection.</summary>
     public PublishAnswer? Published { get; init; }
 
-    /// <summary>The response headers.</summary>
+    /// <summary>Null if there was no HTTP response.</summary>
+    public ResponseOrigin? Origin { get; init; }
+
+    /// <summary>The headers that came with <see cref="Answer"/>.</summary>
     public HttpResponseHeaders? Headers { get; init; }
 
     /// <summary>The response with its body unread, if the request asked for that. The caller disposes it.</summary>
     public HttpResponseMessage? Response { get; init; }
+
+    /// <summary>The connection of <see cref="Response"/>.</summary>
+    public (Route Route, SocketMeter? Meter) Connection { get; init; }
+
+    public WebSocket? WebSocket { get; init; }
 
     /// <summary>The leader that a redirect points to.</summary>
     public Uri? Leader { get; init; }

@@ -23,6 +23,24 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
     private bool _isTold;
     private (Uri? Leader, Uri? Through) _route;
 
+    /// <summary>Reports an attempt at a node, and the step that follows it.</summary>
+    public void Note(Uri node, Attempt attempt, CallStep step, Uri next)
+    {
+        if (attempt.Outcome is AttemptOutcome.Answered or AttemptOutcome.Refused)
+        {
+            NoteAnswer(node);
+        }
+
+        if (step.Redirect is var (leader, through))
+        {
+            NoteRedirect(leader, through);
+        }
+        else if (step.Failure is { } reason)
+        {
+            NoteFailure(reason, next, TimeSpan.FromMilliseconds(step.DelayMs));
+        }
+    }
+
     /// <summary>A node named the leader. It is told once, however many calls are sent there.</summary>
     /// <param name="leader">The leader.</param>
     /// <param name="through">The follower that forwards to it, if this client cannot reach the leader.</param>
@@ -62,9 +80,8 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
             }
 
             // Troubles that come and go are told as rarely as one that stays, until there was none for a while.
-            _interval = quiet > Timing.LogIntervalMax * 2
-                ? Timing.LogIntervalMin
-                : TimeSpan.FromTicks(Math.Min(_interval.Ticks * 2, Timing.LogIntervalMax.Ticks));
+            _interval = TimeSpan.FromMilliseconds(
+                quiet.ToMs() > Timing.RepeatMsMax * 2 ? Timing.RepeatMsMin : Math.Min(_interval.ToMs() * 2, Timing.RepeatMsMax));
             _toldAt = now;
             _isTold = true;
             line += _failed == 1 ? "" : $"; {Describe(now)}";
@@ -88,7 +105,7 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
             long now = _clock.GetTimestamp();
 
             // Where another node took over at once, there is no end to be told of.
-            if (_isTold && _clock.GetElapsedTime(_began, now) >= Timing.LogIntervalMin)
+            if (_isTold && _clock.GetElapsedTime(_began, now).ToMs() >= Timing.RepeatMsMin)
             {
                 line = $"{node.Authority} is responding; {Describe(now)}";
             }

@@ -25,42 +25,7 @@ namespace Wiber.Client.Transport;
 internal sealed class ClusterGuard(ClusterConfig config, SslClientAuthenticationOptions? tls, TimeSpan patience, TimeProvider? time = null)
     : IDisposable
 {
-    private readonly NodeExchange _questions = new(patience, tls, time: time);
-
-    /// <summary>Opens a connection as <see cref="SocketsHttpHandler.ConnectCallback"/>.</summary>
-    /// <exception cref="WiberApiException">Another cluster answers there.</exception>
-    public async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
-    {
-        Socket socket = await AttemptTimer.ConnectAsync(context, cancellationToken).ConfigureAwait(false);
-        try
-        {
-            await RequireOwnAsync(socket, context, cancellationToken).ConfigureAwait(false);
-            return new MeteredStream(socket);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
-
-    /// <summary>Opens a connection for a <see cref="BlockingStream"/>.</summary>
-    /// <exception cref="WiberApiException">Another cluster answers there.</exception>
-    public async Task<Socket> ConnectBlockingAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
-    {
-        Socket socket = await BlockingStream.ConnectAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancellationToken)
-            .ConfigureAwait(false);
-        try
-        {
-            await RequireOwnAsync(socket, context, cancellationToken).ConfigureAwait(false);
-            return socket;
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
+    private readonly RequestSender _questions = new(new WiberClientOptions { Time = time ?? TimeProvider.System }, new ConnectionOptions(tls));
 
     /// <summary>Looks who answers at the address of a node whose directory is here.</summary>
     /// <param name="node">The node.</param>
@@ -85,7 +50,6 @@ internal sealed class ClusterGuard(ClusterConfig config, SslClientAuthentication
         };
         Attempt attempt = await _questions.WithToken(token).TryAsync(question, node.ClientUri, cancellationToken)
             .ConfigureAwait(false);
-        cancellationToken.ThrowIfCancellationRequested();
         string[] members = attempt.Error is null ? MembersOf(attempt.Answer) : FindMembersAt(address);
         if (members.Length > 0)
         {
@@ -97,8 +61,9 @@ internal sealed class ClusterGuard(ClusterConfig config, SslClientAuthentication
 
     public void Dispose() => _questions.Dispose();
 
-    private async Task RequireOwnAsync(
-        Socket socket, SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    /// <summary>Checks a new connection.</summary>
+    /// <exception cref="WiberApiException">It leads to another cluster.</exception>
+    public async Task RequireOwnAsync(Socket socket, SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
         if (IsOfThisMachine(socket) && FindNode(context.DnsEndPoint) is { } node)
         {

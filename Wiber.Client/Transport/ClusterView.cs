@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net.Http.Headers;
 
 namespace Wiber.Client.Transport;
 
@@ -55,9 +54,4 @@ internal static class RouteHeaders
     /// way in which they reveal the leader.
     /// </summary>
     public const string AnyNode = "*";
-
-    public static string? Read(HttpResponseHeaders? headers, string name) =>
-        headers is not null && headers.NonValidated.TryGetValues(name, out HeaderStringValues values) ? values.ToString() : null;
-
-    public static string? ReadClusterId(HttpResponseHeaders? headers) => Read(headers, ClusterId) is { } id and not UnknownId ? id : null;
 }

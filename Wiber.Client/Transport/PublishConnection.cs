@@ -10,93 +10,83 @@ using Wiber.Client.Transport.Policy;
 namespace Wiber.Client.Transport;
 
 /// <summary>
-/// A connection to a node on which single messages are published, the next ones sent before the first are answered
-/// (<see cref="PublishFrame"/>). Messages of several callers go out in one write, by one of them.
+/// An upgraded connection that pipelines single messages (<see cref="PublishFrame"/>). The messages of concurrent callers share a
+/// write. While any is in flight, the connection is one request for the policy.
 /// </summary>
 /// <remarks>
-/// A dedicated thread reads the responses. Continuations run in the thread pool, so a caller that blocks cannot stall the connection.
-/// The thread keeps the connection reachable even if its client was abandoned, so an idle connection closes itself.
+/// Continuations are queued, so a caller that blocks cannot stall the connection. The pending read keeps the connection reachable
+/// even if its client was abandoned, so an idle connection closes itself.
 /// </remarks>
 internal sealed class PublishConnection : IDisposable
 {
     private const int AnswerBytesMax = 64 * 1024;
 
-    /// <summary>Idle ticks before the timeout timer stops ticking.</summary>
-    private const int IdleWatchesMax = 50;
-
     private readonly object _gate = new();
     private readonly Dictionary<uint, PendingMessage> _pending = [];
+    private readonly CancellationTokenSource _abandon = new();
     private readonly Stream _stream;
-    private readonly BlockingStream _socket;
     private readonly Uri _node;
-    private readonly RequestProgress _progress;
-    private readonly ConnectionWatch _liveness;
-    private readonly TimeProvider _time;
-    private readonly ITimer _watch;
+    private readonly PolicyDriver _driver;
+    private readonly Func<ClientPolicy, PendingRequest> _createRequest;
+    private readonly Func<ByteCounts?> _sample;
+    private readonly long _deadlineMs;
+    private readonly ITimer _expiry;
     private readonly byte[] _input = new byte[AnswerBytesMax];
     private ArrayBufferWriter<byte> _next = new();
     private ArrayBufferWriter<byte> _current = new();
-    private Exception? _broken;
+    private PendingRequest? _request;
     private uint _lastNumber;
     private int _inputBytes;
-    private int _idleWatches = IdleWatchesMax;
     private bool _isWriting;
     private bool _isFlushQueued;
-    private volatile bool _hasExpired;
+    private volatile bool _isBroken;
     private long _lastUsed;
-    private long _lastRead;
-    private long _lastPoll;
-    private long _lastProgress;
 
-    /// <param name="stream">The connection, upgraded.</param>
-    /// <param name="socket">What is below it.</param>
-    /// <param name="node">Where it leads.</param>
-    /// <param name="progress">Tracks the upgrade request.</param>
-    /// <param name="time">The clock.</param>
-    public PublishConnection(Stream stream, BlockingStream socket, Uri node, RequestProgress progress, TimeProvider time)
+    public PublishConnection(Stream stream, SocketMeter? meter, Uri node, Route route, PolicyDriver driver, WiberClientOptions options)
     {
-        _progress = progress;
-        progress.Attach(socket.Meter);
-        _stream = stream;
-        _socket = socket;
-        _node = node;
-        _liveness = new ConnectionWatch(node);
-        _time = time;
-        _lastUsed = time.GetTimestamp();
-        _watch = time.CreateTimer(
-            static connection => ((PublishConnection)connection!).Watch(), this, Timing.ConnectionIdleMax, Timing.ConnectionIdleMax);
-        new Thread(ReadAll) { IsBackground = true, Name = "wiber publish" }.Start();
+        (_stream, _node, _driver) = (stream, node, driver);
+        _deadlineMs = options.Deadline?.ToMs() ?? Timing.Forever;
+        _lastUsed = driver.Time.NowMs();
+
+        // This attempt precedes the retry loop, and must leave it time for another node.
+        int timeoutMs = int.CreateSaturating(Math.Min(options.CallTimeout.ToMs() / 2, options.AttemptTimeout.ToMs()));
+        ApiRequest request = ApiRequest.Get(PublishFrame.Path, timeoutMs) with { Method = HttpMethod.Post };
+        _createRequest = policy => new PendingRequest(policy.Links, RequestKind.Pipelined, request, node, route);
+        _sample = () =>
+        {
+            // Timers overtake a long queue in the thread pool, and the node must not be blamed for a message that is still here.
+            Flush();
+            return meter?.Read();
+        };
+        _abandon.Token.Register(() => Break(null));
+        _expiry = driver.Time.CreateTimer(_ => Expire(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        Expire();
+        _ = ReadAllAsync();
     }
 
-    /// <summary>Whether nothing can be sent any more.</summary>
-    public bool IsBroken => Volatile.Read(ref _broken) is not null;
+    public bool IsBroken => _isBroken;
 
-    /// <summary>Publishes a message; nothing if the connection is broken already.</summary>
-    /// <param name="message">A batch of the message; it is copied.</param>
+    /// <summary>Publishes a message. Returns null if the connection is already broken.</summary>
+    /// <param name="message">A batch with the message, which is copied.</param>
     /// <param name="topic">Its topic.</param>
-    /// <param name="acks">When it counts as acknowledged; null for what the topic says.</param>
-    /// <param name="hasPartition">Whether the batch's partition is the caller's choice.</param>
-    /// <param name="timeout">When to give up.</param>
-    /// <param name="cancellationToken">Gives up; the message may be stored.</param>
+    /// <param name="acks">The acknowledgement level; null for the topic's.</param>
+    /// <param name="hasPartition">Whether the caller has chosen the batch's partition.</param>
+    /// <param name="cancellationToken">Ends the wait. The message may be stored.</param>
     public ValueTask<Attempt>? TryPublish(
-        MessageBatchWriter message,
-        string topic,
-        Acks? acks,
-        bool hasPartition,
-        PublishTimeout timeout,
-        CancellationToken cancellationToken)
+        MessageBatchWriter message, string topic, Acks? acks, bool hasPartition, CancellationToken cancellationToken)
     {
-        long now = _time.NowMs();
-        var pending = new PendingMessage(this, topic, now, timeout);
-        pending.CancelWith(cancellationToken);
+        var pending = new PendingMessage(this, topic, _driver.Time.NowMs());
         bool isDeferred;
         lock (_gate)
         {
-            if (_broken is not null || _hasExpired)
+            if (_isBroken)
             {
                 return null;
             }
 
+            pending.CancelWith(cancellationToken);
+            _request ??= _driver.Begin(_createRequest, _abandon, _sample);
+            _lastUsed = pending.Sent;
             _pending.Add(++_lastNumber, pending);
             var request = new PublishFrameRequest(_lastNumber, acks, hasPartition, LeaderWaitMs: 0);
             ReadOnlySpan<byte> batch = message.Body.Span;
@@ -111,14 +101,6 @@ internal sealed class PublishConnection : IDisposable
                 _isFlushQueued = true;
                 ThreadPool.UnsafeQueueUserWorkItem(static connection => connection.Flush(), this, preferLocal: false);
             }
-
-            _lastUsed = _time.GetTimestamp();
-            if (_idleWatches == IdleWatchesMax)
-            {
-                _watch.Change(Timing.PublishWatchInterval, Timing.PublishWatchInterval);
-            }
-
-            _idleWatches = 0;
         }
 
         if (!isDeferred)
@@ -131,45 +113,19 @@ internal sealed class PublishConnection : IDisposable
 
     public void Dispose() => Break(new ObjectDisposedException(nameof(WiberClient)));
 
-    /// <summary>Writes what is there and what comes meanwhile, here as long as the node takes it at once.</summary>
-    private void WriteAll()
+    private async Task WriteAllAsync()
     {
         try
         {
             while (TryTakeNext())
             {
-                if (!_socket.TakesAtOnce(_current.WrittenCount))
-                {
-                    _ = Task.Run(WriteSlowly);
-                    return;
-                }
-
-                _stream.Write(_current.WrittenSpan);
+                await _stream.WriteAsync(_current.WrittenMemory).ConfigureAwait(false);
             }
         }
-#pragma warning disable CA1031 // Whatever it was, nothing more can be sent here; those who wait hear of it.
-        catch (Exception error)
-#pragma warning restore CA1031
+        catch (Exception error) when (TransportError.IsFailedTry(error, CancellationToken.None))
         {
             Break(error);
         }
-    }
-
-    /// <summary>Writes what the node does not take at once, on a thread that may wait.</summary>
-    private void WriteSlowly()
-    {
-        try
-        {
-            _stream.Write(_current.WrittenSpan);
-        }
-#pragma warning disable CA1031 // As above.
-        catch (Exception error)
-#pragma warning restore CA1031
-        {
-            Break(error);
-        }
-
-        WriteAll();
     }
 
     private bool TryTakeNext()
@@ -178,32 +134,29 @@ internal sealed class PublishConnection : IDisposable
         {
             _current.ResetWrittenCount();
             (_next, _current) = (_current, _next);
-            _isWriting = _current.WrittenCount > 0 && _broken is null;
+            _isWriting = _current.WrittenCount > 0 && !_isBroken;
             return _isWriting;
         }
     }
 
-    private void ReadAll()
+    private async Task ReadAllAsync()
     {
         try
         {
-            while (true)
+            while (await _stream.ReadAsync(_input.AsMemory(_inputBytes)).ConfigureAwait(false) is > 0 and var read)
             {
-                int read = _stream.Read(_input.AsSpan(_inputBytes));
-                if (read == 0)
+                _inputBytes += read;
+                if (Volatile.Read(ref _request) is { } request)
                 {
-                    throw new IOException("the node closed the publish connection");
+                    _driver.Run(policy => policy.NoteFrames(request));
                 }
 
-                _inputBytes += read;
-                Volatile.Write(ref _lastRead, _time.NowMs());
-                _progress.NoteResponse(_lastRead);
                 TakeAnswers();
             }
+
+            Break(new IOException("the node closed the publish connection"));
         }
-#pragma warning disable CA1031 // Whatever it was, nothing more is understood here; those who wait hear of it.
-        catch (Exception error)
-#pragma warning restore CA1031
+        catch (Exception error) when (TransportError.IsFailedTry(error, CancellationToken.None))
         {
             Break(error);
         }
@@ -243,6 +196,7 @@ internal sealed class PublishConnection : IDisposable
         lock (_gate)
         {
             _pending.Remove(answer.Number, out pending);
+            EndRequestIfIdle();
         }
 
         pending?.Complete(Read(answer, frame, pending.Topic));
@@ -289,111 +243,73 @@ internal sealed class PublishConnection : IDisposable
             _isWriting = true;
         }
 
-        WriteAll();
+        _ = WriteAllAsync();
     }
 
-    /// <summary>Times out messages, and closes a silent or idle connection.</summary>
-    private void Watch()
+    /// <summary>Ends the messages that are past the caller's deadline while others make progress, and closes an idle connection.</summary>
+    private void Expire()
     {
-        // Timers overtake a long queue in the thread pool, and the node must not be blamed for a message that is still here.
-        Flush();
-        long now = _time.NowMs();
-        var late = new List<PendingMessage>();
-        bool isSilent;
         lock (_gate)
         {
-            PollProgress(now);
-            foreach ((uint number, PendingMessage pending) in _pending)
+            long now = _driver.Time.NowMs();
+            foreach ((uint number, PendingMessage late) in _pending.Where(each => now - each.Value.Sent >= _deadlineMs))
             {
-                if (pending.Timeout.HasExpired(now - pending.Sent, now - Math.Max(pending.Sent, _lastProgress)))
-                {
-                    _pending.Remove(number);
-                    late.Add(pending);
-                }
+                _pending.Remove(number);
+                late.Complete(Unanswered(null));
             }
 
-            isSilent = _liveness.IsSilent;
-            if (_pending.Count == 0)
+            EndRequestIfIdle();
+            long idleAt = (_pending.Count > 0 ? now : _lastUsed) + Timing.ConnectionIdleMs;
+            if (!_isBroken && now < idleAt)
             {
-                _liveness.Stop();
+                long next = Math.Min(idleAt, _pending.Values.Select(pending => pending.Sent).Append(now).Min() + _deadlineMs);
+                _expiry.Change(TimeSpan.FromMilliseconds(Math.Max(next - now, Timing.TickMs)), Timeout.InfiniteTimeSpan);
+                return;
             }
 
-            _idleWatches = _pending.Count > 0 ? 0 : _idleWatches + 1;
-            if (_idleWatches >= IdleWatchesMax && _broken is null)
-            {
-                _idleWatches = IdleWatchesMax;
-                TimeSpan left = Timing.ConnectionIdleMax - _time.GetElapsedTime(_lastUsed);
-                _hasExpired = left <= TimeSpan.Zero;
-                _watch.Change(_hasExpired ? Timeout.InfiniteTimeSpan : left + Timing.PublishWatchInterval, Timeout.InfiniteTimeSpan);
-            }
+            _isBroken = true;
         }
 
-        late.ForEach(GiveUp);
-        if (_hasExpired)
-        {
-            Dispose();
-        }
-        else if (isSilent)
-        {
-            Break(new IOException("the node missed a health check that another node passed"));
-        }
-        else if (late.Count > 0 && now - Volatile.Read(ref _lastProgress) >= late[0].Timeout.Idle.TotalMilliseconds)
-        {
-            // Nothing may ever say that the way is gone; a new connection may find another one.
-            Break(new IOException("no response arrived before the timeout"));
-        }
+        Dispose();
     }
 
-    /// <summary>Any response counts, because messages wait behind each other on the connection and in the log.</summary>
-    private void PollProgress(long now)
+    private void EndRequestIfIdle()
     {
-        long lastRead = Volatile.Read(ref _lastRead);
-        _lastProgress = Math.Max(_lastProgress, lastRead);
-        if (now - _lastPoll >= Timing.ProgressPollMs && _pending.Values.MinBy(pending => pending.Sent) is { } oldest)
+        if (_pending.Count == 0 && _request is not null)
         {
-            _lastPoll = now;
-            long due = Math.Max(oldest.Sent, lastRead);
-            _lastProgress = Math.Max(_lastProgress, _progress.Poll(due, oldest.Timeout.Probe));
-            _liveness.StartIfOverdue(oldest.Timeout.Probe, due);
+            _driver.End(_request);
+            _request = null;
         }
     }
 
-    private void GiveUp(PendingMessage pending) => pending.Complete(Unanswered($"{_node.Authority} did not respond in time", null));
-
-    /// <summary>What was sent and not answered may be stored.</summary>
-    private void Break(Exception error)
+    /// <summary>Closes the connection. The messages in flight may be stored.</summary>
+    /// <param name="error">The cause; null for a timeout.</param>
+    private void Break(Exception? error)
     {
         PendingMessage[] pending;
         lock (_gate)
         {
-            if (_broken is not null)
-            {
-                return;
-            }
-
-            Volatile.Write(ref _broken, error);
+            _isBroken = true;
             pending = [.. _pending.Values];
             _pending.Clear();
-            _liveness.Stop();
+            EndRequestIfIdle();
         }
 
-        _watch.Dispose();
+        _expiry.Dispose();
         _stream.Dispose();
-        _socket.Dispose();
-        foreach (PendingMessage each in pending)
-        {
-            each.Complete(Unanswered($"the connection to {_node.Authority} was lost: {error.Message}", error));
-        }
+        Array.ForEach(pending, each => each.Complete(Unanswered(error)));
     }
 
-    private static Attempt Unanswered(string detail, Exception? error) => new(AttemptOutcome.Unknown)
+    private Attempt Unanswered(Exception? error) => new(AttemptOutcome.Unknown)
     {
-        Error = new WiberApiException(WiberErrorCodes.Unreachable, null, detail, error),
+        Error = new WiberApiException(
+            WiberErrorCodes.Unreachable,
+            null,
+            error is null ? $"{_node.Authority} did not respond in time" : $"the connection to {_node.Authority} was lost: {error.Message}",
+            error),
     };
 
-    /// <summary>A message that waits for its answer, and for whom it does.</summary>
-    private sealed class PendingMessage(PublishConnection connection, string topic, long sent, PublishTimeout timeout)
-        : IValueTaskSource<Attempt>
+    private sealed class PendingMessage(PublishConnection connection, string topic, long sent) : IValueTaskSource<Attempt>
     {
         private ManualResetValueTaskSourceCore<Attempt> _end = new() { RunContinuationsAsynchronously = true };
         private CancellationTokenRegistration _cancelled;
@@ -402,8 +318,6 @@ internal sealed class PublishConnection : IDisposable
         public string Topic => topic;
 
         public long Sent => sent;
-
-        public PublishTimeout Timeout => timeout;
 
         public ValueTask<Attempt> Task => new(this, _end.Version);
 
@@ -428,15 +342,6 @@ internal sealed class PublishConnection : IDisposable
             Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
             _end.OnCompleted(continuation, state, token, flags);
 
-        private void Cancel() => connection.GiveUp(this);
+        private void Cancel() => Complete(connection.Unanswered(null));
     }
-}
-
-/// <summary>When a message on a <see cref="PublishConnection"/> times out.</summary>
-/// <param name="Idle">How long the connection may make no progress.</param>
-/// <param name="Deadline">The caller's limit on the total time, if any.</param>
-/// <param name="Probe">Asks the node about a quiet connection.</param>
-internal readonly record struct PublishTimeout(TimeSpan Idle, TimeSpan? Deadline, LivenessProbe Probe)
-{
-    public bool HasExpired(long totalMs, long idleMs) => idleMs >= Idle.TotalMilliseconds || totalMs >= Deadline?.TotalMilliseconds;
 }

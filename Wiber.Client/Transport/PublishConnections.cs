@@ -1,9 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Http.Headers;
-using System.Net.Security;
 using Wiber.Client.Messages;
-using Wiber.Client.Security;
 using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
@@ -12,146 +9,94 @@ namespace Wiber.Client.Transport;
 /// A client's publish connections, one per node. A single publish needs none, so a connection opens in the background when a second
 /// message follows within the idle timeout.
 /// </summary>
-/// <param name="tls">Whom to trust where TLS is spoken; null for whom the system trusts.</param>
-/// <param name="apiToken">The client's token.</param>
-/// <param name="guard">Looks who is at an address; null if any node will do that answers.</param>
-/// <param name="health">Tracks the progress of the connections.</param>
-/// <param name="routes">Determines how each node is reached.</param>
-/// <param name="verifier">Verifies advertised addresses.</param>
-/// <param name="proxy">The forward proxy, or null.</param>
-internal sealed class PublishConnections(
-    SslClientAuthenticationOptions? tls,
-    ClientToken apiToken,
-    ClusterGuard? guard,
-    NodeHealth health,
-    ClusterRoutes? routes,
-    AddressVerifier? verifier,
-    IWebProxy? proxy) : IDisposable
+internal sealed class PublishConnections(RequestSender sender, WiberClientOptions options) : IDisposable
 {
-    private readonly ConcurrentDictionary<Uri, Way> _ways = new();
+    private static readonly ApiRequest Members = ApiRequest.Get("/v1/nodes", Timing.SetupMsMax);
+
+    private static readonly ApiRequest Upgrade = ApiRequest.Get(PublishFrame.Path, Timing.SetupMsMax) with
+    {
+        IsUpgrade = true,
+        LeavesBody = true,
+        Headers = new Dictionary<string, string> { ["Connection"] = "Upgrade", ["Upgrade"] = PublishFrame.Protocol },
+    };
+
+    private readonly ConcurrentDictionary<Uri, Slot> _slots = new();
+    private long _lastMembers = options.Time.NowMs();
     private volatile bool _isDisposed;
 
-    /// <summary>The connection to a node, if it is open.</summary>
+    /// <summary>Returns the connection to a node, or null if it is not open.</summary>
     public PublishConnection? Find(Uri node)
     {
-        Way way = _ways.GetOrAdd(node, static (_, time) => new Way(time), health.Time);
-        if (way.Connection is { IsBroken: false } open)
+        ObjectDisposedException.ThrowIf(_isDisposed, typeof(WiberClient));
+        long now = options.Time.NowMs();
+        Slot slot = _slots.GetOrAdd(node, static _ => new Slot());
+        if (slot.Connection is not { IsBroken: false } connection)
         {
-            return open;
+            if (slot.TryBegin(now))
+            {
+                _ = OpenAsync(node, slot);
+            }
+
+            return null;
         }
 
-        if (way.TryBegin())
+        // A publish connection has no response headers, so its client has to ask for the members.
+        long last = Volatile.Read(ref _lastMembers);
+        if (now - last >= Timing.RecentMs && Interlocked.CompareExchange(ref _lastMembers, now, last) == last)
         {
-            _ = OpenAsync(node, way);
+            _ = sender.TryInBackgroundAsync(Members, node);
         }
 
-        return null;
+        return connection;
     }
 
     public void Dispose()
     {
         _isDisposed = true;
-        foreach (Way way in _ways.Values)
+        foreach (Slot slot in _slots.Values)
         {
-            way.Connection?.Dispose();
+            slot.Connection?.Dispose();
         }
     }
 
-    private async Task OpenAsync(Uri node, Way way)
+    private async Task OpenAsync(Uri node, Slot slot)
     {
-        if (verifier is not null)
+        // The connection keeps its route for life, so it should not be forwarded if the node is reachable.
+        await sender.Policy.WaitAsync(policy => !policy.Links[node].IsVerifying(Timing.DiscoveryWaitMs), CancellationToken.None)
+            .ConfigureAwait(false);
+        Attempt? attempt = await sender.TryInBackgroundAsync(Upgrade, node).ConfigureAwait(false);
+        if (attempt is not { Response: { StatusCode: HttpStatusCode.SwitchingProtocols } response, Connection: var (route, meter) })
         {
-            // The connection keeps its route for life, so it should not be forwarded if the node is reachable.
-            await verifier.WaitAsync(node, Timing.VerificationWaitMs, CancellationToken.None).ConfigureAwait(false);
+            // Messages use ordinary requests meanwhile. A node that has declined is not asked again at once.
+            attempt?.Response?.Dispose();
+            slot.End(null, attempt?.Origin is null ? Timing.Never : options.Time.NowMs() + Timing.SetupMsMax);
+            return;
         }
 
-        using var timeout = new CancellationTokenSource(Timing.SetupTimeMax, health.Time);
-        PublishConnection? connection = null;
-        TimeSpan pause = TimeSpan.Zero;
-        try
-        {
-            string? sent = apiToken.Value;
-            connection = await TryOpenAsync(node, timeout.Token).ConfigureAwait(false);
-            pause = connection is null && !apiToken.TryRenew(sent) ? Timing.UpgradeRetryInterval : TimeSpan.Zero;
-        }
-        catch (Exception error) when (TransportError.IsFailedTry(error, CancellationToken.None))
-        {
-            // Messages go without it, and whoever sends them hears what is wrong.
-        }
-
-        way.End(connection, pause);
+        Stream stream = await response.Content.ReadAsStreamAsync().ConfigureAwait(false);
+        slot.End(new PublishConnection(stream, meter, node, route, sender.Policy, options), Timing.Never);
         if (_isDisposed)
         {
-            connection?.Dispose();
+            slot.Connection?.Dispose();
         }
     }
 
-    /// <summary>Opens a connection; nothing if the node has none of this kind.</summary>
-    private async Task<PublishConnection?> TryOpenAsync(Uri node, CancellationToken cancellationToken)
+    private sealed class Slot
     {
-        Route route = routes?.Resolve(node) ?? new Route(node, null, null);
-        BlockingStream? socket = null;
-        using var handler = new SocketsHttpHandler
-        {
-            AllowAutoRedirect = false,
-            UseCookies = false,
-            UseProxy = proxy is not null,
-            Proxy = proxy,
-            PlaintextStreamFilter = (context, token) => ConnectionCheck.RunAsync(routes, context, token),
-            ConnectCallback = async (context, token) => socket = new BlockingStream(health[route.Address].Track(
-                guard is null
-                    ? await BlockingStream.ConnectAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, token).ConfigureAwait(false)
-                    : await guard.ConnectBlockingAsync(context, token).ConfigureAwait(false))),
-        };
-        if (tls is not null)
-        {
-            handler.SslOptions = tls;
-        }
-
-        using var invoker = new HttpMessageInvoker(handler, disposeHandler: false);
-        using var request = new HttpRequestMessage(HttpMethod.Get, NodeAddress.Append(route.Address, PublishFrame.Path));
-        route.AddHeaders((name, value) => request.Headers.TryAddWithoutValidation(name, value));
-        request.Headers.Connection.Add("Upgrade");
-        request.Headers.Upgrade.Add(new ProductHeaderValue(PublishFrame.Protocol));
-        request.Headers.Authorization = apiToken.Header;
-        var progress = new RequestProgress(health, node) { IsPipelined = true };
-        HttpResponseMessage response = await invoker.SendAsync(request, cancellationToken).ConfigureAwait(false);
-        if (response.StatusCode == HttpStatusCode.SwitchingProtocols)
-        {
-            return new PublishConnection(
-                await response.Content.ReadAsStreamAsync(CancellationToken.None).ConfigureAwait(false), socket!, node, progress, health.Time);
-        }
-
-        response.Dispose();
-        return null;
-    }
-
-    /// <summary>The way to a node.</summary>
-    private sealed class Way(TimeProvider time)
-    {
-        private const long Never = long.MinValue;
-
-        private int _isOpening;
-        private long _lastWanted = Never;
-        private long _notBefore;
+        private long _lastWanted = Timing.Never;
+        private long _notBefore = Timing.Never;
 
         public PublishConnection? Connection { get; private set; }
 
-        /// <summary>Whether the caller is to open a connection.</summary>
-        public bool TryBegin() =>
-            Interlocked.Exchange(ref _lastWanted, time.GetTimestamp()) is var previous and not Never
-            && time.GetElapsedTime(previous) < Timing.ConnectionIdleMax
-            && time.NowMs() >= Volatile.Read(ref _notBefore)
-            && Interlocked.Exchange(ref _isOpening, 1) == 0;
+        /// <summary>Returns whether the caller is to open a connection.</summary>
+        public bool TryBegin(long now) => now - Interlocked.Exchange(ref _lastWanted, now) < Timing.ConnectionIdleMs
+            && Volatile.Read(ref _notBefore) is var notBefore && now >= notBefore
+            && Interlocked.CompareExchange(ref _notBefore, Timing.Forever, notBefore) == notBefore;
 
-        /// <summary>It was tried to open one.</summary>
-        /// <param name="connection">The connection; null if there is none.</param>
-        /// <param name="pause">How long not to try again.</param>
-        public void End(PublishConnection? connection, TimeSpan pause)
+        public void End(PublishConnection? connection, long notBefore)
         {
             Connection = connection;
-            Volatile.Write(ref _notBefore, time.NowMs() + (long)pause.TotalMilliseconds);
-            Volatile.Write(ref _isOpening, 0);
+            Interlocked.Exchange(ref _notBefore, notBefore);
         }
     }
 }

@@ -1,5 +1,7 @@
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
 
@@ -18,10 +20,7 @@ internal sealed class SocketMeter(Socket socket)
     private long _submitted;
     private long _buffered;
 
-    public long Received => Volatile.Read(ref _received);
-
-    /// <summary>The bytes of all writes that have begun.</summary>
-    public long Submitted => Volatile.Read(ref _submitted);
+    public ByteCounts Read() => new(this, Volatile.Read(ref _received), Volatile.Read(ref _submitted), ReadDelivered());
 
     public void NoteReceived(int bytes) => Interlocked.Add(ref _received, bytes);
 
@@ -30,7 +29,7 @@ internal sealed class SocketMeter(Socket socket)
     public void NoteBuffered(int bytes) => Interlocked.Add(ref _buffered, bytes);
 
     /// <summary>Returns the bytes that the peer has acknowledged on Linux, and elsewhere those that the send buffer accepted.</summary>
-    public long ReadDelivered()
+    private long ReadDelivered()
     {
         Span<byte> info = stackalloc byte[BytesAckedAt + sizeof(long)];
         try
@@ -55,8 +54,8 @@ internal sealed class MeteredStream(Socket socket) : NetworkStream(socket, ownsS
 {
     private readonly SocketMeter _meter = new(socket);
 
-    /// <summary>The attempt of this asynchronous flow. <see cref="SocketsHttpHandler"/> does not expose a request's connection.</summary>
-    public static AsyncLocal<RequestProgress?> Writer { get; } = new();
+    /// <summary>Receives the meter for the current attempt. <see cref="SocketsHttpHandler"/> does not expose a request's connection.</summary>
+    public static AsyncLocal<StrongBox<SocketMeter?>?> Writer { get; } = new();
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -67,7 +66,7 @@ internal sealed class MeteredStream(Socket socket) : NetworkStream(socket, ownsS
 
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        Writer.Value?.Attach(_meter);
+        Writer.Value?.Value = _meter;
         _meter.NoteSubmitted(buffer.Length);
         while (!buffer.IsEmpty)
         {

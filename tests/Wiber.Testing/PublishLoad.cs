@@ -12,10 +12,6 @@ namespace Wiber.Testing;
 /// </summary>
 public sealed class PublishLoad : IAsyncDisposable
 {
-    /// <summary>With a fraction of a core, this process cannot complete the TLS handshakes of dozens of clients in time.</summary>
-    private const int ConnectingMax = 8;
-
-    private readonly SemaphoreSlim _connecting = new(ConnectingMax);
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentQueue<PublishRecord> _acknowledged = new();
     private readonly ConcurrentQueue<PublishRecord> _unknown = new();
@@ -89,7 +85,6 @@ public sealed class PublishLoad : IAsyncDisposable
     {
         await StopAsync();
         _stop.Dispose();
-        _connecting.Dispose();
     }
 
     private async Task PublishAsync(int publisher)
@@ -101,13 +96,6 @@ public sealed class PublishLoad : IAsyncDisposable
         });
         for (int number = 0; !_stop.IsCancellationRequested; number++)
         {
-            // The first two publishes open a connection each.
-            bool isConnecting = number < 2;
-            if (isConnecting)
-            {
-                await _connecting.WaitAsync();
-            }
-
             var record = new PublishRecord(publisher, number) { Began = Stopwatch.GetTimestamp() };
             try
             {
@@ -122,13 +110,6 @@ public sealed class PublishLoad : IAsyncDisposable
             catch (WiberApiException exception)
             {
                 _refused.Enqueue($"{record.Id}: {exception.Code} {exception.Message}");
-            }
-            finally
-            {
-                if (isConnecting)
-                {
-                    _connecting.Release();
-                }
             }
 
             TimeSpan left = _pause - Stopwatch.GetElapsedTime(record.Began);

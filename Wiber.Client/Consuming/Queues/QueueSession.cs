@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Transport;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Consuming.Queues;
 
@@ -205,7 +205,7 @@ internal sealed class QueueSession
 
             int demand = await wanted.ConfigureAwait(false);
             LeaseRequest request = CreateRequest() with { Max = _receiver.FindMax(demand) };
-            TimeSpan wait = _expectsJobs ? TimeSpan.Zero : LivenessProbe.LimitWait(PollWait, hadJobs);
+            TimeSpan wait = _expectsJobs ? TimeSpan.Zero : Timing.LimitWait(PollWait, hadJobs);
             long sentAt = Stopwatch.GetTimestamp();
             try
             {

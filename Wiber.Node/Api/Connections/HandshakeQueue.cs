@@ -21,10 +21,15 @@ internal static class HandshakeQueue
         {
             using var abandoned =
                 CancellationTokenSource.CreateLinkedTokenSource(context.Connection.ConnectionClosed, context.CancellationToken);
-            await Slots.WaitAsync(abandoned.Token);
-            await Task.Yield();
-            Slots.Release();
+            await WaitForTurnAsync(Slots, abandoned.Token);
             return tls.CreateClientOptions();
         },
     });
+
+    public static async Task WaitForTurnAsync(SemaphoreSlim slots, CancellationToken cancellationToken)
+    {
+        await slots.WaitAsync(cancellationToken);
+        await Task.Yield();
+        slots.Release();
+    }
 }

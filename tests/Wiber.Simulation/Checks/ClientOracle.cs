@@ -25,6 +25,7 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
     private readonly HashSet<(int Topic, int Partition, long Offset)> _seen = [];
     private readonly HashSet<ulong> _abandoned = [];
     private readonly HashSet<ulong> _promised = [];
+    private readonly HashSet<ulong> _denied = [];
 
     /// <summary>The names that topics have.</summary>
     public IReadOnlyList<string> Topics => topics;
@@ -48,6 +49,9 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
 
     /// <summary>The client gave up on a message: it may still appear, once, at any later place.</summary>
     public void Abandoned(ulong number) => _abandoned.Add(number);
+
+    /// <summary>The client reported that a message is not stored, and does not send it again.</summary>
+    public void NotStored(ulong number) => _denied.Add(number);
 
     /// <summary>Somebody was told what became of an entry.</summary>
     public void Told(string who, ApplyOutcome outcome)
@@ -179,6 +183,11 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
         foreach (ulong number in _promised)
         {
             Check.That(model.Messages.WasStored(number), $"message {number} was acknowledged and is lost");
+        }
+
+        foreach (ulong number in _denied)
+        {
+            Check.That(!model.Messages.WasStored(number), $"message {number} was reported as not stored, but it is");
         }
 
         // A copy that was on its way when its topic was deleted may get into the next one of that name, at any time.

@@ -22,9 +22,6 @@ internal sealed class LeaderCall(World world, Random random, IReadOnlyList<Simul
     /// <summary>Where the next request goes.</summary>
     public SimulatedNode Leader { get; private set; } = leader;
 
-    /// <summary>The longest that a request is waited for.</summary>
-    public int AttemptUsMax => _attemptUsMax;
-
     /// <summary>After a failure, how long to wait before the next try.</summary>
     public long RetryUs { get; private set; }
 
@@ -74,7 +71,7 @@ internal sealed class LeaderCall(World world, Random random, IReadOnlyList<Simul
         ? nodes[NodeProfile.NumberOf(known.Value)]
         : nodes[random.Next(nodes.Count)];
 
-    public long Travel() => 50 + random.Next(TravelUsMax);
+    private long Travel() => 50 + random.Next(TravelUsMax);
 
     private CallProgress Settle()
     {

@@ -1,11 +1,14 @@
+using Wiber.Client.Transport;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Jobs.Leases;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Models;
+using Wiber.Simulation.Clients.Transport;
 using Wiber.Simulation.Cluster;
 using Wiber.Simulation.Runs;
 
@@ -22,15 +25,17 @@ internal sealed class QueueWorker
     private readonly World _world;
     private readonly string _member;
     private readonly Random _random;
-    private readonly LeaderCall _call;
+    private readonly ClusterClient _client;
+    private readonly IReadOnlyList<SimulatedNode> _nodes;
     private readonly int _restUsMax;
     private readonly int? _attemptsMax;
     private readonly List<JobId> _held = [];
     private LogIndex _joinedAt;
     private LogIndex _after;
     private GroupCommand? _unconfirmed;
-    private (SimulatedLease Request, long DeadlineUs, bool IsResponseLost)? _lease;
-    private bool _isInFlight;
+    private SimulatedCall? _call;
+    private Action? _receive;
+    private int _attempts;
     private bool _isPaused;
     private long _nextUs;
     private int _crashesLeft = 3;
@@ -40,7 +45,8 @@ internal sealed class QueueWorker
         _world = world;
         _member = member;
         _random = new Random(world.Random.Next());
-        _call = new LeaderCall(world, _random, nodes, nodes[0]);
+        _nodes = nodes;
+        _client = new ClusterClient(world, _random, nodes);
         _restUsMax = _random.Next(50_000, 500_000);
         _attemptsMax = _random.Next(2) == 0 ? null : _random.Next(1, 4);
     }
@@ -48,59 +54,65 @@ internal sealed class QueueWorker
     /// <summary>Falls silent when everything is healed, so that its session expires.</summary>
     public void Step()
     {
-        if (_world.IsHealed || _world.Events.NowUs < _nextUs)
+        if (_world.IsHealed)
         {
             return;
         }
 
-        if (_lease is var (request, deadlineUs, isResponseLost))
+        _client.Step();
+        if (_world.Events.NowUs < _nextUs || _call is { End: null })
         {
-            PollLease(request, deadlineUs, isResponseLost);
             return;
         }
 
-        if (_isInFlight)
+        if (_call?.End is { Result: not null })
         {
-            Poll();
-            return;
+            _receive!();
         }
 
-        _nextUs = _world.Events.NowUs + _random.Next(10_000, _restUsMax);
-        SimulatedNode leader = _call.Leader;
+        (_call, _nextUs) = (null, _world.Events.NowUs + _random.Next(10_000, _restUsMax));
+        SimulatedNode leader = _client.Preferred;
         if (!leader.IsUp || leader.Broker.ClusterVersion < ClusterVersion.Archive)
         {
-            _call.LookElsewhere();
+            _client.Preferred = _nodes[_random.Next(_nodes.Count)];
             return;
         }
 
-        _unconfirmed = _unconfirmed is ExchangeJobs repeated
-            ? Repeat(repeated, leader)
-            : Choose(leader.Broker.Supports(ClusterFeature.JobControl));
-        if (_unconfirmed is ExchangeJobs exchange)
+        if (_unconfirmed is not ExchangeJobs)
         {
-            Send(exchange, leader);
+            (_unconfirmed, _attempts) = (Choose(leader.Broker.Supports(ClusterFeature.JobControl)), 0);
         }
-        else
-        {
-            _isInFlight = true;
-            _call.Begin(Proposal.Of(EntryKind.Command, JobMutants.Change(_world.Mutant, _unconfirmed).Encode()));
-        }
+
+        int waitMs = _random.Next(2) * _random.Next(500);
+        _call = _unconfirmed is ExchangeJobs exchange
+            ? _client.Begin(HttpMethod.Post, node => Lease(node, exchange, waitMs), waitMs)
+            : _client.Begin(HttpMethod.Post, Propose);
     }
 
-    private void Send(ExchangeJobs exchange, SimulatedNode leader)
+    private Func<Attempt?> Propose(SimulatedNode node)
+    {
+        var pending = new PendingProposal(Proposal.Of(EntryKind.Command, JobMutants.Change(_world.Mutant, _unconfirmed!).Encode()));
+        _receive = () => Receive(pending.Task.Result.Outcome!);
+        return _client.Propose(node, [pending]);
+    }
+
+    private Func<Attempt?> Lease(SimulatedNode node, ExchangeJobs exchange, int waitMs)
     {
         foreach (JobResult result in exchange.Results.Where(result => result.Kind == JobResultKind.Acknowledged))
         {
             _world.Oracle.Queue.NoteCompleted(result.First);
         }
 
-        var request = new SimulatedLease(_world, leader, exchange, _attemptsMax);
-        _lease = (request, _world.Events.NowUs + _random.Next(100_000, _call.AttemptUsMax), _world.Chance(30));
-        request.Send(_call.Travel(), waitMs: _random.Next(2) * _random.Next(500));
+        bool skipsLostLease = _attempts++ > 0 && _world.Mutant == Mutant.LostLeaseNotRepeated;
+        var request = new SimulatedLease(_world, node, skipsLostLease ? exchange with { After = node.AppliedIndex } : exchange, _attemptsMax);
+        bool isLeader = node.Core.Role == Role.Leader;
+        _receive = () => Receive(request);
+        request.Send(_client.TravelUs(), waitMs);
+        return () => !request.HasEnded ? null
+            : request.IsFenced || request.Result is not null ? SimulatedTransport.Success
+            : isLeader ? ClusterClient.Unknown
+            : _client.Redirect(node.Leader);
     }
-
-    private ExchangeJobs Repeat(ExchangeJobs command, SimulatedNode leader) =>
-        _world.Mutant == Mutant.LostLeaseNotRepeated ? command with { After = leader.AppliedIndex } : command;
 
     private GroupCommand Choose(bool hasJobControl)
     {
@@ -159,39 +171,15 @@ internal sealed class QueueWorker
         };
     }
 
-    private void PollLease(SimulatedLease request, long deadlineUs, bool isResponseLost)
+    private void Receive(SimulatedLease request)
     {
-        if (!request.HasEnded && _world.Events.NowUs < deadlineUs)
-        {
-            return;
-        }
-
-        _lease = null;
         if (request.IsFenced)
         {
             (_joinedAt, _unconfirmed) = (LogIndex.Zero, null);
         }
-        else if (request.Result is { } result && !isResponseLost)
-        {
-            Receive(result, request.LastEntry);
-        }
         else
         {
-            _call.FollowLeader();
-        }
-    }
-
-    private void Poll()
-    {
-        CallProgress progress = _call.Poll();
-        _isInFlight = progress == CallProgress.Waiting;
-        if (progress == CallProgress.Failed)
-        {
-            _nextUs = _world.Events.NowUs + _call.RetryUs;
-        }
-        else if (progress == CallProgress.Answered)
-        {
-            Receive(_call.Pending[0].Task.Result.Outcome!);
+            Receive(request.Result!, request.LastEntry);
         }
     }
 

@@ -1,3 +1,4 @@
+using Wiber.Client.Transport;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Reading;
@@ -5,15 +6,15 @@ using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Checks;
+using Wiber.Simulation.Clients.Transport;
 using Wiber.Simulation.Cluster;
 using Wiber.Simulation.Runs;
 
 namespace Wiber.Simulation.Clients;
 
 /// <summary>
-/// A client that does one thing after the other: publishes through the node that it takes for the leader, and retries the same
-/// batch until it is told that it is stored, making the topic where it is not there; or reads at any node, linearizably or as the
-/// node has it.
+/// A producer and reader on the real client policy, with one call at a time. It resends a batch whose outcome is unknown, and creates
+/// a missing topic. It reads at any node, linearizably or locally.
 /// </summary>
 internal sealed class SimulatedClient
 {
@@ -27,7 +28,7 @@ internal sealed class SimulatedClient
     private readonly int _number;
     private readonly IReadOnlyList<SimulatedNode> _nodes;
     private readonly Random _random;
-    private readonly LeaderCall _call;
+    private readonly ClusterClient _client;
     private readonly Dictionary<(SimulatedNode Node, int Life), LogIndex> _shown = [];
     private readonly ulong _producerId;
     private readonly int _restUsMax;
@@ -40,8 +41,9 @@ internal sealed class SimulatedClient
     private string _topic = "";
     private int _attempts;
     private long _startedUs;
-    private bool _isUnderWay;
-    private LinearizableRead? _read;
+    private bool _mayBeStored;
+    private SimulatedCall? _call;
+    private PendingProposal[] _pending = [];
 
     public SimulatedClient(World world, int number, IReadOnlyList<SimulatedNode> nodes)
     {
@@ -49,7 +51,7 @@ internal sealed class SimulatedClient
         _number = number;
         _nodes = nodes;
         _random = new Random(world.Random.Next());
-        _call = new LeaderCall(world, _random, nodes, nodes[number % nodes.Count]);
+        _client = new ClusterClient(world, _random, nodes) { Preferred = nodes[number % nodes.Count] };
         _producerId = (ulong)number + 1;
         _restUsMax = _random.Next(4) == 0 ? 40_000 : 600_000;
         _publishPercent = _random.Next(20, 90);
@@ -58,7 +60,7 @@ internal sealed class SimulatedClient
     /// <summary>Begins nothing new.</summary>
     public bool IsStopping { get; set; }
 
-    public bool IsIdle => _batch is null && _read is null;
+    public bool IsIdle => _batch is null && _call is null;
 
     /// <summary>When the last batch that was acknowledged had been begun.</summary>
     public long LastAcknowledgedBegunUs { get; private set; } = -1;
@@ -67,15 +69,16 @@ internal sealed class SimulatedClient
 
     public void Step()
     {
-        if (_isUnderWay)
+        _client.Step();
+        if (_call is not null && _batch is not null)
         {
-            StepPublish();
+            StepPublish(_call);
         }
-        else if (_read is not null)
+        else if (_call is { End: not null })
         {
-            StepRead(_read);
+            End();
         }
-        else if (_world.Events.NowUs >= _nextUs)
+        else if (_call is null && _world.Events.NowUs >= _nextUs)
         {
             Begin();
         }
@@ -85,7 +88,7 @@ internal sealed class SimulatedClient
     {
         if (_batch is not null)
         {
-            Try(_batch);
+            _call = _client.Begin(HttpMethod.Post, Publish);
             return;
         }
 
@@ -94,7 +97,7 @@ internal sealed class SimulatedClient
             return;
         }
 
-        bool mayCompact = _world.Load.CompactedKeys > 0 && _call.Leader is { IsUp: true, Broker.HasArchive: true };
+        bool mayCompact = _world.Load.CompactedKeys > 0 && _client.Preferred is { IsUp: true, Broker.HasArchive: true };
         _topic = mayCompact && _random.Next(2) == 0
             ? CompactedTopic
             : _world.Oracle.Topics[_random.Next(_world.Oracle.Topics.Count)];
@@ -107,12 +110,11 @@ internal sealed class SimulatedClient
         {
             // Mostly at a node that takes itself for the leader, of which there may be more than one.
             SimulatedNode[] leaders = [.. _nodes.Where(each => each.IsUp && each.Core.Role == Role.Leader)];
-            SimulatedNode node = leaders.Length > 0 && _random.Next(3) > 0
+            _client.Preferred = leaders.Length > 0 && _random.Next(3) > 0
                 ? leaders[_random.Next(leaders.Length)]
                 : _nodes[_random.Next(_nodes.Count)];
-            var pending = new PendingRead();
-            _read = new LinearizableRead(node, node.Life, pending, _world.Oracle.Known);
-            _world.Events.After(_call.Travel(), () => node.Offer(new ReplicaEvent.ReadRequested(pending)));
+            LogIndex known = _world.Oracle.Known;
+            _call = _client.Begin(HttpMethod.Get, node => ReadLinearizably(node, known));
         }
         else
         {
@@ -130,7 +132,7 @@ internal sealed class SimulatedClient
             [.. Enumerable.Range(0, count).Select(position => ClientOracle.NumberOf(_number, _operation, position))];
         _batch = new Batch(
             _topic,
-            _random.Next(2) == 0 ? _random.Next(PartitionsKnown() ?? 1) : null,
+            _random.Next(2) == 0 ? _random.Next(PartitionsAt(_client.Preferred) ?? 1) : null,
             hasIds ? 0 : _producerId,
             hasIds ? 0 : ++_sequence,
             numbers,
@@ -140,46 +142,50 @@ internal sealed class SimulatedClient
             SharedKeys = _topic == CompactedTopic ? _world.Load.CompactedKeys : 0,
         };
         Array.ForEach(numbers, number => _world.Oracle.Sent(_topic, number));
-        _attempts = 0;
-        Try(_batch);
+        (_attempts, _mayBeStored) = (0, false);
+        _call = _client.Begin(HttpMethod.Post, Publish);
     }
 
     /// <summary>What the node that takes the request knows of the topic decides; if that is nothing, it is made first.</summary>
-    private void Try(Batch batch)
+    private Func<Attempt?> Publish(SimulatedNode node)
     {
+        Batch batch = _batch!;
         _attempts++;
-        _isUnderWay = true;
         _world.Tally.Add("publish attempts");
         if (_world.Mutant == Mutant.RetryWithNewSequence && _attempts > 1 && !batch.HasIds)
         {
             _batch = batch = batch with { Sequence = ++_sequence };
         }
 
-        _parts = PartitionsKnown() is { } partitions ? batch.Encode(partitions, _random.Next(partitions), _world.Mutant) : null;
-        _call.Begin(_parts is null ? [Create(batch.Topic)] : _parts.Select(part => part.Proposal));
+        _parts = PartitionsAt(node) is { } partitions ? batch.Encode(partitions, _random.Next(partitions), _world.Mutant) : null;
+        IEnumerable<Proposal> proposals = _parts is null ? [Create(batch.Topic)] : _parts.Select(part => part.Proposal);
+        _pending = [.. proposals.Select(proposal => new PendingProposal(proposal))];
+        Func<Attempt?> poll = _client.Propose(node, _pending);
+        return _world.Mutant == Mutant.AnswerBeforeCommit && _parts is not null
+            ? () => _pending.All(pending => pending.Index > LogIndex.Zero) ? SimulatedTransport.Success : poll()
+            : poll;
     }
 
-    private int? PartitionsKnown() =>
-        _call.Leader.IsUp ? _call.Leader.Broker.FindTopic(_topic)?.Partitions.Count : null;
+    private int? PartitionsAt(SimulatedNode node) => node.IsUp ? node.Broker.FindTopic(_topic)?.Partitions.Count : null;
 
-    private void StepPublish()
+    private void StepPublish(SimulatedCall call)
     {
-        switch (_call.Poll())
+        if (call.End?.Error is { } error)
         {
-            case CallProgress.Answered:
-                Settle([.. _call.Pending.Select(pending => pending.Task.Result.Outcome!)]);
-                break;
-            case CallProgress.Failed:
-                GiveUpOrRetry();
-                break;
-            case CallProgress.Waiting
-                when _world.Mutant == Mutant.AnswerBeforeCommit && _parts is not null
-                    && _call.Pending.All(pending => pending.Index > LogIndex.Zero):
-                // Told that it is stored; where is not compared, only whether it is there.
-                Array.ForEach([.. _batch!.Numbers], _world.Oracle.Promise);
-                LastAcknowledgedBegunUs = _startedUs;
-                End();
-                break;
+            _mayBeStored |= error.MayBeStored;
+            GiveUpOrRetry();
+        }
+        else if (call.End is not null && !_pending.All(pending => pending.Task is { IsCompleted: true, Result.Outcome: not null }))
+        {
+            // Only a mutant acknowledges a message before its offset is known.
+            Array.ForEach([.. _batch!.Numbers], _world.Oracle.Promise);
+            LastAcknowledgedBegunUs = _startedUs;
+            End();
+        }
+        else if (call.End?.Result is { } result)
+        {
+            _mayBeStored |= result.FollowsUnconfirmed || _parts is not null;
+            Settle([.. _pending.Select(pending => pending.Task.Result.Outcome!)]);
         }
     }
 
@@ -236,13 +242,19 @@ internal sealed class SimulatedClient
 
     private void GiveUpOrRetry()
     {
-        if (_attempts >= AttemptsMax && !_world.IsHealed && _random.Next(4) == 0)
+        if (!_mayBeStored)
+        {
+            _world.Tally.Add("batches reported as not stored");
+            Array.ForEach([.. _batch!.Numbers], _world.Oracle.NotStored);
+            End();
+        }
+        else if (_attempts >= AttemptsMax && !_world.IsHealed && _random.Next(4) == 0)
         {
             GiveUp();
         }
         else
         {
-            Retry(_call.RetryUs);
+            Retry(_random.Next(200_000));
         }
     }
 
@@ -255,57 +267,51 @@ internal sealed class SimulatedClient
 
     private void Retry(long delayUs)
     {
-        _isUnderWay = false;
+        _call = null;
         _nextUs = _world.Events.NowUs + delayUs;
     }
 
     private void End()
     {
         _batch = null;
-        _isUnderWay = false;
+        _call = null;
         Rest();
     }
 
     private void Rest() => _nextUs = _world.Events.NowUs + _random.Next(20, _restUsMax);
 
-    private void StepRead(LinearizableRead read)
+    private Func<Attempt?> ReadLinearizably(SimulatedNode node, LogIndex knownBefore)
     {
-        if (_world.Events.NowUs > _startedUs + _call.AttemptUsMax || read.Node.Life != read.Life)
-        {
-            EndRead();
-            return;
-        }
-
-        if (!read.Pending.Task.IsCompleted)
-        {
-            return;
-        }
-
-        if (read.Pending.Task.Result is not { } index)
-        {
-            _world.Tally.Add("linearizable reads refused");
-            EndRead();
-        }
-        else if (read.Node.AppliedIndex >= index || _world.Mutant == Mutant.ReadBeforeApplied)
-        {
-            if (Read(read.Node) is { } applied)
-            {
-                Check.That(
-                    applied >= read.KnownBefore,
-                    $"{Name}: a linearizable read at {read.Node.Name} saw what there was after entry {applied}, "
-                    + $"but what came of entry {read.KnownBefore} was told or read before");
-                _world.Oracle.ReadLinearizably(applied);
-                _world.Tally.Add("linearizable reads");
-            }
-
-            EndRead();
-        }
+        var pending = new PendingRead();
+        _world.Events.After(_client.TravelUs(), () => node.Offer(new ReplicaEvent.ReadRequested(pending)));
+        return () => pending.Task.IsCompleted ? ReadAfter(node, pending.Task.Result, knownBefore) : null;
     }
 
-    private void EndRead()
+    private Attempt? ReadAfter(SimulatedNode node, LogIndex? readIndex, LogIndex knownBefore)
     {
-        _read = null;
-        Rest();
+        if (readIndex is not { } index)
+        {
+            _world.Tally.Add("linearizable reads refused");
+            return _client.Redirect(node.Leader);
+        }
+
+        if (node.AppliedIndex < index && _world.Mutant != Mutant.ReadBeforeApplied)
+        {
+            return null;
+        }
+
+        if (Read(node) is not { } applied)
+        {
+            return ClusterClient.Unknown;
+        }
+
+        Check.That(
+            applied >= knownBefore,
+            $"{Name}: a linearizable read at {node.Name} saw what there was after entry {applied}, "
+            + $"but what came of entry {knownBefore} was told or read before");
+        _world.Oracle.ReadLinearizably(applied);
+        _world.Tally.Add("linearizable reads");
+        return SimulatedTransport.Success;
     }
 
     /// <summary>A node may show less than it did before a restart, until it has caught up; within one life it may not.</summary>
@@ -357,6 +363,4 @@ internal sealed class SimulatedClient
         };
         return Proposal.Of(EntryKind.Command, new CreateTopic(topic, config).Encode());
     }
-
-    private sealed record LinearizableRead(SimulatedNode Node, int Life, PendingRead Pending, LogIndex KnownBefore);
 }

@@ -12,7 +12,7 @@ public sealed class BacklogTests
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync(
             (context, _) => FakeApiNode.ProblemAsync(context, 503, WiberErrorCodes.ArchiveUnavailable));
-        using var client = new WiberClient([node.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(5) });
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Skipping);
         var group = new GroupDescription
         {
             Group = "g",

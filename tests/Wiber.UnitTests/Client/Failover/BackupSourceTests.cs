@@ -43,7 +43,7 @@ public sealed class BackupSourceTests
         await using FakeApiNode first = await StartCorruptAsync("n1");
         await using FakeApiNode second = await StartCorruptAsync("n2");
         await using FakeApiNode third = await StartCorruptAsync("n3");
-        using var client = new WiberClient([first.Uri, second.Uri, third.Uri]);
+        using var client = new WiberClient([first.Uri, second.Uri, third.Uri], FakeTimeouts.Patient);
         var file = new BackupFile(Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()));
 
         await Assert.ThrowsAnyAsync<Exception>(() => isSalvage ? client.SalvageAsync(file) : client.BackupAsync(file));

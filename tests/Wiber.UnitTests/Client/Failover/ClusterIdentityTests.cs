@@ -12,7 +12,7 @@ namespace Wiber.UnitTests.Client.Failover;
 /// <summary>Goal: a client stays with its cluster, and sends its token to no other. Method: fake nodes that report cluster ids.</summary>
 public sealed class ClusterIdentityTests : IAsyncLifetime
 {
-    private static readonly WiberClientOptions Options = new() { Token = "secret", StatusTimeout = TimeSpan.FromSeconds(30) };
+    private static readonly WiberClientOptions Options = FakeTimeouts.Patient with { Token = "secret" };
 
     private readonly ConcurrentDictionary<string, string> _clusters = new() { ["n1"] = "test/1", ["n2"] = "test/1" };
     private readonly ConcurrentQueue<string> _clustersWithToken = new();

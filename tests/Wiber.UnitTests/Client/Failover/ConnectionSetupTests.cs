@@ -1,148 +1,78 @@
-using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
-using Microsoft.AspNetCore.Http.Features;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Security;
 using Wiber.Client.Transport;
-using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Failover;
 
-/// <summary>Goal: a slow connection setup causes no further handshakes, and neither it nor a dead connection prevents a failover.</summary>
+/// <summary>Goal: the connector reports each stage of a connection to the policy. Method: real sockets, a fake clock and resolver.</summary>
 public sealed class ConnectionSetupTests : IDisposable
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(40);
-    private static readonly TimeSpan Never = TimeSpan.FromMinutes(10);
-    private static readonly Uri Own = new("http://127.0.0.1:1"), Other = new("http://127.0.0.1:2");
+    private static readonly ApiRequest Request = ApiRequest.Get("/", timeoutMs: 1_000);
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("wiber-setup-");
+    private readonly ManualClock _clock = new();
+    private readonly CancellationTokenSource _deadline = new(TimeSpan.FromMinutes(1));
 
-    private string AuthorityPath => Path.Combine(_folder.FullName, "ca.pem");
-
-    public void Dispose() => _folder.Delete(recursive: true);
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Health_checks_start_only_after_the_first_setup_has_ended(bool succeeds)
-    {
-        using var handler = new HealthyHandler();
-        using var exchange = new NodeExchange(handler);
-        using var stop = new CancellationTokenSource();
-        var probe = new LivenessProbe(new NodeDirectory(new ClusterRoutes([Own, Other])), exchange, Never);
-        exchange.Health[Own].NoteConnecting();
-
-        Task watch = probe.WaitUntilSilentAsync(Own, TimeSpan.Zero, since: 0, stop.Token);
-
-        // The request is overdue, so checks would start at once.
-        await Task.Delay(500);
-        Assert.Empty(handler.Ports);
-        if (succeeds)
-        {
-            exchange.Health[Own].NoteSetup(TimeSpan.Zero);
-        }
-        else
-        {
-            exchange.Health[Own].NoteFailure();
-        }
-
-        // Further connections must not postpone the checks again.
-        await TestCluster.WaitUntilAsync(
-            () =>
-            {
-                exchange.Health[Own].NoteConnecting();
-                return Task.FromResult(handler.Ports.Contains(Own.Port));
-            },
-            "a check of the request's node");
-        await stop.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watch);
-    }
+    public void Dispose() => _deadline.Dispose();
 
     [Fact]
-    public void A_setup_that_started_before_a_request_is_not_its_check()
-    {
-        var contact = new NodeContact(TimeProvider.System);
-        long before = Environment.TickCount64;
-
-        contact.NoteConnecting();
-
-        Assert.NotNull(contact.FindSetup(before));
-        Assert.Null(contact.FindSetup(Environment.TickCount64 + 1));
-    }
-
-    [Fact]
-    public async Task A_call_leaves_a_node_that_accepts_the_connection_but_ignores_the_handshake()
-    {
-        using ServerCertificate certificate = CreateCertificate();
-        await using FakeApiNode other =
-            await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context, 7), certificate: certificate);
-        using var suspended = new TcpListener(IPAddress.Loopback, 0);
-        suspended.Start();
-        var lines = new ConcurrentQueue<string>();
-        using var client = new WiberClient(
-            [new Uri($"https://{suspended.LocalEndpoint}"), other.Uri],
-            new WiberClientOptions { CertificateAuthority = AuthorityPath, CallTimeout = Never, AttemptTimeout = Never, Report = lines.Enqueue });
-        int checks = 0;
-        other.Health = _ => Task.FromResult(Interlocked.Increment(ref checks));
-
-        Assert.Equal(7, (await client.PublishAsync("t", OutgoingMessage.Text("hello")).WaitAsync(Deadline)).Offset);
-
-        Assert.NotEqual(0, checks);
-        Assert.Contains("did not respond in time", lines.First(), StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData(true, 1_000)]
-    [InlineData(false, 250)]
-    public async Task Only_a_TLS_handshake_postpones_the_first_check(bool usesTls, int quietMs)
-    {
-        using ServerCertificate certificate = CreateCertificate();
-        await using FakeApiNode node = await FakeApiNode.StartAsync(certificate: usesTls ? certificate : null);
-        using var exchange = new NodeExchange(Deadline, TrustedAuthority.Load(AuthorityPath).CreateClientOptions());
-        var probe = new LivenessProbe(new NodeDirectory(new ClusterRoutes([node.Uri])), exchange, Never);
-        TimeSpan? quiet = null;
-        node.Answer = (_, _) => Task.FromResult(quiet = probe.QuietTime(node.Uri, TimeSpan.Zero));
-        var request = new ApiRequest { Method = HttpMethod.Get, PathAndQuery = "/", Timeout = Deadline, AttemptTimeout = Deadline };
-
-        await exchange.TryAsync(request, node.Uri, CancellationToken.None);
-
-        Assert.Equal(TimeSpan.FromMilliseconds(quietMs), quiet);
-    }
-
-    [Fact]
-    public async Task A_publish_connection_is_closed_when_the_name_of_its_node_has_a_new_address()
+    public async Task Name_resolution_does_not_count_against_the_timeout()
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync();
-        node.PublishConnection = async context =>
-            await (await context.Features.GetRequiredFeature<IHttpUpgradeFeature>().UpgradeAsync()).CopyToAsync(Stream.Null);
-        using var exchange = new NodeExchange(Deadline);
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(exchange.FindPublishConnection(node.Uri) is not null), "a publish connection");
-        PublishConnection connection = exchange.FindPublishConnection(node.Uri)!;
-        using var newer = new TcpClient();
-        await newer.ConnectAsync(IPAddress.Loopback, node.Uri.Port);
-
-        exchange.Health[node.Uri].NoteConnection(newer.Client, [IPAddress.Parse("127.0.0.2")]);
-
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(connection.IsBroken), "the end of the publish connection");
-    }
-
-    private ServerCertificate CreateCertificate()
-    {
-        using CertificateMaker maker = CertificateMaker.Open(_folder.FullName, "c");
-        (string certificateFile, string keyFile) = maker.MakeServer("fake", ["127.0.0.1"], 30)!.Value;
-        return ServerCertificate.Load(certificateFile, keyFile);
-    }
-
-    private sealed class HealthyHandler : HttpMessageHandler
-    {
-        public ConcurrentQueue<int> Ports { get; } = new();
-
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        using RequestSender sender = CreateSender(() =>
         {
-            Ports.Enqueue(request.RequestUri!.Port);
-            return Task.FromResult(new HttpResponseMessage());
-        }
+            _clock.Advance(TimeSpan.FromSeconds(6));
+            return IPAddress.Loopback;
+        });
+
+        Attempt attempt = await sender.TryAsync(Request, new Uri($"http://node.test:{node.Uri.Port}"), _deadline.Token);
+
+        Assert.Null(attempt.Error);
     }
+
+    [Fact]
+    public async Task A_handshake_gets_extra_time_and_keeps_the_next_one_waiting_until_it_fails()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var node = new Uri($"https://{listener.LocalEndpoint}");
+        using RequestSender sender = CreateSender(() => IPAddress.Loopback);
+        Task<Attempt> first = sender.TryAsync(Request, node, _deadline.Token);
+        using Socket one = await listener.AcceptSocketAsync(_deadline.Token);
+        await one.ReceiveAsync(new byte[1], _deadline.Token);
+        _clock.Advance(TimeSpan.FromMilliseconds(2_900));
+        Task<Attempt> second = sender.TryAsync(Request, node, _deadline.Token);
+        using Socket two = await listener.AcceptSocketAsync(_deadline.Token);
+
+        Assert.False(two.Poll(TimeSpan.FromMilliseconds(100), SelectMode.SelectRead));
+        one.Close();
+
+        Assert.Contains("cannot be reached", (await first).Error!.Detail, StringComparison.Ordinal);
+        Assert.Equal(1, await two.ReceiveAsync(new byte[1], _deadline.Token));
+        _clock.Advance(TimeSpan.FromSeconds(4));
+        Assert.Contains("did not respond in time", (await second).Error!.Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_connection_is_closed_when_the_name_of_its_node_has_a_new_address()
+    {
+        await using FakeApiNode node = await FakeApiNode.StartAsync();
+        using var old = new TcpListener(OperatingSystem.IsMacOS() ? IPAddress.IPv6Loopback : IPAddress.Parse("127.0.0.2"), 0);
+        old.Start();
+        var before = (IPEndPoint)old.LocalEndpoint;
+        var addresses = new Queue<IPAddress>([before.Address, IPAddress.Loopback]);
+        using RequestSender sender = CreateSender(addresses.Dequeue);
+        Task<Attempt> hanging =
+            sender.TryAsync(Request with { Method = HttpMethod.Post }, new Uri($"http://node.test:{before.Port}"), _deadline.Token);
+        using Socket silent = await old.AcceptSocketAsync(_deadline.Token);
+        await silent.ReceiveAsync(new byte[1], _deadline.Token);
+
+        await sender.TryAsync(Request, new Uri($"http://node.test:{node.Uri.Port}"), _deadline.Token);
+
+        Assert.Equal(AttemptOutcome.Unknown, (await hanging).Outcome);
+    }
+
+    private RequestSender CreateSender(Func<IPAddress> resolve) => new(
+        new WiberClientOptions { Time = _clock, ConnectTimeout = TimeSpan.FromMinutes(2) },
+        new ConnectionOptions { Resolve = (_, _) => Task.FromResult<IPAddress[]>([resolve()]) });
 }

@@ -19,7 +19,7 @@ public sealed class JsonFallbackTests
             context.Request.ContentType == BatchFrame.MediaType
                 ? FakeApiNode.ProblemAsync(context, 415, "unsupported_content_type")
                 : FakeApiNode.JsonAsync(context, results));
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
 
         Assert.Equal(63, (await client.PublishAsync("t", Messages))[^1].Offset);
         await client.PublishAsync("t", Messages);
@@ -39,7 +39,7 @@ public sealed class JsonFallbackTests
             (int status, string code) = responses.Dequeue();
             return FakeApiNode.ProblemAsync(context, status, code);
         });
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Messages));
 
@@ -57,7 +57,7 @@ public sealed class JsonFallbackTests
     public async Task A_summary_that_does_not_match_the_request_is_an_unknown_outcome(string summary)
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => FakeApiNode.JsonAsync(context, summary));
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Messages));
 

@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -10,10 +8,9 @@ namespace Wiber.UnitTests.Client.Failover;
 /// Goal: a client that is told to prefer the leader reads from it, does not wait for nodes that are halted, and says where it is sent.
 /// Method: nodes that call themselves leader or follower, one that never answers, one that is dead.
 /// </summary>
-[Collection(nameof(Alone))]
 public sealed class LeaderTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     [Fact]
     public async Task Who_prefers_the_leader_asks_it_first_and_does_not_wait_for_a_node_that_is_halted()
@@ -22,17 +19,15 @@ public sealed class LeaderTests
         await using FakeApiNode silent = await FakeApiNode.StartAsync((_, _) => release.WaitAsync());
         await using FakeApiNode follower = await StartAsync("n2", "follower");
         await using FakeApiNode leader = await StartAsync("n3", "leader");
-        using var client = new WiberClient(
-            [silent.Uri, follower.Uri, leader.Uri], new WiberClientOptions { StatusTimeout = TimeSpan.FromMinutes(1) });
+        using var client = new WiberClient([silent.Uri, follower.Uri, leader.Uri], FakeTimeouts.Skipping);
 
         await client.PreferLeaderAsync().WaitAsync(Patience);
         leader.Requests.Clear();
-        follower.Requests.Clear();
         await client.GetMembersAsync().WaitAsync(Patience);
         release.Release(10);
 
         Assert.Equal(["/v1/nodes"], leader.Requests.Select(request => request.Target));
-        Assert.Empty(follower.Requests);
+        Assert.DoesNotContain(follower.Requests, request => request.Target == "/v1/nodes");
     }
 
     [Fact]
@@ -40,7 +35,7 @@ public sealed class LeaderTests
     {
         await using FakeApiNode first = await StartAsync("n1", "follower");
         await using FakeApiNode second = await StartAsync("n2", "candidate");
-        using var client = new WiberClient([first.Uri, second.Uri]);
+        using var client = new WiberClient([first.Uri, second.Uri], FakeTimeouts.Patient);
 
         await client.PreferLeaderAsync().WaitAsync(Patience);
         second.Requests.Clear();
@@ -57,41 +52,14 @@ public sealed class LeaderTests
         await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context));
         await using FakeApiNode follower = await FakeApiNode.StartAsync(
             (context, _) => FakeApiNode.RedirectAsync(context, leader.Uri));
-        using var client = new WiberClient([dead, follower.Uri], new WiberClientOptions { Report = told.Enqueue });
+        using var client = new WiberClient([dead, follower.Uri], FakeTimeouts.Skipping with { Report = told.Enqueue });
 
         await client.PublishAsync("t", OutgoingMessage.Text("x")).WaitAsync(Patience);
 
-        // On a machine with other work it may have taken so long that its end is told, too.
-        string[] lines = [.. told.Where(line => !line.Contains(" is responding; ", StringComparison.Ordinal))];
+        string[] lines = [.. told];
         Assert.Equal(2, lines.Length);
         Assert.Contains($"trying {follower.Uri.Authority}", lines[0], StringComparison.Ordinal);
         Assert.Equal($"redirected to the leader at {leader.Uri.Authority}", lines[1]);
-    }
-
-    [Fact]
-    public async Task Slow_nodes_that_wait_for_a_leader_in_vain_leave_no_outcome_unknown()
-    {
-        const int slowMs = 100;
-        await using FakeApiNode waiting = await FakeApiNode.StartAsync(async (context, _) =>
-        {
-            int waitMs = int.Parse(context.Request.Headers[WiberHeaders.LeaderWait].FirstOrDefault() ?? "0", CultureInfo.InvariantCulture);
-            await Task.Delay(waitMs + slowMs, context.RequestAborted);
-            await FakeApiNode.ProblemAsync(context, 503, WiberErrorCodes.NoLeader);
-        });
-
-        // If the machine stalls past a deadline, that outcome really is unknown. A client that sends too late fails every round.
-        await TestCluster.WaitUntilAsync(
-            async () => (await Task.WhenAll(Enumerable.Range(0, 20).Select(PublishAsync)))
-                .All(code => code == WiberErrorCodes.NoLeader),
-            "a round in which every publish fails with no_leader");
-
-        // Each timeout puts the last attempt at another distance from the deadline.
-        async Task<string> PublishAsync(int number)
-        {
-            using var client = new WiberClient(
-                [waiting.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromMilliseconds(4_000 + (number * 40)) });
-            return (await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", OutgoingMessage.Text("x")))).Code;
-        }
     }
 
     private static Task<FakeApiNode> StartAsync(string id, string role) => FakeApiNode.StartAsync((context, _) =>

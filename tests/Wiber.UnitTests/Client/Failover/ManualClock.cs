@@ -6,6 +6,9 @@ internal sealed class ManualClock : TimeProvider
     private readonly Dictionary<ManualTimer, (long Due, long Period)> _timers = [];
     private long _ticks = TimeSpan.TicksPerDay;
 
+    /// <summary>Whether a delay also moves the clock, and so ends at once.</summary>
+    public bool SkipsDelays { get; init; }
+
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
     public override long GetTimestamp() => Volatile.Read(ref _ticks);
@@ -14,6 +17,11 @@ internal sealed class ManualClock : TimeProvider
     {
         var timer = new ManualTimer(this, () => callback(state));
         timer.Change(dueTime, period);
+        if (SkipsDelays && dueTime > TimeSpan.Zero)
+        {
+            Advance(dueTime);
+        }
+
         return timer;
     }
 
@@ -31,7 +39,7 @@ internal sealed class ManualClock : TimeProvider
         lock (_timers)
         {
             (ManualTimer? next, (long due, long period)) = _timers.OrderBy(each => each.Value.Due).FirstOrDefault(each => each.Value.Due <= end);
-            Volatile.Write(ref _ticks, next is null ? end : due);
+            Volatile.Write(ref _ticks, Math.Max(_ticks, next is null ? end : due));
             next?.Change(period > 0 ? new TimeSpan(period) : Timeout.InfiniteTimeSpan, new TimeSpan(period));
             return next;
         }

@@ -17,7 +17,7 @@ public sealed class OldLeaderTopicTests
             context.Request.Path == "/v1/status" && versionsBehind is { } behind
                 ? FakeApiNode.VersionAsync(context, ClusterFeature.GroupRetention.Since - behind)
                 : FakeApiNode.ProblemAsync(context, 400, "invalid_topic"));
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
             () => client.AlterTopicAsync("t", new TopicSettings { DeleteFinished = true }));

@@ -12,7 +12,6 @@ namespace Wiber.UnitTests.Client.Failover;
 /// </summary>
 public sealed class OtherClusterTests : IDisposable
 {
-    private static readonly WiberClientOptions Short = new() { CallTimeout = TimeSpan.FromSeconds(1) };
 
     private readonly string _folder = Directory.CreateTempSubdirectory("wiber-other-").FullName;
 
@@ -24,7 +23,7 @@ public sealed class OtherClusterTests : IDisposable
         await using FakeApiNode node = await StartAsync(Members("f0"));
         ClusterConfig config = Describe(node.Uri);
         GiveDisk(config, "n1", "a1");
-        using var client = new WiberClient(config);
+        using var client = new WiberClient(config, FakeTimeouts.Patient);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
             () => client.PublishAsync("t", OutgoingMessage.Text("m")));
@@ -45,7 +44,7 @@ public sealed class OtherClusterTests : IDisposable
         await using FakeApiNode node = await StartAsync(Members("f0"));
         ClusterConfig config = Describe(node.Uri, PublishTests.DeadNodes(1)[0]);
         GiveDisk(config, "n1", "a1");
-        using var client = new WiberClient(config);
+        using var client = new WiberClient(config, FakeTimeouts.Patient);
 
         ClusterStatus status = await client.GetClusterStatusAsync();
 
@@ -71,7 +70,7 @@ public sealed class OtherClusterTests : IDisposable
         await using FakeApiNode node = await StartAsync(answer);
         ClusterConfig config = Describe(node.Uri);
         GiveDisk(config, "n1", "a1");
-        using var client = new WiberClient(config);
+        using var client = new WiberClient(config, FakeTimeouts.Patient);
 
         Assert.True((await client.PublishAsync("t", OutgoingMessage.Text("m"))).Offset == 0, why);
     }
@@ -83,7 +82,7 @@ public sealed class OtherClusterTests : IDisposable
             (context, _) => FakeApiNode.ProblemAsync(context, 401, "unauthorized"));
         ClusterConfig config = Describe(node.Uri);
         GiveDisk(config, "n1", "a1");
-        using var client = new WiberClient(config);
+        using var client = new WiberClient(config, FakeTimeouts.Patient);
 
         Assert.Equal("unauthorized", (await Assert.ThrowsAsync<WiberApiException>(() => client.GetTopicsAsync())).Code);
     }
@@ -92,7 +91,7 @@ public sealed class OtherClusterTests : IDisposable
     public async Task Without_a_folder_whoever_answers_is_taken()
     {
         await using FakeApiNode node = await StartAsync(Members("f0"));
-        using var client = new WiberClient(Describe(node.Uri));
+        using var client = new WiberClient(Describe(node.Uri), FakeTimeouts.Patient);
 
         Assert.Equal(0, (await client.PublishAsync("t", OutgoingMessage.Text("m"))).Offset);
         Assert.Equal("/v1/topics/t/messages", Assert.Single(node.Requests).Target);
@@ -107,7 +106,7 @@ public sealed class OtherClusterTests : IDisposable
 
         // A new folder, of which the others may not have heard.
         GiveDisk(config, "n2", "a2");
-        using var client = new WiberClient(config);
+        using var client = new WiberClient(config, FakeTimeouts.Patient);
 
         Assert.Equal(0, (await client.PublishAsync("t", OutgoingMessage.Text("m"))).Offset);
     }
@@ -120,7 +119,7 @@ public sealed class OtherClusterTests : IDisposable
         ClusterConfig config = Describe(node.Uri, dead[0], dead[1]);
         GiveDisk(config, "n2", "a2");
         GiveDisk(config, "n3", "a3");
-        using var client = new WiberClient(config, Short);
+        using var client = new WiberClient(config, FakeTimeouts.Skipping);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.GetTopicsAsync());
 
@@ -142,7 +141,7 @@ public sealed class OtherClusterTests : IDisposable
         (saysWhere
             ? process with { DataDirectory = directory, Url = node.Uri.GetLeftPart(UriPartial.Authority) }
             : process).Write(directory);
-        using var client = new WiberClient(config);
+        using var client = new WiberClient(config, FakeTimeouts.Patient);
 
         await client.PublishAsync("t", OutgoingMessage.Text("m"));
 
@@ -157,7 +156,7 @@ public sealed class OtherClusterTests : IDisposable
         GiveDisk(config, "n1", "a1");
         string directory = config.Nodes[0].DataDirectory;
         (NodePidFile.OfThisProcess("n1", "c") with { DataDirectory = directory, Url = "http://127.0.0.1:1" }).Write(directory);
-        using var client = new WiberClient(config);
+        using var client = new WiberClient(config, FakeTimeouts.Patient);
 
         Assert.Equal("other_cluster", (await Assert.ThrowsAsync<WiberApiException>(() => client.GetTopicsAsync())).Code);
     }
@@ -170,7 +169,7 @@ public sealed class OtherClusterTests : IDisposable
         ClusterConfig config = Describe(other.Uri, own.Uri);
         GiveDisk(config, "n1", "a1");
         GiveDisk(config, "n2", "a2");
-        using var client = new WiberClient(config);
+        using var client = new WiberClient(config, FakeTimeouts.Patient);
 
         Assert.Equal(0, (await client.PublishAsync("t", OutgoingMessage.Text("m"))).Offset);
         Assert.DoesNotContain(other.Requests, request => request.Target != "/v1/status");
@@ -182,7 +181,7 @@ public sealed class OtherClusterTests : IDisposable
         FakeApiNode own = await StartAsync(Members("a1"));
         ClusterConfig config = Describe(own.Uri);
         GiveDisk(config, "n1", "a1");
-        using var client = new WiberClient(config, Short);
+        using var client = new WiberClient(config, FakeTimeouts.Skipping);
         await client.PublishAsync("t", OutgoingMessage.Text("m"));
         int port = own.Uri.Port;
         await own.DisposeAsync();

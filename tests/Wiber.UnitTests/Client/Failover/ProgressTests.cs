@@ -1,10 +1,12 @@
 using System.IO.Pipelines;
 using System.Text;
+using Microsoft.AspNetCore.Http;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Logs;
 using Wiber.Client.Mirroring;
 using Wiber.Client.Transport;
+using Wiber.UnitTests.Client.Policy;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -12,52 +14,30 @@ namespace Wiber.UnitTests.Client.Failover;
 public sealed class ProgressTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
     [Theory]
-    [InlineData("5000 5000", 1)]
-    [InlineData("5000 0", 2)]
-    public async Task A_small_write_is_resent_only_if_the_leader_holds_no_entry(string ages, int requests)
-    {
-        await using FakeApiNode node = await FakeApiNode.StartAsync();
-        node.Health = context => Task.FromResult(context.Response.Headers[WiberHeaders.Progress] = ages);
-        node.Answer = async (context, _) =>
-        {
-            await Task.Delay(node.Requests.Count > 1 ? TimeSpan.Zero : requests == 1 ? Timeout * 1.5 : Deadline, context.RequestAborted);
-            await FakeApiNode.StoredAsync(context);
-        };
-        using var client = new WiberClient([node.Uri], new WiberClientOptions { AttemptTimeout = Timeout }.WithIdleTimeout(Deadline));
-
-        await client.PublishAsync("t", OutgoingMessage.Text("x"));
-
-        Assert.Equal(requests, node.Requests.Count);
-    }
-
-    [Theory]
-    [InlineData(300_000, "290000 0", true)]
-    [InlineData(300_000, "20000 0", false)]
-    [InlineData(900_000, "890000 0", false)]
-    [InlineData(900_000, "890000 890000", true)]
-    public void A_report_explains_a_wait_of_about_its_age(long waitedMs, string ages, bool isHeld)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Arriving_bytes_and_the_reports_of_the_leader_are_progress(bool isReported)
     {
         var clock = new ManualClock();
-        var progress = new NodeProgress(clock);
-        using var response = new HttpResponseMessage();
-        response.Headers.Add(WiberHeaders.Progress, ages);
+        long start = clock.NowMs();
+        await using FakeApiNode node = await FakeApiNode.StartAsync();
+        using var client = new WiberClient([node.Uri], PolicyBench.NoTimeouts with { Time = clock });
+        node.Health = context => Task.FromResult(context.Response.Headers[WiberHeaders.Progress] = isReported ? "99000 99000" : "");
+        node.Answer = async (context, _) =>
+        {
+            for (int i = 0; i < 1_000 && client.LastProgress < start + 1_000; i++)
+            {
+                await (isReported ? default : context.Response.Body.WriteAsync(" "u8.ToArray()));
+                await Task.Delay(20);
+                clock.Advance(TimeSpan.FromMilliseconds(100));
+            }
 
-        progress.NoteReport(response.Headers);
+            await context.Response.WriteAsync($$"""{"topic":"t","partition":0,"offset":{{client.LastProgress}}}""");
+        };
 
-        Assert.Equal(isHeld, progress.FindHeld(clock.NowMs() - waitedMs, bodyBytes: 1 << 20) > 0);
-    }
-
-    [Fact]
-    public async Task An_idle_timeout_replaces_a_deadline()
-    {
-        await using FakeApiNode node = await FakeApiNode.StartAsync(
-            (context, _) => TrickleAsync(context.Response.Body, """{"messages":[],"nextOffset":7,"endOffset":7}"""));
-        using var client = new WiberClient([node.Uri], new WiberClientOptions { CallTimeout = Timeout }.WithIdleTimeout(Timeout));
-
-        Assert.Equal(7, (await client.FetchAsync("t", FetchStart.At(7))).NextOffset);
+        Assert.InRange((await client.PublishAsync("t", "x")).Offset!.Value, start + 1_000, long.MaxValue);
     }
 
     [Fact]

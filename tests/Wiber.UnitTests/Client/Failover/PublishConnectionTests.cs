@@ -1,5 +1,6 @@
 using System.Buffers;
 using Microsoft.AspNetCore.Http.Features;
+using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Transport;
@@ -8,7 +9,7 @@ using Wiber.Testing;
 namespace Wiber.UnitTests.Client.Failover;
 
 /// <summary>
-/// Goal: the connection's thread runs no caller's code, and ends when the connection is idle. Method: the test holds the node's end of
+/// Goal: a caller cannot stall the connection, which times out and closes when idle. Method: the test holds the node's end of
 /// the connection, and the clock.
 /// </summary>
 public sealed class PublishConnectionTests : IAsyncLifetime
@@ -17,7 +18,8 @@ public sealed class PublishConnectionTests : IAsyncLifetime
 
     private readonly ManualClock _clock = new();
     private FakeApiNode _node = null!;
-    private NodeExchange _exchange = null!;
+    private RequestSender _sender = null!;
+    private PublishConnections _connections = null!;
     private PublishConnection _connection = null!;
     private Stream _server = null!;
     private Task _closed = null!;
@@ -33,26 +35,46 @@ public sealed class PublishConnectionTests : IAsyncLifetime
             accepted.TrySetResult();
             await _closed;
         };
-        _exchange = new NodeExchange(Deadline, time: _clock);
+        var options = new WiberClientOptions { Time = _clock, CallTimeout = TimeSpan.FromMinutes(6), AttemptTimeout = TimeSpan.FromHours(1) };
+        _sender = new RequestSender(options, new ConnectionOptions());
+        _connections = new PublishConnections(_sender, options);
         _connection = await OpenAsync();
         await accepted.Task.WaitAsync(Deadline);
     }
 
     public async Task DisposeAsync()
     {
-        _exchange.Dispose();
+        _connections.Dispose();
+        _sender.Dispose();
         await _node.DisposeAsync();
     }
 
     [Fact]
-    public async Task The_caller_continues_in_the_thread_pool()
+    public async Task A_continuation_that_blocks_does_not_stall_the_next_response()
     {
-        Task<(Attempt, bool)> publish = PublishAsync();
+        using var second = new SemaphoreSlim(0);
+        Task<bool> blocking = PublishAsync().ContinueWith(
+            _ => second.Wait(Deadline), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         await RespondAsync();
 
-        (Attempt attempt, bool isInPool) = await publish.WaitAsync(Deadline);
+        await Task.WhenAll(PublishAsync(), RespondAsync(number: 2));
+        second.Release();
 
-        Assert.Equal((AttemptOutcome.Answered, true), (attempt.Outcome, isInPool));
+        Assert.True(await blocking);
+    }
+
+    [Fact]
+    public async Task A_message_ends_at_its_deadline_while_others_make_progress()
+    {
+        Task<Attempt> late = PublishAsync();
+
+        for (uint number = 2; number <= 13; number++)
+        {
+            _clock.Advance(TimeSpan.FromSeconds(30));
+            await Task.WhenAll(PublishAsync(), RespondAsync(number)).WaitAsync(Deadline);
+        }
+
+        Assert.Equal((AttemptOutcome.Unknown, false), ((await late.WaitAsync(Deadline)).Outcome, _connection.IsBroken));
     }
 
     [Theory]
@@ -78,46 +100,43 @@ public sealed class PublishConnectionTests : IAsyncLifetime
     [Fact]
     public async Task A_connection_with_a_message_in_flight_is_not_idle()
     {
-        Task<(Attempt Attempt, bool)> publish = PublishAsync();
+        Task<Attempt> publish = PublishAsync();
 
         _clock.Advance(TimeSpan.FromMinutes(2));
         await RespondAsync();
 
-        Assert.Equal(AttemptOutcome.Answered, (await publish.WaitAsync(Deadline)).Attempt.Outcome);
+        Assert.Equal(AttemptOutcome.Answered, (await publish.WaitAsync(Deadline)).Outcome);
     }
 
     [Fact]
     public async Task A_message_without_a_response_has_an_unknown_outcome_and_closes_the_connection()
     {
-        Task<(Attempt Attempt, bool)> publish = PublishAsync();
+        Task<Attempt> publish = PublishAsync();
 
-        _clock.Advance(TimeSpan.FromMinutes(11));
+        _clock.Advance(TimeSpan.FromMinutes(4));
 
+        Assert.Equal(AttemptOutcome.Unknown, (await publish.WaitAsync(Deadline)).Outcome);
         Assert.True(_connection.IsBroken);
-        Assert.Equal(AttemptOutcome.Unknown, (await publish.WaitAsync(Deadline)).Attempt.Outcome);
     }
 
     private async Task<PublishConnection> OpenAsync()
     {
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(_exchange.FindPublishConnection(_node.Uri) is not null), "a publish connection");
-        return _exchange.FindPublishConnection(_node.Uri)!;
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(_connections.Find(_node.Uri) is not null), "a publish connection");
+        return _connections.Find(_node.Uri)!;
     }
 
-    private async Task<(Attempt Attempt, bool IsInPool)> PublishAsync()
+    private async Task<Attempt> PublishAsync()
     {
         var batch = new MessageBatchWriter();
         batch.Begin("t", 0, 0, 0);
         Assert.True(batch.TryAdd(OutgoingMessage.Text("x").ToContent(), out _));
-        var probe = new LivenessProbe(new NodeDirectory(new ClusterRoutes([_node.Uri])), _exchange, Deadline);
-        var timeout = new PublishTimeout(TimeSpan.FromMinutes(10), null, probe);
-        Attempt attempt = await _connection.TryPublish(batch, "t", null, false, timeout, CancellationToken.None)!.Value.ConfigureAwait(false);
-        return (attempt, Thread.CurrentThread.IsThreadPoolThread);
+        return await _connection.TryPublish(batch, "t", null, false, CancellationToken.None)!.Value.ConfigureAwait(false);
     }
 
-    private async Task RespondAsync()
+    private async Task RespondAsync(uint number = 1)
     {
         var frame = new ArrayBufferWriter<byte>();
-        PublishFrame.WriteStored(frame, number: 1, status: 200, default, "id"u8);
+        PublishFrame.WriteStored(frame, number, status: 200, default, "id"u8);
         await _server.WriteAsync(frame.WrittenMemory);
     }
 }

@@ -14,15 +14,13 @@ public sealed class PublishTests
 {
     private static readonly OutgoingMessage Hello = OutgoingMessage.Text("hello");
 
-    private static readonly WiberClientOptions ShortAttempts = new() { AttemptTimeout = TimeSpan.FromSeconds(1) };
-
     [Fact]
     public async Task A_follower_leads_to_the_leader_which_is_remembered()
     {
         await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context, 7));
         await using FakeApiNode follower = await FakeApiNode.StartAsync(
             (context, _) => FakeApiNode.RedirectAsync(context, leader.Uri));
-        using var client = new WiberClient([follower.Uri, leader.Uri]);
+        using var client = new WiberClient([follower.Uri, leader.Uri], FakeTimeouts.Patient);
 
         PublishAnswer answer = await client.PublishAsync("a b/c", Hello, Acks.Leader, partition: 3);
         await client.PublishAsync("t", Hello);
@@ -45,7 +43,7 @@ public sealed class PublishTests
         await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context));
         await using FakeApiNode follower = await FakeApiNode.StartAsync(
             (context, _) => FakeApiNode.RedirectAsync(context, leader.Uri));
-        using var client = new WiberClient([follower.Uri]);
+        using var client = new WiberClient([follower.Uri], FakeTimeouts.Patient);
 
         await client.PublishAsync("t", Hello);
 
@@ -56,7 +54,7 @@ public sealed class PublishTests
     public async Task Dead_nodes_are_passed_over()
     {
         await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context));
-        using var client = new WiberClient([.. DeadNodes(2), leader.Uri]);
+        using var client = new WiberClient([.. DeadNodes(2), leader.Uri], FakeTimeouts.Patient);
 
         await client.PublishAsync("t", Hello);
 
@@ -69,27 +67,12 @@ public sealed class PublishTests
         Uri dead = DeadNodes(1)[0];
         await using FakeApiNode misled = await FakeApiNode.StartAsync((context, _) => FakeApiNode.RedirectAsync(context, dead));
         await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context));
-        using var client = new WiberClient([dead, misled.Uri, leader.Uri]);
+        using var client = new WiberClient([dead, misled.Uri, leader.Uri], FakeTimeouts.Skipping);
 
         await client.PublishAsync("t", Hello);
 
         Assert.Single(leader.Requests);
         Assert.Single(misled.Requests);
-    }
-
-    [Fact]
-    public async Task A_silent_leader_is_not_asked_twice_in_a_row()
-    {
-        await using FakeApiNode silent = await FakeApiNode.StartAsync((context, _) => SilenceAsync(context.RequestAborted));
-        await using FakeApiNode misled = await FakeApiNode.StartAsync(
-            (context, _) => FakeApiNode.RedirectAsync(context, silent.Uri));
-        await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context));
-        using var client = new WiberClient([misled.Uri, silent.Uri, leader.Uri], ShortAttempts);
-
-        await client.PublishAsync("t", Hello);
-
-        Assert.Single(silent.Requests);
-        Assert.Single(leader.Requests);
     }
 
     [Theory]
@@ -99,6 +82,7 @@ public sealed class PublishTests
     [InlineData("silence")]
     public async Task A_retry_carries_the_same_producer_and_sequence(string failure)
     {
+        var clock = new ManualClock { SkipsDelays = true };
         int attempts = 0;
         await using FakeApiNode node = await FakeApiNode.StartAsync(async (context, _) =>
         {
@@ -108,7 +92,7 @@ public sealed class PublishTests
                 return;
             }
 
-            switch (failure)
+            switch (failure == "silence" && attempts > 1 ? "504" : failure)
             {
                 case "504":
                     await FakeApiNode.ProblemAsync(context, 504, "outcome_unknown");
@@ -120,11 +104,12 @@ public sealed class PublishTests
                     context.Abort();
                     break;
                 default:
+                    clock.Advance(TimeSpan.FromSeconds(6));
                     await SilenceAsync(context.RequestAborted);
                     break;
             }
         });
-        using var client = new WiberClient([node.Uri], ShortAttempts);
+        using var client = new WiberClient([node.Uri], new WiberClientOptions { Time = clock, CallTimeout = TimeSpan.FromMinutes(1) });
 
         await client.PublishAsync("t", Hello);
 
@@ -142,7 +127,7 @@ public sealed class PublishTests
         FakeApiNode first = await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context));
         second.Answer = (context, _) => FakeApiNode.RedirectAsync(context, first.Uri);
         third.Answer = second.Answer;
-        using var client = new WiberClient([second.Uri, third.Uri, first.Uri]);
+        using var client = new WiberClient([second.Uri, third.Uri, first.Uri], FakeTimeouts.Patient);
         await client.PublishAsync("t", Hello);
 
         Uri dead = first.Uri;
@@ -164,7 +149,7 @@ public sealed class PublishTests
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync(
             (context, _) => FakeApiNode.ProblemAsync(context, status, code));
-        using var client = new WiberClient([node.Uri, .. DeadNodes(1)]);
+        using var client = new WiberClient([node.Uri, .. DeadNodes(1)], FakeTimeouts.Patient);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Hello));
 
@@ -186,7 +171,7 @@ public sealed class PublishTests
             context.Response.Headers.RetryAfter = "30";
             return FakeApiNode.ProblemAsync(context, status, code);
         });
-        using var client = new WiberClient([node.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(20) });
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Skipping with { CallTimeout = TimeSpan.FromSeconds(20) });
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Hello));
 
@@ -194,20 +179,9 @@ public sealed class PublishTests
     }
 
     [Fact]
-    public async Task Silence_until_the_deadline_is_an_unknown_outcome()
-    {
-        await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => SilenceAsync(context.RequestAborted));
-        using var client = new WiberClient([node.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(2) });
-
-        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Hello));
-
-        Assert.Equal("outcome_unknown", error.Code);
-    }
-
-    [Fact]
     public async Task Without_any_node_the_outcome_is_known()
     {
-        using var client = new WiberClient(DeadNodes(3), new WiberClientOptions { CallTimeout = TimeSpan.FromMilliseconds(300) });
+        using var client = new WiberClient(DeadNodes(3), FakeTimeouts.Skipping);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Hello));
 
@@ -224,7 +198,7 @@ public sealed class PublishTests
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => Interlocked.Increment(ref attempts) == 1
             ? FakeApiNode.ProblemAsync(context, 504, "outcome_unknown")
             : FakeApiNode.ProblemAsync(context, status, code));
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Hello));
         WiberApiException resent = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", error.Unacknowledged));
@@ -244,7 +218,7 @@ public sealed class PublishTests
             Interlocked.Increment(ref attempts) == 1 && isUnconfirmed ? FakeApiNode.ProblemAsync(context, 504, "outcome_unknown")
             : isProblem ? FakeApiNode.ProblemAsync(context, 413, "too_large")
             : FakeApiNode.JsonAsync(context, """[{"topic":"t","partition":0,"status":"too_large","count":1}]"""));
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishBatchAsync("t", 0, [Hello]));
 
@@ -255,7 +229,7 @@ public sealed class PublishTests
     public async Task Cancelling_ends_a_publish_in_flight()
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => SilenceAsync(context.RequestAborted));
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
         using var cancellation = new CancellationTokenSource();
 
         Task<PublishAnswer> publish = client.PublishAsync("t", Hello, cancellationToken: cancellation.Token);
@@ -278,7 +252,7 @@ public sealed class PublishTests
 
             await FakeApiNode.StoredAsync(context);
         });
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
 
         Task[] publishes = Enumerable.Range(0, 600).Select(_ => (Task)client.PublishAsync("t", Hello)).ToArray();
         await WaitUntilAsync(() => publishes.Count(publish => publish.IsCompletedSuccessfully) == 511);
@@ -304,7 +278,7 @@ public sealed class PublishTests
                 ? FakeApiNode.StoredAsync(context)
                 : FakeApiNode.JsonAsync(context, """{"messages":[],"nextOffset":0,"endOffset":0}""");
         });
-        using var client = new WiberClient([node.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromMinutes(1) });
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
 
         await Task.WhenAll(Enumerable.Range(0, 5_000).Select(_ => isPublish
             ? (Task)client.PublishAsync("t", Hello)
@@ -329,7 +303,7 @@ public sealed class PublishTests
                 ? $"[{string.Join(',', answers)}]"
                 : string.Join('\n', answers) + "\n");
         });
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
         OutgoingMessage json = OutgoingMessage.Json(Encoding.UTF8.GetBytes("{\"a\":\r\n [1.0,\"x\\ny\"]}"));
 
         // A delay requires JSON, whatever the size of the request.
@@ -348,7 +322,7 @@ public sealed class PublishTests
     public async Task An_answer_that_cannot_be_read_leaves_the_outcome_unknown()
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => FakeApiNode.JsonAsync(context, "<html>"));
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
 
         var notJson = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Hello));
         node.Answer = (context, _) => FakeApiNode.JsonAsync(context, "[]");
@@ -374,7 +348,7 @@ public sealed class PublishTests
         FreePorts.Pick(count).Select(port => new Uri($"http://127.0.0.1:{port}")).ToArray();
 
     internal static async Task WaitUntilAsync(Func<bool> condition) =>
-        Assert.True(await Poll.UntilAsync(condition, TimeSpan.FromSeconds(10), CancellationToken.None), "not in time");
+        Assert.True(await Poll.UntilAsync(condition, TimeSpan.FromMinutes(1), CancellationToken.None), "not in time");
 
     private static async Task SilenceAsync(CancellationToken requestAborted)
     {

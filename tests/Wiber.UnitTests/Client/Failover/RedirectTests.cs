@@ -29,8 +29,7 @@ public sealed class RedirectTests : IDisposable
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
             () => client.PublishAsync("t", OutgoingMessage.Text("x")));
 
-        // The last of its attempts may be under way when its time is up.
-        Assert.Contains(error.Code, (string[])[WiberErrorCodes.NotLeader, WiberErrorCodes.OutcomeUnknown]);
+        Assert.Equal(WiberErrorCodes.NotLeader, error.Code);
         Assert.NotEmpty(secure.Requests);
         Assert.Empty(plain.Requests);
     }
@@ -64,9 +63,8 @@ public sealed class RedirectTests : IDisposable
 
     private static WiberClient ClientOf(FakeApiNode node, CertificateMaker maker) => new(
         [node.Uri],
-        new WiberClientOptions
+        FakeTimeouts.Skipping with
         {
-            CallTimeout = TimeSpan.FromSeconds(5),
             Token = Token,
             CertificateAuthority = maker.AuthorityPath,
         });

@@ -17,7 +17,7 @@ public sealed class RelayTests
     public async Task What_is_gone_after_a_lost_answer_was_deleted(string path, string code)
     {
         await using FakeApiNode node = await StartAsync(context => FakeApiNode.ProblemAsync(context, 404, code));
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
         await client.GetTopicsAsync();
 
         using HttpResponseMessage answer = await client.RelayAsync(Delete(path));
@@ -31,7 +31,7 @@ public sealed class RelayTests
     {
         const string Path = "/v1/nodes/n3";
         await using FakeApiNode node = await StartAsync(context => FakeApiNode.ProblemAsync(context, 404, "unknown_node"));
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
         await client.GetTopicsAsync();
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.RelayAsync(Delete(Path)));

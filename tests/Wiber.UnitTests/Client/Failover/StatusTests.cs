@@ -12,7 +12,6 @@ namespace Wiber.UnitTests.Client.Failover;
 /// </summary>
 public sealed class StatusTests
 {
-    private static readonly WiberClientOptions Patient = new() { StatusTimeout = TimeSpan.FromSeconds(3) };
 
     [Fact]
     public async Task The_leader_of_the_highest_term_counts_and_silent_nodes_are_shown()
@@ -22,18 +21,16 @@ public sealed class StatusTests
         {
             await using FakeApiNode old = await StartAsync("n1", term: 3);
             await using FakeApiNode current = await StartAsync("n2", term: 4);
-            using var release = new SemaphoreSlim(0);
-            await using FakeApiNode silent = await FakeApiNode.StartAsync((_, _) => release.WaitAsync());
+            await using FakeApiNode silent = await FakeApiNode.StartAsync((context, _) => Task.Run(context.Abort));
             Uri[] addresses = [old.Uri, current.Uri, silent.Uri, PublishTests.DeadNodes(1)[0]];
             IEnumerable<NodeConfig> nodes = addresses.Select(
                 (address, i) => new NodeConfig { Id = $"n{i + 1}", Host = address.Host, Port = address.Port });
             var config = new ClusterConfig("c", Path.Combine(directory, "cluster.toml"), "data", new RaftOptions(), nodes);
             Directory.CreateDirectory(config.Nodes[2].DataDirectory);
             NodePidFile.OfThisProcess("n3", "c").Write(config.Nodes[2].DataDirectory);
-            using var client = new WiberClient(config, Patient);
+            using var client = new WiberClient(config, FakeTimeouts.Patient);
 
             ClusterStatus status = await client.GetClusterStatusAsync();
-            release.Release();
 
             Assert.Equal(("c", "n2", 4L), (status.Cluster, status.Leader, status.Term));
             Assert.Equal(["n1", "n2", "n3", "n4"], status.Nodes.Select(node => node.Id));
@@ -65,7 +62,7 @@ public sealed class StatusTests
         Uri before = PublishTests.DeadNodes(1)[0];
         IEnumerable<NodeConfig> nodes = ((Uri[])[other.Uri, before]).Select(
             (address, i) => new NodeConfig { Id = $"n{i + 1}", Host = address.Host, Port = address.Port });
-        using var client = new WiberClient(new ClusterConfig("c", "none.toml", "no-data", new RaftOptions(), nodes), Patient);
+        using var client = new WiberClient(new ClusterConfig("c", "none.toml", "no-data", new RaftOptions(), nodes), FakeTimeouts.Patient);
 
         ClusterStatus status = await client.GetClusterStatusAsync();
 
@@ -79,9 +76,13 @@ public sealed class StatusTests
     [Fact]
     public async Task Without_an_answer_there_is_no_leader_and_no_term()
     {
-        using var client = new WiberClient(PublishTests.DeadNodes(2), Patient);
+        var clock = new ManualClock();
+        await using FakeApiNode silent = await FakeApiNode.StartAsync((context, _) => Task.Delay(Timeout.Infinite, context.RequestAborted));
+        using var client = new WiberClient([silent.Uri, .. PublishTests.DeadNodes(1)], new WiberClientOptions { Time = clock });
 
-        ClusterStatus status = await client.GetClusterStatusAsync();
+        Task<ClusterStatus> query = client.GetClusterStatusAsync();
+        await clock.AdvanceUntilAsync(() => query.IsCompleted);
+        ClusterStatus status = await query;
 
         Assert.Null(status.Leader);
         Assert.Null(status.Term);
@@ -92,7 +93,7 @@ public sealed class StatusTests
     public async Task One_node_is_asked_for_its_own_status()
     {
         await using FakeApiNode node = await StartAsync("n1", term: 3);
-        using var client = new WiberClient(PublishTests.DeadNodes(1), Patient);
+        using var client = new WiberClient(PublishTests.DeadNodes(1), FakeTimeouts.Patient);
 
         NodeStatus status = await client.GetStatusAsync(node.Uri);
 

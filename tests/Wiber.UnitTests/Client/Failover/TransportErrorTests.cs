@@ -6,6 +6,7 @@ using System.Text;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Transport;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -38,9 +39,9 @@ public sealed class TransportErrorTests
     public async Task What_a_connection_throws_before_it_sends_is_a_failed_try(Exception error)
     {
         var connection = new FailingConnection(error, hasSent: false);
-        using var exchange = new NodeExchange(connection);
+        using RequestSender sender = CreateSender(connection);
 
-        byte[] answer = await SendAsync(exchange, HttpMethod.Post).WaitAsync(Patience);
+        byte[] answer = await SendAsync(sender, HttpMethod.Post).WaitAsync(Patience);
 
         Assert.Equal("done", Encoding.UTF8.GetString(answer));
         Assert.Equal(2, connection.Requests);
@@ -50,9 +51,9 @@ public sealed class TransportErrorTests
     [MemberData(nameof(Errors))]
     public async Task What_a_connection_throws_after_it_sent_leaves_the_outcome_unknown(Exception error)
     {
-        using var exchange = new NodeExchange(new FailingConnection(error, hasSent: true));
+        using RequestSender sender = CreateSender(new FailingConnection(error, hasSent: true));
 
-        Attempt attempt = await exchange.TryAsync(Request(HttpMethod.Post), Node, CancellationToken.None);
+        Attempt attempt = await sender.TryAsync(Request(HttpMethod.Post), Node, CancellationToken.None);
 
         Assert.Equal(AttemptOutcome.Unknown, attempt.Outcome);
         Assert.Same(error, attempt.Error!.InnerException);
@@ -63,9 +64,9 @@ public sealed class TransportErrorTests
     public async Task What_a_connection_throws_within_an_answer_is_a_failed_try(Exception error)
     {
         var connection = new FailingConnection(error, hasSent: true, answersFirst: true);
-        using var exchange = new NodeExchange(connection);
+        using RequestSender sender = CreateSender(connection);
 
-        byte[] answer = await SendAsync(exchange, HttpMethod.Get).WaitAsync(Patience);
+        byte[] answer = await SendAsync(sender, HttpMethod.Get).WaitAsync(Patience);
 
         Assert.Equal("done", Encoding.UTF8.GetString(answer));
         Assert.Equal(2, connection.Requests);
@@ -76,9 +77,9 @@ public sealed class TransportErrorTests
     {
         using var end = new CancellationTokenSource();
         var connection = new FailingConnection(new SocketException((int)SocketError.NotConnected), hasSent: false, end.Cancel);
-        using var exchange = new NodeExchange(connection);
+        using RequestSender sender = CreateSender(connection);
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => SendAsync(exchange, HttpMethod.Post, end.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => SendAsync(sender, HttpMethod.Post, end.Token));
 
         Assert.Equal(1, connection.Requests);
     }
@@ -107,10 +108,11 @@ public sealed class TransportErrorTests
         Assert.All(errors, error => Assert.True(error.Code is "unreachable" or "outcome_unknown", error.Message));
     }
 
-    private static Task<byte[]> SendAsync(
-        NodeExchange exchange, HttpMethod method, CancellationToken cancellationToken = default) =>
-        new FailoverSender(new NodeDirectory(new ClusterRoutes([Node, OtherNode])), exchange)
-            .SendAsync(Request(method), cancellationToken);
+    private static RequestSender CreateSender(HttpMessageHandler connection) =>
+        new(FakeTimeouts.Skipping with { Handler = connection }, new ConnectionOptions(), new LinkTable([Node, OtherNode]));
+
+    private static Task<byte[]> SendAsync(RequestSender sender, HttpMethod method, CancellationToken cancellationToken = default) =>
+        sender.SendAsync(Request(method), cancellationToken);
 
     private static ApiRequest Request(HttpMethod method) => new()
     {

@@ -42,12 +42,12 @@ public sealed class RenewedFileTests(GuardedNode node) : IClassFixture<GuardedNo
     [Fact]
     public async Task A_WebSocket_is_opened_with_the_new_token()
     {
-        using var exchange = new NodeExchange(TimeSpan.FromSeconds(60), token: new ClientToken(ApiToken.Create(), Login));
+        using var sender = new RequestSender(new WiberClientOptions(), new ConnectionOptions(), token: new ClientToken(ApiToken.Create(), Login));
         WriteLogin(node.TokenOf(ApiRole.Write));
         using var client = new WiberClient(node.Context.Cluster);
         await client.PublishAsync("t", "x");
 
-        using WebSocket socket = await exchange.ConnectAsync(node.Http.BaseAddress!, "/v1/topics/t/stream", CancellationToken.None);
+        using WebSocket socket = await sender.ConnectAsync(node.Http.BaseAddress!, "/v1/topics/t/stream", CancellationToken.None);
 
         Assert.Equal(WebSocketState.Open, socket.State);
     }

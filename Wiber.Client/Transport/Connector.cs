@@ -1,0 +1,153 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Text;
+using Wiber.Client.Api;
+using Wiber.Client.Transport.Policy;
+
+namespace Wiber.Client.Transport;
+
+/// <summary>How a client opens its connections.</summary>
+/// <param name="Tls">The CAs to trust; null for the system's.</param>
+/// <param name="Guard">Checks the nodes of a local cluster, or null.</param>
+/// <param name="Proxy">The forward proxy, or null.</param>
+internal sealed record ConnectionOptions(SslClientAuthenticationOptions? Tls = null, ClusterGuard? Guard = null, IWebProxy? Proxy = null)
+{
+    public Func<string, CancellationToken, Task<IPAddress[]>> Resolve { get; init; } = Dns.GetHostAddressesAsync;
+}
+
+/// <summary>Opens every connection of a client, and reports each stage to the policy.</summary>
+internal sealed class Connector(PolicyDriver driver, ConnectionOptions options, TimeSpan connectTimeout)
+{
+    /// <summary>The request that causes a connection. The pool may serve it with another one, or keep this one for the next.</summary>
+    public static readonly HttpRequestOptionsKey<PendingRequest> Cause = new(nameof(PendingRequest));
+
+    private const int IdentityBytesMax = 4096;
+
+    private readonly ConcurrentDictionary<Socket, (string Host, IPAddress Address)> _sockets = new();
+
+    /// <param name="lifetimeMs">For how long the pool reuses a connection.</param>
+    public SocketsHttpHandler CreatePool(int lifetimeMs) => new()
+    {
+        // Redirects are followed by the policy, which remembers the leader.
+        AllowAutoRedirect = false,
+        UseCookies = false,
+        UseProxy = options.Proxy is not null,
+        Proxy = options.Proxy,
+        SslOptions = options.Tls,
+        ConnectTimeout = connectTimeout.ToMs() is > 0 and < Timing.SetupMsMax ? TimeSpan.FromMilliseconds(Timing.SetupMsMax) : connectTimeout,
+        PooledConnectionIdleTimeout = TimeSpan.FromMilliseconds(Timing.ConnectionIdleMs),
+        PooledConnectionLifetime = TimeSpan.FromMilliseconds(lifetimeMs),
+        ConnectCallback = ConnectAsync,
+    };
+
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        Uri target = context.InitialRequestMessage.RequestUri!;
+        context.InitialRequestMessage.Options.TryGetValue(Cause, out PendingRequest? request);
+
+        // With a forward proxy, the pool opens the tunnel and negotiates TLS inside it.
+        bool isDirect = options.Proxy is null;
+        ConnectionSetup setup = driver.Run(policy =>
+            new ConnectionSetup(policy.Links, target, request) { UsesTls = isDirect && target.Scheme is "https" or "wss" });
+        Stream? stream = null;
+        try
+        {
+            Socket socket = await OpenSocketAsync(context.DnsEndPoint, setup, cancellationToken).ConfigureAwait(false);
+            stream = new MeteredStream(socket);
+            driver.Run(_ => setup.NoteAccepted());
+            await driver.WaitAsync(_ => setup.TryBeginHandshake(), cancellationToken).ConfigureAwait(false);
+            await (options.Guard?.RequireOwnAsync(socket, context, cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
+            if (setup.UsesTls)
+            {
+                var tls = new SslStream(stream);
+                stream = tls;
+                await tls.AuthenticateAsClientAsync(CreateTlsOptions(target), cancellationToken).ConfigureAwait(false);
+            }
+
+            if (isDirect && driver.Run(policy => policy.Links.FindIdToConfirm(target)) is { } id)
+            {
+                await RequireClusterAsync(stream, target, id, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch
+        {
+            driver.Run(_ => setup.End(isOpen: false));
+            stream?.Dispose();
+            throw;
+        }
+
+        driver.Run(_ => setup.End(isOpen: true));
+        return stream;
+    }
+
+    private async Task<Socket> OpenSocketAsync(DnsEndPoint target, ConnectionSetup setup, CancellationToken cancellationToken)
+    {
+        // The system's resolver cannot be canceled on every platform, and it rejects the address 0.0.0.0.
+        IPAddress[] addresses = IPAddress.TryParse(target.Host, out IPAddress? literal)
+            ? [literal]
+            : await options.Resolve(target.Host, cancellationToken).WaitAsync(cancellationToken).ConfigureAwait(false);
+        driver.Run(_ => setup.NoteResolved());
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            SynRetries.DisableForLoopback(socket, addresses);
+            await socket.ConnectAsync(addresses, target.Port, cancellationToken).ConfigureAwait(false);
+            if (literal is null)
+            {
+                CloseMoved(target.Host, addresses);
+                _sockets[socket] = (target.Host, ((IPEndPoint)socket.RemoteEndPoint!).Address.MapToIPv6());
+            }
+
+            return socket;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>After a host has moved, the connections to its old address are silent although it passes its health check.</summary>
+    private void CloseMoved(string host, IPAddress[] addresses)
+    {
+        foreach ((Socket socket, (string name, IPAddress address)) in _sockets)
+        {
+            if (socket.SafeHandle.IsClosed || (name == host && !addresses.Any(current => current.MapToIPv6().Equals(address))))
+            {
+                _sockets.TryRemove(socket, out _);
+                socket.Dispose();
+            }
+        }
+    }
+
+    private SslClientAuthenticationOptions CreateTlsOptions(Uri target) => new()
+    {
+        TargetHost = target.IdnHost,
+        CertificateChainPolicy = options.Tls?.CertificateChainPolicy,
+        EnabledSslProtocols = options.Tls?.EnabledSslProtocols ?? default,
+        RemoteCertificateValidationCallback = options.Tls?.RemoteCertificateValidationCallback,
+    };
+
+    private async Task RequireClusterAsync(Stream stream, Uri target, string id, CancellationToken cancellationToken)
+    {
+        string header = $"\r\n{RouteHeaders.ClusterId}: {id}\r\n";
+        byte[] request = Encoding.ASCII.GetBytes($"HEAD /healthz HTTP/1.1\r\nHost: localhost{header}\r\n");
+        await stream.WriteAsync(request, cancellationToken).ConfigureAwait(false);
+        byte[] buffer = new byte[IdentityBytesMax];
+        int length = 0;
+        while (length < buffer.Length && !buffer.AsSpan(0, length).EndsWith("\r\n\r\n"u8))
+        {
+            length += await stream.ReadAtLeastAsync(buffer.AsMemory(length), 1, cancellationToken: cancellationToken).ConfigureAwait(false);
+        }
+
+        if (!Encoding.ASCII.GetString(buffer, 0, length).Contains(header, StringComparison.OrdinalIgnoreCase))
+        {
+            // The node may also be a member that has lost its data, so the call retries through an entry.
+            driver.Run(policy => policy.Links.NoteFailure(new Uri(target, "/"), isOtherCluster: true));
+            throw new WiberApiException(
+                WiberErrorCodes.Unreachable, null, $"{target.Authority} did not confirm that it belongs to cluster {id}");
+        }
+    }
+}

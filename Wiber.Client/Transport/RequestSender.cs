@@ -1,0 +1,170 @@
+using Wiber.Client.Api;
+using Wiber.Client.Security;
+using Wiber.Client.Transport.Policy;
+
+namespace Wiber.Client.Transport;
+
+/// <summary>Runs a client's calls, and owns its connections.</summary>
+internal sealed partial class RequestSender : IDisposable
+{
+    private static readonly ApiRequest Members = ApiRequest.Get("/v1/nodes", Timing.DiscoveryWaitMs);
+
+    private readonly WiberClientOptions _options;
+    private readonly ClientToken _token;
+    private readonly AttemptReport _report;
+    private readonly HttpMessageInvoker _pool;
+
+    /// <summary>An upgrade must not take the idle connection that the next request would use.</summary>
+    private readonly HttpMessageInvoker _upgrades;
+
+    /// <summary>The sender whose connections this one uses, which is usually itself.</summary>
+    private readonly RequestSender _owner;
+    private volatile bool _isDisposed;
+
+    /// <param name="options">The client's options.</param>
+    /// <param name="connections">How connections are opened.</param>
+    /// <param name="links">The client's addresses; null if all calls are pinned, and go to their address as it is.</param>
+    /// <param name="token">The API token; null for none.</param>
+    public RequestSender(WiberClientOptions options, ConnectionOptions connections, LinkTable? links = null, ClientToken? token = null)
+    {
+        (_owner, _options, _token) = (this, options, token ?? new ClientToken(null));
+        links ??= new LinkTable([]);
+        links.HasTokens = HasToken;
+        Policy = new PolicyDriver(new ClientPolicy(links, options, Random.Shared), options.Time, probe => _ = SendProbeAsync(probe));
+        _report = new AttemptReport(options.Report, options.Time);
+        var connector = new Connector(Policy, connections, options.ConnectTimeout);
+        _pool = new HttpMessageInvoker(options.Handler ?? connector.CreatePool(Timing.ConnectionLifetimeMs));
+        _upgrades = new HttpMessageInvoker(options.Handler ?? connector.CreatePool(lifetimeMs: 0));
+    }
+
+    private RequestSender(RequestSender owner, ClientToken token)
+    {
+        (_owner, _options, _token, _report) = (owner, owner._options, token, owner._report);
+        (Policy, _pool, _upgrades) = (owner.Policy, owner._pool, owner._upgrades);
+        Policy.Run(policy => policy.Links.HasTokens |= HasToken);
+    }
+
+    public PolicyDriver Policy { get; }
+
+    public bool HasToken => !string.IsNullOrEmpty(_token.Value);
+
+    /// <summary>Returns a sender with another token, which uses this one's connections until this one is disposed.</summary>
+    public RequestSender WithToken(string? token) => new(_owner, new ClientToken(token));
+
+    /// <summary>Like <see cref="ExchangeAsync"/>, but returns only the response body.</summary>
+    public async Task<byte[]> SendAsync(ApiRequest request, CancellationToken cancellationToken) =>
+        (await ExchangeAsync(request, cancellationToken).ConfigureAwait(false)).Answer;
+
+    /// <summary>Sends a request with failover, and returns the attempt that has succeeded.</summary>
+    /// <exception cref="WiberApiException">The request was rejected, or has timed out.</exception>
+    /// <exception cref="OperationCanceledException">The caller has canceled. A write may be stored.</exception>
+    public Task<Attempt> ExchangeAsync(ApiRequest request, CancellationToken cancellationToken) =>
+        RunAsync(request, pinned: null, request.Limit is null ? SendHttpAsync : SendLimitedAsync, cancellationToken);
+
+    /// <summary>Sends a request to one node. Failures are outcomes.</summary>
+    /// <exception cref="OperationCanceledException">The caller has canceled.</exception>
+    public Task<Attempt> TryAsync(ApiRequest request, Uri node, CancellationToken cancellationToken) =>
+        RunAsync(request, node, SendHttpAsync, cancellationToken);
+
+    /// <summary>Sends a request that no caller waits for. Returns null if the client was disposed, or the response is too large.</summary>
+    public async Task<Attempt?> TryInBackgroundAsync(ApiRequest request, Uri node)
+    {
+        try
+        {
+            return await TryAsync(request, node, CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (Exception error) when (error is ObjectDisposedException or WiberApiException)
+        {
+            return null;
+        }
+    }
+
+    public void Dispose()
+    {
+        if (_owner == this)
+        {
+            _isDisposed = true;
+            _pool.Dispose();
+            _upgrades.Dispose();
+        }
+    }
+
+    /// <summary>The client's one retry loop.</summary>
+    private async Task<Attempt> RunAsync(
+        ApiRequest request, Uri? pinned, Func<Call, CancellationToken, Task<Attempt>> send, CancellationToken cancellationToken)
+    {
+        Call call = Policy.Run(policy => new Call(policy, request, pinned));
+        for (Attempt? first = request.First?.Attempt; ; first = null)
+        {
+            ObjectDisposedException.ThrowIf(_owner._isDisposed, typeof(WiberClient));
+            Uri node = call.Node;
+            if (Policy.Run(policy => policy.Links.NeedsMembers(node) ? policy.Links.Seeds : null) is { } seeds)
+            {
+                await Task.WhenAll(seeds.Select(seed => TryAsync(Members, seed, cancellationToken))).ConfigureAwait(false);
+            }
+
+            string? token = _token.Value;
+            Attempt attempt = first ?? await send(call, cancellationToken).ConfigureAwait(false);
+            if (attempt.Outcome != AttemptOutcome.Answered)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+            }
+
+            CallStep step = await DecideAsync(call, attempt, token, cancellationToken).ConfigureAwait(false);
+            if (pinned is null)
+            {
+                _report.Note(node, attempt, step, next: call.Node);
+            }
+
+            if (step is not { Result: null, Error: null })
+            {
+                return step.Result ?? throw step.Error!;
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(step.DelayMs), Policy.Time, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async ValueTask<CallStep> DecideAsync(Call call, Attempt attempt, string? sentToken, CancellationToken cancellationToken)
+    {
+        // A node closes the connections of a revoked token, possibly before the client has read the rejection.
+        bool hasNewToken = attempt.Error is { Code: WiberErrorCodes.Unauthorized } or { Status: null } && _token.TryRenew(sentToken);
+        Policy.Run(_ => call.NoteAttempt(attempt, hasNewToken));
+        CallStep? step = null;
+        await Policy.WaitAsync(_ => (step = call.Decide()) is not null, cancellationToken).ConfigureAwait(false);
+        return step!;
+    }
+
+    private Task<Attempt> SendHttpAsync(Call call, CancellationToken cancellationToken) =>
+        new HttpAttempt(Policy, call, _options.Kafka).SendAsync(call.Request.IsUpgrade ? _upgrades : _pool, _token.Header, cancellationToken);
+
+    private async Task<Attempt> SendLimitedAsync(Call call, CancellationToken cancellationToken)
+    {
+        SemaphoreSlim limit = call.Request.Limit!;
+        try
+        {
+            await Policy.WaitInQueueAsync(call.Budget!, token => limit.WaitAsync(Timeout.Infinite, token), cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (OperationCanceledException error)
+        {
+            const string Detail = "the request was not sent because this client has too many requests in flight; retry with less concurrency";
+            return new Attempt(AttemptOutcome.NotDone) { Error = new WiberApiException(WiberErrorCodes.Overloaded, null, Detail, error) };
+        }
+
+        try
+        {
+            return await SendHttpAsync(call, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            limit.Release();
+        }
+    }
+
+    private async Task SendProbeAsync(Probe probe)
+    {
+        Attempt? attempt = await TryInBackgroundAsync(probe.Request, probe.Node).ConfigureAwait(false);
+        Policy.Run(_ => probe.End(attempt?.Origin));
+    }
+}

@@ -1,0 +1,29 @@
+using System.Net.Http.Headers;
+using Wiber.Client.Api;
+
+namespace Wiber.Client.Transport;
+
+/// <summary>What the headers of a response say about its cluster and node; see <see cref="RouteHeaders"/>.</summary>
+internal sealed record ResponseOrigin(
+    string? ClusterId = null,
+    string? Node = null,
+    string? ForwardedBy = null,
+    string? Members = null,
+    string? Unreachable = null,
+    string? Progress = null,
+    bool IsStalled = false)
+{
+    public static ResponseOrigin Read(HttpResponseHeaders headers)
+    {
+        string? Find(string name) => headers.NonValidated.TryGetValues(name, out HeaderStringValues values) ? values.ToString() : null;
+
+        return new ResponseOrigin(
+            Find(RouteHeaders.ClusterId) is { } id and not RouteHeaders.UnknownId ? id : null,
+            Find(RouteHeaders.Node),
+            Find(RouteHeaders.ForwardedBy),
+            Find(RouteHeaders.Members),
+            Find(RouteHeaders.Unreachable),
+            Find(WiberHeaders.Progress),
+            Find(WiberHeaders.Stalled) is not null);
+    }
+}
