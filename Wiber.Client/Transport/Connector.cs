@@ -25,7 +25,7 @@ internal sealed class Connector(PolicyDriver driver, ConnectionOptions options, 
 
     private const int IdentityBytesMax = 4096;
 
-    private readonly ConcurrentDictionary<Socket, (string Host, IPAddress Address)> _sockets = new();
+    private readonly ConcurrentDictionary<Socket, (DnsEndPoint Host, IPAddress Address)> _sockets = new();
 
     /// <param name="lifetimeMs">For how long the pool reuses a connection.</param>
     public SocketsHttpHandler CreatePool(int lifetimeMs) => new()
@@ -48,22 +48,34 @@ internal sealed class Connector(PolicyDriver driver, ConnectionOptions options, 
         context.InitialRequestMessage.Options.TryGetValue(Cause, out PendingRequest? request);
 
         // With a forward proxy, the pool opens the tunnel and negotiates TLS inside it.
-        bool isDirect = options.Proxy is null;
+        bool isDirect = options.Proxy is null || (context.InitialRequestMessage.Method != HttpMethod.Connect
+            && (context.DnsEndPoint.Host, context.DnsEndPoint.Port) == (target.IdnHost, target.Port));
         ConnectionSetup setup = driver.Run(policy =>
             new ConnectionSetup(policy.Links, target, request) { UsesTls = isDirect && target.Scheme is "https" or "wss" });
         Stream? stream = null;
         try
         {
-            Socket socket = await OpenSocketAsync(context.DnsEndPoint, setup, cancellationToken).ConfigureAwait(false);
+            IPAddress[] addresses = await ResolveAsync(context.DnsEndPoint.Host, cancellationToken).ConfigureAwait(false);
+            driver.Run(_ => setup.NoteResolved());
+            Socket socket = await OpenSocketAsync(addresses, context.DnsEndPoint.Port, cancellationToken).ConfigureAwait(false);
             stream = new MeteredStream(socket);
+            if (isDirect && request is not null && target.HostNameType == UriHostNameType.Dns)
+            {
+                CloseMoved(context.DnsEndPoint, addresses);
+                _sockets[socket] = (context.DnsEndPoint, ((IPEndPoint)socket.RemoteEndPoint!).Address.MapToIPv6());
+            }
+
             driver.Run(_ => setup.NoteAccepted());
             await driver.WaitAsync(_ => setup.TryBeginHandshake(), cancellationToken).ConfigureAwait(false);
             await (options.Guard?.RequireOwnAsync(socket, context, cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
             if (setup.UsesTls)
             {
+                using var slot = new HandshakeSlot(socket.RemoteEndPoint!);
+                await slot.WaitAsync(driver.Time, () => driver.Run(_ => setup.NoteQueueAdvanced()), cancellationToken).ConfigureAwait(false);
                 var tls = new SslStream(stream);
                 stream = tls;
                 await tls.AuthenticateAsClientAsync(CreateTlsOptions(target), cancellationToken).ConfigureAwait(false);
+                slot.NoteSuccess();
             }
 
             if (isDirect && driver.Run(policy => policy.Links.FindIdToConfirm(target)) is { } id)
@@ -82,24 +94,19 @@ internal sealed class Connector(PolicyDriver driver, ConnectionOptions options, 
         return stream;
     }
 
-    private async Task<Socket> OpenSocketAsync(DnsEndPoint target, ConnectionSetup setup, CancellationToken cancellationToken)
-    {
-        // The system's resolver cannot be canceled on every platform, and it rejects the address 0.0.0.0.
-        IPAddress[] addresses = IPAddress.TryParse(target.Host, out IPAddress? literal)
+    /// <summary>The system's resolver cannot be canceled on every platform, and it rejects the address 0.0.0.0.</summary>
+    private async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellationToken) =>
+        IPAddress.TryParse(host, out IPAddress? literal)
             ? [literal]
-            : await options.Resolve(target.Host, cancellationToken).WaitAsync(cancellationToken).ConfigureAwait(false);
-        driver.Run(_ => setup.NoteResolved());
+            : await options.Resolve(host, cancellationToken).WaitAsync(cancellationToken).ConfigureAwait(false);
+
+    private static async Task<Socket> OpenSocketAsync(IPAddress[] addresses, int port, CancellationToken cancellationToken)
+    {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
             SynRetries.DisableForLoopback(socket, addresses);
-            await socket.ConnectAsync(addresses, target.Port, cancellationToken).ConfigureAwait(false);
-            if (literal is null)
-            {
-                CloseMoved(target.Host, addresses);
-                _sockets[socket] = (target.Host, ((IPEndPoint)socket.RemoteEndPoint!).Address.MapToIPv6());
-            }
-
+            await socket.ConnectAsync(addresses, port, cancellationToken).ConfigureAwait(false);
             return socket;
         }
         catch
@@ -110,11 +117,11 @@ internal sealed class Connector(PolicyDriver driver, ConnectionOptions options, 
     }
 
     /// <summary>After a host has moved, the connections to its old address are silent although it passes its health check.</summary>
-    private void CloseMoved(string host, IPAddress[] addresses)
+    private void CloseMoved(DnsEndPoint host, IPAddress[] addresses)
     {
-        foreach ((Socket socket, (string name, IPAddress address)) in _sockets)
+        foreach ((Socket socket, (DnsEndPoint name, IPAddress address)) in _sockets)
         {
-            if (socket.SafeHandle.IsClosed || (name == host && !addresses.Any(current => current.MapToIPv6().Equals(address))))
+            if (socket.SafeHandle.IsClosed || (name.Equals(host) && !addresses.Any(current => current.MapToIPv6().Equals(address))))
             {
                 _sockets.TryRemove(socket, out _);
                 socket.Dispose();

@@ -309,9 +309,10 @@ internal sealed class PublishConnection : IDisposable
             error),
     };
 
-    private sealed class PendingMessage(PublishConnection connection, string topic, long sent) : IValueTaskSource<Attempt>
+    private sealed class PendingMessage(PublishConnection connection, string topic, long sent)
+        : IValueTaskSource<Attempt>, IThreadPoolWorkItem
     {
-        private ManualResetValueTaskSourceCore<Attempt> _end = new() { RunContinuationsAsynchronously = true };
+        private ManualResetValueTaskSourceCore<Attempt> _end;
         private CancellationTokenRegistration _cancelled;
         private Attempt? _attempt;
 
@@ -330,9 +331,12 @@ internal sealed class PublishConnection : IDisposable
             if (Interlocked.CompareExchange(ref _attempt, attempt, null) is null)
             {
                 _cancelled.Unregister();
-                _end.SetResult(attempt);
+                ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
             }
         }
+
+        /// <summary>Runs from the pool's global queue, which keeps the continuations ahead of a deferred write.</summary>
+        void IThreadPoolWorkItem.Execute() => _end.SetResult(_attempt!);
 
         Attempt IValueTaskSource<Attempt>.GetResult(short token) => _end.GetResult(token);
 

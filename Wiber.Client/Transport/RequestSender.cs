@@ -98,9 +98,12 @@ internal sealed partial class RequestSender : IDisposable
         {
             ObjectDisposedException.ThrowIf(_owner._isDisposed, typeof(WiberClient));
             Uri node = call.Node;
-            if (Policy.Run(policy => policy.Links.NeedsMembers(node) ? policy.Links.Seeds : null) is { } seeds)
+            if (Policy.Run(policy => policy.Links.NeedsMembers(node) ? policy.Links.Seeds : null) is [_, ..] seeds)
             {
-                await Task.WhenAll(seeds.Select(seed => TryAsync(Members, seed, cancellationToken))).ConfigureAwait(false);
+                Task discovery = Task.WhenAll(seeds.Select(seed => TryInBackgroundAsync(Members, seed)));
+                long leftMs = Math.Clamp(Policy.Run(_ => call.Budget?.LeftMs) ?? Timing.Forever, 0, int.MaxValue);
+                await discovery.WaitAsync(TimeSpan.FromMilliseconds(leftMs), Policy.Time, cancellationToken)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
             string? token = _token.Value;

@@ -3,7 +3,7 @@ using Wiber.Client.Api;
 
 namespace Wiber.Client.Transport;
 
-/// <summary>What the headers of a response say about its cluster and node; see <see cref="RouteHeaders"/>.</summary>
+/// <summary>The response headers that describe the cluster and the node; see <see cref="RouteHeaders"/>.</summary>
 internal sealed record ResponseOrigin(
     string? ClusterId = null,
     string? Node = null,

@@ -20,32 +20,28 @@ internal sealed class SocketMeter(Socket socket)
     private long _submitted;
     private long _buffered;
 
-    public ByteCounts Read() => new(this, Volatile.Read(ref _received), Volatile.Read(ref _submitted), ReadDelivered());
-
     public void NoteReceived(int bytes) => Interlocked.Add(ref _received, bytes);
 
     public void NoteSubmitted(int bytes) => Interlocked.Add(ref _submitted, bytes);
 
     public void NoteBuffered(int bytes) => Interlocked.Add(ref _buffered, bytes);
 
-    /// <summary>Returns the bytes that the peer has acknowledged on Linux, and elsewhere those that the send buffer accepted.</summary>
-    private long ReadDelivered()
+    /// <summary>Bytes count as delivered when the peer acknowledges them on Linux, and elsewhere when the send buffer accepts them.</summary>
+    public ByteCounts Read()
     {
+        var counts = new ByteCounts(this, Volatile.Read(ref _received), Volatile.Read(ref _submitted), Volatile.Read(ref _buffered));
         Span<byte> info = stackalloc byte[BytesAckedAt + sizeof(long)];
         try
         {
-            if (OperatingSystem.IsLinux() && socket.GetRawSocketOption(TcpLevel, TcpInfo, info) == info.Length
-                && MemoryMarshal.Read<long>(info[BytesAckedAt..]) is > 0 and var acknowledged)
-            {
-                return acknowledged;
-            }
+            bool hasInfo = OperatingSystem.IsLinux() && socket.GetRawSocketOption(TcpLevel, TcpInfo, info) == info.Length;
+            long acknowledged = hasInfo ? MemoryMarshal.Read<long>(info[BytesAckedAt..]) : 0;
+            return counts with { Delivered = acknowledged > 0 ? acknowledged : counts.Delivered, HasUnread = socket.Available > 0 };
         }
         catch (Exception error) when (error is SocketException or ObjectDisposedException)
         {
             // The connection is closed, which its request is about to report.
+            return counts;
         }
-
-        return Volatile.Read(ref _buffered);
     }
 }
 

@@ -15,7 +15,7 @@ internal sealed class CallErrors
     /// <param name="request">The request.</param>
     /// <param name="error">The error of an attempt.</param>
     /// <param name="isOfLeader">Whether the attempt followed a redirect.</param>
-    /// <param name="isCutShort">Whether the call's timeout ended the attempt, so that an earlier error says more.</param>
+    /// <param name="isCutShort">Whether the call's timeout ended the attempt, so that an earlier error is more useful.</param>
     public void Note(ApiRequest request, WiberApiException error, bool isOfLeader, bool isCutShort)
     {
         // A reader keeps waiting for a cluster that has nodes but no majority.

@@ -21,7 +21,7 @@ internal sealed class ClientPolicy(LinkTable links, WiberClientOptions options, 
     /// <summary>Whether the timeout of a call also runs while the call makes progress.</summary>
     public bool HasDeadline => options.Deadline is not null;
 
-    /// <summary>When a request that other calls may be queued behind last advanced or succeeded.</summary>
+    /// <summary>When a request that other calls may be waiting for last advanced or succeeded.</summary>
     public long LastProgress { get; private set; }
 
     public void NoteProgress(long time) => LastProgress = Math.Max(LastProgress, time);
@@ -104,7 +104,7 @@ internal sealed class ClientPolicy(LinkTable links, WiberClientOptions options, 
         return abandoned;
     }
 
-    /// <summary>The timeout of a call says nothing about its node, which may have had little time.</summary>
+    /// <summary>The timeout of a call is not evidence against its node, which may have had little time.</summary>
     private bool HasExpired(PendingRequest request)
     {
         Time.RequestTick(request.NextSample);

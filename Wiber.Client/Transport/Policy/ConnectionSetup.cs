@@ -6,13 +6,14 @@ namespace Wiber.Client.Transport.Policy;
 /// </summary>
 internal sealed class ConnectionSetup
 {
+    private readonly PolicyTime _time;
     private readonly NodeLink _host;
     private readonly PendingRequest? _request;
 
     /// <summary>Name resolution begins.</summary>
     public ConnectionSetup(LinkTable links, Uri target, PendingRequest? request)
     {
-        (_host, _request, Start) = (links.FindHost(target), request, links.Time.Now);
+        (_time, _host, _request, Start) = (links.Time, links.FindHost(target), request, links.Time.Now);
         _host.BeginSetup();
         request?.RestartTimeout(Timing.SetupMsMax);
     }
@@ -29,6 +30,14 @@ internal sealed class ConnectionSetup
 
     /// <summary>Returns whether TLS and the identity check may begin. The driver asks after every event until they may.</summary>
     public bool TryBeginHandshake() => HasBegunHandshake = _host.TryBeginHandshake();
+
+    /// <summary>The handshake waits for others of this process with the same host, and some of them have succeeded.</summary>
+    public void NoteQueueAdvanced()
+    {
+        _host.NoteOtherHandshake();
+        _request?.Budget?.NoteTransfer(_time.Now);
+        _request?.RestartTimeout(Timing.HandshakeMs);
+    }
 
     public void End(bool isOpen)
     {

@@ -67,7 +67,7 @@ internal sealed partial class NodeLink
             return false;
         }
 
-        // If the witness was slow too, this client is overloaded, and the head start says little about the node.
+        // If the witness was slow too, this client is overloaded, and the head start does not count.
         long headStartMs = Math.Max(suspicion.HeadStartMs - (passedAt - suspicion.AskedAt), 0);
 
         // The request occupies its connection, so the check may need a new one while the witness had an idle one.

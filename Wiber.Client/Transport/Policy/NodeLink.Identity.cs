@@ -1,6 +1,6 @@
 namespace Wiber.Client.Transport.Policy;
 
-// What the address itself leads to. That is independent of the state, because a member may be healthy behind an entry.
+// What the address itself leads to. That is independent of the state, because a member may be reachable through an entry.
 internal sealed partial class NodeLink
 {
     private Probe? _verification;

@@ -25,7 +25,6 @@ internal enum LinkState
 /// <param name="probes">Receives the probes to send.</param>
 internal sealed partial class NodeLink(Uri address, PolicyTime time, Queue<Probe> probes)
 {
-    /// <summary>The handshakes that a ready link may have in flight. Any other link has one.</summary>
     public const int HandshakesMax = 16;
 
     private const int SetupsKept = 4;
@@ -35,6 +34,7 @@ internal sealed partial class NodeLink(Uri address, PolicyTime time, Queue<Probe
     private long _lastResponse = Timing.Never;
     private long _lastConnection = Timing.Never;
     private long _lastTlsHandshake = Timing.Never;
+    private long _lastHandshakeStart;
     private long? _failingSince;
     private int _setups;
     private int _handshakes;
@@ -82,12 +82,24 @@ internal sealed partial class NodeLink(Uri address, PolicyTime time, Queue<Probe
         _state = State is LinkState.Idle or LinkState.Down ? LinkState.Connecting : _state;
     }
 
+    /// <summary>
+    /// A link that is not ready makes one handshake at a time. One that hangs does not block the next for long, because a load
+    /// balancer may have picked a suspended node for it.
+    /// </summary>
     public bool TryBeginHandshake()
     {
-        bool isGranted = _handshakes < (State is LinkState.Ready or LinkState.Suspect ? HandshakesMax : 1);
-        _handshakes += isGranted ? 1 : 0;
-        return isGranted;
+        if (_handshakes >= HandshakesMax
+            || (_handshakes > 0 && State is not (LinkState.Ready or LinkState.Suspect) && !time.IsDue(_lastHandshakeStart + Timing.HandshakeMs)))
+        {
+            return false;
+        }
+
+        (_handshakes, _lastHandshakeStart) = (_handshakes + 1, time.Now);
+        return true;
     }
+
+    /// <summary>The host is alive, and a health check would only join the queue of handshakes.</summary>
+    public void NoteOtherHandshake() => (_suspicion, _lastSuspicion, _lastHandshakeStart) = (null, time.Now, time.Now);
 
     /// <summary>A connection does not end silence: the kernel of a suspended node accepts it, and a proxy may terminate TLS.</summary>
     public void EndSetup(ConnectionSetup setup, bool isOpen)

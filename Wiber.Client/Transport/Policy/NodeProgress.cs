@@ -14,7 +14,7 @@ internal sealed class NodeProgress
     /// <summary>When the node last reported that writes advance, whether or not they are slow.</summary>
     public long LastReport { get; private set; } = Timing.Never;
 
-    /// <summary>When a long transfer to or from the node last advanced. Other requests may be queued behind it on the link.</summary>
+    /// <summary>When a long transfer to or from the node last advanced. Other requests share the link with it.</summary>
     public long LastTransfer { get; set; } = Timing.Never;
 
     public void NoteReport(string? header, long now)

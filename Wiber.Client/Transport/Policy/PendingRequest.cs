@@ -20,7 +20,8 @@ internal enum RequestKind
 /// <param name="Received">The bytes read.</param>
 /// <param name="Submitted">The bytes of all writes that have begun.</param>
 /// <param name="Delivered">The bytes that the peer has acknowledged.</param>
-internal readonly record struct ByteCounts(object Connection, long Received, long Submitted, long Delivered);
+/// <param name="HasUnread">Whether bytes have arrived that the client has not read yet.</param>
+internal readonly record struct ByteCounts(object Connection, long Received, long Submitted, long Delivered, bool HasUnread = false);
 
 /// <summary>
 /// A request in flight, and its timeout. Progress restarts the timeout: bytes move on its connection or on others to the same node,
@@ -39,7 +40,7 @@ internal sealed class PendingRequest
         (_time, Kind, Request, Route) = (links.Time, kind, request, route);
         (_timeoutMs, WaitMs) = (request.AttemptTimeout.ToMs(), request.Wait.ToMs());
 
-        // A member whose own address fails verification may be healthy behind an entry, so its state must not change.
+        // A member whose own address fails verification may be reachable through an entry, so its state must not change.
         Node = request.IsVerification ? new NodeLink(node, _time, []) : links[node];
         Host = links.FindHost(route.Address);
         Restart();
@@ -72,7 +73,7 @@ internal sealed class PendingRequest
     /// <summary>Only these requests wait for replication, which the leader's reports are about.</summary>
     private bool UsesReports => Kind != RequestKind.Pinned && (Request.IsWrite || Request.IsBridged);
 
-    /// <summary>Any response on a publish connection counts for all its messages, because they wait behind each other.</summary>
+    /// <summary>Any response on a publish connection counts for all its messages, because they wait for each other.</summary>
     public void Restart() => (Start, _sent, Expiry) = (_time.Now, _time.Now, _time.Now + _timeoutMs);
 
     /// <summary>A node that is known to be silent gets no extra time.</summary>
@@ -124,6 +125,13 @@ internal sealed class PendingRequest
         if (isMoving && _previous.HasMoved)
         {
             Node.Progress.LastTransfer = _lastMoved;
+            Node.NoteResponse();
+        }
+
+        // The response is here, and waits for a busy thread pool. An HTTP request that is still uploading reads nothing.
+        if (counts.HasUnread && (isPipelined || counts.Delivered >= counts.Submitted))
+        {
+            _lastMoved = _time.Now;
             Node.NoteResponse();
         }
 

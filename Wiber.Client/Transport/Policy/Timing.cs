@@ -22,7 +22,7 @@ internal static class Timing
     public const int ConnectionIdleMs = 60_000;
     public const int ConnectionLifetimeMs = 5 * ConnectionIdleMs;
 
-    /// <summary>How long a response, a member list or a health check says something about the present.</summary>
+    /// <summary>How long a response, a member list or a health check stays current.</summary>
     public const int RecentMs = 5_000;
 
     public const int QuietMsMin = 4 * StepMs;

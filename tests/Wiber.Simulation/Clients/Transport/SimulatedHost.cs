@@ -43,6 +43,12 @@ internal sealed class SimulatedHost(int number)
 
     public int HandshakesInFlight => _openings.Count(opening => opening.Setup.HasBegunHandshake);
 
+    /// <summary>Whether the client has connected to the node since it last saw it down.</summary>
+    public bool IsConfirmed { get; set; }
+
+    /// <summary>The longest time that a connection has taken to open.</summary>
+    public long SetupMsMax { get; private set; }
+
     public void Change(HostCondition condition, long now) =>
         (Condition, ConditionSince, _idle) =
             (condition, condition == Condition ? ConditionSince : now, condition == HostCondition.Down ? 0 : _idle);
@@ -71,7 +77,9 @@ internal sealed class SimulatedHost(int number)
             if (Advance(_openings[i], now) is { } isOpen)
             {
                 _openings[i].Setup.End(isOpen);
+                SetupMsMax = Math.Max(SetupMsMax, isOpen ? now - _openings[i].Setup.Start : 0);
                 _openings.RemoveAt(i--);
+                IsConfirmed |= isOpen;
                 _idle += isOpen ? 1 : 0;
                 ConnectionsOpened += isOpen ? 1 : 0;
             }
@@ -94,7 +102,7 @@ internal sealed class SimulatedHost(int number)
         if (opening is { IsAccepted: true, End: null } && opening.Setup.TryBeginHandshake())
         {
             opening.End = now + HandshakeMs;
-            TransportChecks.HandshakesAreBounded(this);
+            TransportChecks.HandshakesAreBounded(this, _openings.Select(each => now + HandshakeMs - each.End));
         }
 
         return Condition == HostCondition.Healthy && now >= opening.End ? true : null;

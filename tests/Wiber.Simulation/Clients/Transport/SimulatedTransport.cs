@@ -128,6 +128,7 @@ internal sealed class SimulatedTransport
         SimulatedHost host = attempt.Host;
         if (host.Condition == HostCondition.Down)
         {
+            host.IsConfirmed = false;
             Policy.NoteFailure(attempt.Pending, isTimeout: false);
             EndAttempt(call, null);
             return;

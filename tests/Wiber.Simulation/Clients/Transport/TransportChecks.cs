@@ -11,8 +11,8 @@ internal sealed class TransportChecks(SimulatedTransport transport)
 {
     private const int StepMs = 250;
 
-    public static void HandshakesAreBounded(SimulatedHost host) => Check.That(
-        host.HandshakesInFlight <= (host.ConnectionsOpened == 0 ? 1 : 16),
+    public static void HandshakesAreBounded(SimulatedHost host, IEnumerable<long?> agesMs) => Check.That(
+        host.HandshakesInFlight <= 16 && (host.IsConfirmed || agesMs.Count(age => age < 2_000) <= 1),
         $"a client has {host.HandshakesInFlight} handshakes in flight with {host.Address}");
 
     /// <summary>A request leaves a healthy node only at its timeout, and not even then while its response keeps arriving.</summary>
@@ -20,7 +20,7 @@ internal sealed class TransportChecks(SimulatedTransport transport)
     {
         SimulatedAttempt attempt = call.Attempts[^1];
         PendingRequest pending = attempt.Pending;
-        bool isCallOver = pending.Budget?.LeftMs <= 0;
+        bool isCallOver = transport.Now - call.Attempts[0].Pending.Start >= pending.Request.Timeout.ToMs();
         bool hasTimedOut = isCallOver || transport.Now - pending.Start >= pending.Request.AttemptTimeout.TotalMilliseconds;
 
         // Progress shows after two samples. It does not extend a deadline, or a call whose transfers keep breaking.
@@ -38,7 +38,7 @@ internal sealed class TransportChecks(SimulatedTransport transport)
         {
             long silentMs = transport.Now - Math.Max(attempt.Pending.Start, host.ConditionSince);
             long limitMs = (attempt.Pending.WaitMs > 0 ? 2_250 : 1_000) + transport.Options.ConnectTimeout.ToMs() + (4 * StepMs)
-                + attempt.Pending.Host.SetupMs;
+                + host.SetupMsMax;
 
             // A witness that has failed a check is asked again after 5 s.
             Check.That(

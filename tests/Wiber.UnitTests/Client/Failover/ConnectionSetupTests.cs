@@ -40,7 +40,7 @@ public sealed class ConnectionSetupTests : IDisposable
         Task<Attempt> first = sender.TryAsync(Request, node, _deadline.Token);
         using Socket one = await listener.AcceptSocketAsync(_deadline.Token);
         await one.ReceiveAsync(new byte[1], _deadline.Token);
-        _clock.Advance(TimeSpan.FromMilliseconds(2_900));
+        _clock.Advance(TimeSpan.FromMilliseconds(1_900));
         Task<Attempt> second = sender.TryAsync(Request, node, _deadline.Token);
         using Socket two = await listener.AcceptSocketAsync(_deadline.Token);
 
@@ -54,10 +54,33 @@ public sealed class ConnectionSetupTests : IDisposable
     }
 
     [Fact]
+    public async Task The_clients_of_a_process_share_the_handshake_slots_of_an_endpoint()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        List<Socket> accepted = [];
+        RequestSender[] senders = [.. Enumerable.Range(0, HandshakeSlot.SlotsMax + 1).Select(_ => CreateSender(() => IPAddress.Loopback))];
+        Task attempts = Task.WhenAll(senders.Select(sender => sender.TryAsync(Request, new Uri($"https://{listener.LocalEndpoint}"), _deadline.Token)));
+        while (accepted.Count < senders.Length)
+        {
+            accepted.Add(await listener.AcceptSocketAsync(_deadline.Token));
+        }
+
+        await PublishTests.WaitUntilAsync(() => accepted.Count(socket => socket.Available > 0) >= HandshakeSlot.SlotsMax);
+        Socket waiting = Assert.Single(accepted, socket => !socket.Poll(TimeSpan.FromMilliseconds(100), SelectMode.SelectRead));
+        accepted.First(socket => socket != waiting).Close();
+
+        Assert.Equal(1, await waiting.ReceiveAsync(new byte[1], _deadline.Token));
+        accepted.ForEach(socket => socket.Close());
+        await attempts;
+        Array.ForEach(senders, sender => sender.Dispose());
+    }
+
+    [Fact]
     public async Task A_connection_is_closed_when_the_name_of_its_node_has_a_new_address()
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync();
-        using var old = new TcpListener(OperatingSystem.IsMacOS() ? IPAddress.IPv6Loopback : IPAddress.Parse("127.0.0.2"), 0);
+        using var old = new TcpListener(OperatingSystem.IsMacOS() ? IPAddress.IPv6Loopback : IPAddress.Parse("127.0.0.2"), node.Uri.Port);
         old.Start();
         var before = (IPEndPoint)old.LocalEndpoint;
         var addresses = new Queue<IPAddress>([before.Address, IPAddress.Loopback]);

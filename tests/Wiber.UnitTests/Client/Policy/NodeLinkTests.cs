@@ -132,6 +132,18 @@ public sealed class NodeLinkTests
     }
 
     [Fact]
+    public void A_handshake_that_hangs_delays_the_next_one_by_two_seconds()
+    {
+        var bench = new PolicyBench(hosts: 1);
+        bench.Change(0, HostCondition.Suspended);
+        Array.ForEach([0, 1, 2], _ => bench.Write());
+
+        bench.Advance(2_000);
+
+        Assert.Equal(2, bench.Hosts[0].HandshakesInFlight);
+    }
+
+    [Fact]
     public void A_rejected_check_ends_no_request()
     {
         _bench.Hosts[0].DeadConnections = 1;
