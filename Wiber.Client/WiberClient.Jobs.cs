@@ -83,7 +83,8 @@ public sealed partial class WiberClient
             }
 
             // Many jobs are polled less often, which limits the load on the leader.
-            await Task.Delay(Math.Max(pollMs, open.Length / 10), cancellationToken).ConfigureAwait(false);
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Max(pollMs, open.Length / 10)), Time, cancellationToken)
+                .ConfigureAwait(false);
             try
             {
                 IReadOnlyList<QueueJob> polled = await SendJobsAsync(

@@ -29,6 +29,8 @@ public sealed partial class WiberClient
 
     private static readonly TimeSpan ClusterPause = TimeSpan.FromMilliseconds(200);
 
+    internal TimeProvider Time => _options.Time;
+
     /// <summary>
     /// Fetches one page of messages from a topic. Any node can respond, preferably the leader; a follower might lag slightly
     /// unless <paramref name="consistency"/> rules that out. A dead letter that was sent back is skipped, unless the caller could be
@@ -131,7 +133,7 @@ public sealed partial class WiberClient
         TimeSpan wait = TimeSpan.Zero;
         while (true)
         {
-            long asked = Environment.TickCount64;
+            long asked = Time.NowMs();
             FetchStart from = position is null ? start : FetchStart.At(position);
             if (await FetchIfThereAsync(pages, from, wait, waitsForMajority, cancellationToken)
                 .ConfigureAwait(false) is not { } answer)
@@ -159,11 +161,11 @@ public sealed partial class WiberClient
             position.MoveTo(answered);
             wait = ReceiveWait;
             TimeSpan pause = answer is { Messages.Count: 0, Complete: not false } ? ReceivePause : TimeSpan.Zero;
-            TimeSpan early = _options.ReceiveInterval - TimeSpan.FromMilliseconds(Environment.TickCount64 - asked);
+            TimeSpan early = _options.ReceiveInterval - TimeSpan.FromMilliseconds(Time.NowMs() - asked);
             pause = answer.Complete is not false && early > pause ? early : pause;
             if (pause > TimeSpan.Zero)
             {
-                await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(pause, Time, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -217,7 +219,7 @@ public sealed partial class WiberClient
             if (answer.Complete is not false)
             {
                 // What is held is read again each time, so not for every message by itself.
-                await Task.Delay(OrderedPause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(OrderedPause, Time, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -260,7 +262,7 @@ public sealed partial class WiberClient
             }
             catch (WiberApiException error) when (_options.WaitsForCluster && error.IsTransient)
             {
-                await Task.Delay(ClusterPause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(ClusterPause, Time, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -290,6 +292,7 @@ public sealed partial class WiberClient
             TransferDuration,
             ReceiveLimit,
             readers: 1,
+            Time,
             cancellationToken);
 
     /// <summary>Reads once while receiving; nothing if there is no such topic.</summary>
@@ -304,12 +307,12 @@ public sealed partial class WiberClient
             }
             catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownTopic)
             {
-                await Task.Delay(ReceivePause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(ReceivePause, Time, cancellationToken).ConfigureAwait(false);
                 return null;
             }
             catch (WiberApiException error) when (error.AwaitsLeader && waitsForMajority && wait > TimeSpan.Zero)
             {
-                await Task.Delay(ClusterPause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(ClusterPause, Time, cancellationToken).ConfigureAwait(false);
             }
         }
     }

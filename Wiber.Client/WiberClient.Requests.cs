@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Transport;
 
 namespace Wiber.Client;
 
@@ -32,8 +33,8 @@ public sealed partial class WiberClient
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero, nameof(options));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, RequestOptions.TimeoutMax, nameof(options));
         string correlationId = Guid.NewGuid().ToString("N");
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(timeout);
+        using var deadline = new LinkedTimeout(Time, cancellationToken);
+        deadline.Restart(timeout);
         PublishAnswer? stored = null;
         try
         {

@@ -272,7 +272,7 @@ public sealed record WiberClientOptions
     /// </summary>
     internal string? Kafka { get; init; }
 
-    /// <summary>The clock of the transport. Consumers and publishers use the system's.</summary>
+    /// <summary>The clock of the transport, readers and consumers. Publishers use the system's.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>Replaces the client's connections, or null. The client disposes it.</summary>

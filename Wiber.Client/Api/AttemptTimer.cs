@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Wiber.Client.Api;
 
 /// <summary>Cancels an attempt at its time limit. Paused time does not count. This class is thread-safe.</summary>
@@ -7,14 +5,16 @@ internal sealed class AttemptTimer : IDisposable
 {
     private readonly object _gate = new();
     private readonly CancellationTokenSource _source;
+    private readonly TimeProvider _time;
     private TimeSpan _left;
     private long _startedAt;
     private int _pauses;
     private bool _isDisposed;
 
-    public AttemptTimer(TimeSpan limit, CancellationToken abort)
+    /// <summary>Takes ownership of <paramref name="source"/>, whose timer must run on <paramref name="time"/>.</summary>
+    public AttemptTimer(TimeSpan limit, TimeProvider time, CancellationTokenSource source)
     {
-        _source = CancellationTokenSource.CreateLinkedTokenSource(abort);
+        (_time, _source) = (time, source);
         _left = limit;
         Start();
     }
@@ -28,7 +28,7 @@ internal sealed class AttemptTimer : IDisposable
         {
             if (_pauses++ == 0 && !_isDisposed)
             {
-                _left -= Stopwatch.GetElapsedTime(_startedAt);
+                _left -= _time.GetElapsedTime(_startedAt);
                 _source.CancelAfter(Timeout.InfiniteTimeSpan);
             }
         }
@@ -57,7 +57,7 @@ internal sealed class AttemptTimer : IDisposable
 
     private void Start()
     {
-        _startedAt = Stopwatch.GetTimestamp();
+        _startedAt = _time.GetTimestamp();
         _source.CancelAfter(_left > TimeSpan.Zero ? _left : TimeSpan.Zero);
     }
 }

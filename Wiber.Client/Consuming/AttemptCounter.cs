@@ -66,7 +66,7 @@ internal sealed class AttemptCounter(
             }
             catch (WiberApiException error) when (error.IsTransient)
             {
-                await Task.Delay(RequestLimits.RetryPause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(RequestLimits.RetryPause, requests.Time, cancellationToken).ConfigureAwait(false);
             }
             catch (WiberApiException error) when (GroupErrors.IsOfEndedSession(error))
             {
@@ -220,7 +220,7 @@ internal sealed class AttemptCounter(
             }
             catch (WiberApiException error) when (error.IsTransient)
             {
-                await Task.Delay(RequestLimits.RetryPause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(RequestLimits.RetryPause, requests.Time, cancellationToken).ConfigureAwait(false);
             }
             catch (WiberApiException error) when (
                 GroupErrors.IsOfEndedSession(error) || GroupErrors.IsNotThereYet(error) || error.Code == "not_owner")
@@ -276,7 +276,7 @@ internal sealed class AttemptCounter(
         before.Stop.Dispose();
         try
         {
-            await Task.Delay(pause, again.Stop.Token).ConfigureAwait(false);
+            await Task.Delay(pause, requests.Time, again.Stop.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {

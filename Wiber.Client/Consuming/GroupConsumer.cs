@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Telemetry;
+using Wiber.Client.Transport;
 
 namespace Wiber.Client.Consuming;
 
@@ -30,6 +31,7 @@ public sealed class GroupConsumer : IWiberConsumer
     private readonly QueueWorker? _queue;
     private readonly MembershipKeeper _keeper;
     private readonly IdleMemberWatch _idle;
+    private readonly TimeProvider _time;
     private readonly TimeSpan? _timeLimit;
     private readonly TimeSpan? _shutdownGrace;
     private readonly bool _handlerStartsSpan;
@@ -40,17 +42,18 @@ public sealed class GroupConsumer : IWiberConsumer
     {
         Group = requests.Group;
         Member = requests.Member;
+        _time = client.Time;
         _timeLimit = options.TimeLimit;
         _shutdownGrace = options.ShutdownGrace;
         _handlerStartsSpan = options.HandlerStartsSpan;
         bool isParallel = options.Parallel > 1;
         _partitions = new OwnedPartitions(isParallel);
         _committer = new OffsetCommitter(requests, options, _partitions);
-        var stalls = new StallWatch(options, _stop.Token);
+        var stalls = new StallWatch(options, _time, _stop.Token);
         var fetcher = new PartitionFetcher(client, options.Start, _partitions, _fetched.Writer, stalls);
         _attempts = new AttemptCounter(requests, options, _partitions, _committer, fetcher, _stop.Token);
         _handout = new MessageHandout(_fetched.Reader, _partitions, _committer, _attempts, Group, options.Delivery);
-        _parallel = isParallel ? new ParallelHandler(_fetched.Reader, _partitions, _attempts, Group, options.Parallel) : null;
+        _parallel = isParallel ? new ParallelHandler(_fetched.Reader, _partitions, _attempts, Group, options.Parallel, _time) : null;
         _queue = options.Queue ? new QueueWorker(client, requests, options, stalls, _attempts.Report) : null;
         _keeper = new MembershipKeeper(
             requests, joined, options.SessionTimeout, _partitions, fetcher, _committer, _attempts, _queue, stalls);
@@ -207,10 +210,9 @@ public sealed class GroupConsumer : IWiberConsumer
         Func<Message, CancellationToken, Task> handle, CancellationToken ending, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(handle);
-        var handler = new HandlerInvoker(ClientTelemetry.Instrument(handle, Group, _handlerStartsSpan), _timeLimit);
-        using CancellationTokenSource? abort =
-            _shutdownGrace is null ? null : CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using CancellationTokenRegistration grace = ending.Register(() => abort?.CancelAfter(_shutdownGrace!.Value));
+        var handler = new HandlerInvoker(ClientTelemetry.Instrument(handle, Group, _handlerStartsSpan), _timeLimit, _time);
+        using LinkedTimeout? abort = _shutdownGrace is null ? null : new LinkedTimeout(_time, cancellationToken);
+        using CancellationTokenRegistration grace = ending.Register(() => abort?.Restart(_shutdownGrace!.Value));
         cancellationToken = abort?.Token ?? cancellationToken;
         if (_queue is not null)
         {
@@ -306,7 +308,7 @@ public sealed class GroupConsumer : IWiberConsumer
             return;
         }
 
-        using var hurry = new CancellationTokenSource(patience);
+        using var hurry = new CancellationTokenSource(patience, _time);
         await _stop.CancelAsync().ConfigureAwait(false);
         await _keeping.ConfigureAwait(false);
         _fetched.Writer.TryComplete();

@@ -8,7 +8,7 @@ namespace Wiber.Client.Consuming;
 /// Runs one attempt of a handler and decides its outcome. Every front end reaches its handler through this class, so the rule is the
 /// same for programs, script blocks and delegates: only a handler that returns has succeeded.
 /// </summary>
-internal sealed class HandlerInvoker(Func<Message, CancellationToken, Task> handle, TimeSpan? timeLimit)
+internal sealed class HandlerInvoker(Func<Message, CancellationToken, Task> handle, TimeSpan? timeLimit, TimeProvider time)
 {
     /// <summary>
     /// Returns null if the handler succeeded, and the error if it failed. If <paramref name="abort"/> interrupted the handler, its
@@ -16,7 +16,7 @@ internal sealed class HandlerInvoker(Func<Message, CancellationToken, Task> hand
     /// </summary>
     public async ValueTask<AttemptError?> InvokeAsync(Message message, CancellationToken abort)
     {
-        using AttemptTimer? limit = timeLimit is null ? null : new AttemptTimer(timeLimit.Value, abort);
+        using AttemptTimer? limit = timeLimit is null ? null : new AttemptTimer(timeLimit.Value, time, new Transport.LinkedTimeout(time, abort));
         message.Timer = limit;
         try
         {

@@ -15,7 +15,7 @@ internal sealed class IdleMemberWatch(
     {
         while (_notify is not null)
         {
-            await Task.Delay(Interval, stopping).ConfigureAwait(false);
+            await Task.Delay(Interval, client.Time, stopping).ConfigureAwait(false);
             await CheckAsync(stopping).ConfigureAwait(false);
         }
     }

@@ -1,8 +1,8 @@
 using System.Buffers;
-using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Client.Transport;
 
 namespace Wiber.Client.Consuming;
 
@@ -28,7 +28,7 @@ internal sealed class MembershipKeeper(
 
     private volatile GroupAssignment _assignment = joined;
     private volatile bool _mustJoin;
-    private long _lastBeat = Stopwatch.GetTimestamp();
+    private long _lastBeat = requests.Time.GetTimestamp();
 
     /// <summary>Begins with partitions that are new, and ends with those that are gone.</summary>
     /// <param name="assignment">What a node says that the consumer has.</param>
@@ -84,10 +84,10 @@ internal sealed class MembershipKeeper(
 
     private async Task BeatAndCommitAsync(CancellationToken stopping)
     {
-        long lastCommit = Environment.TickCount64;
+        long lastCommit = requests.Time.NowMs();
         while (true)
         {
-            long start = Stopwatch.GetTimestamp();
+            long start = requests.Time.GetTimestamp();
             try
             {
                 if (_mustJoin)
@@ -99,9 +99,9 @@ internal sealed class MembershipKeeper(
                 }
 
                 await BeatAsync(stopping).ConfigureAwait(false);
-                if (committer.Interval is { } interval && Environment.TickCount64 - lastCommit >= interval.TotalMilliseconds)
+                if (committer.Interval is { } interval && requests.Time.NowMs() - lastCommit >= interval.TotalMilliseconds)
                 {
-                    lastCommit = Environment.TickCount64;
+                    lastCommit = requests.Time.NowMs();
                     await committer.CommitAsync(stopping).ConfigureAwait(false);
                 }
 
@@ -120,7 +120,7 @@ internal sealed class MembershipKeeper(
                     stalls.NoteFailure(this, start, "send heartbeats or commits", error.Message);
                 }
 
-                await Task.Delay(RequestLimits.RetryPause, stopping).ConfigureAwait(false);
+                await Task.Delay(RequestLimits.RetryPause, requests.Time, stopping).ConfigureAwait(false);
             }
         }
     }
@@ -134,17 +134,17 @@ internal sealed class MembershipKeeper(
         TimeSpan interval = sessionTimeout * OverdueShare;
         while (true)
         {
-            TimeSpan left = interval - Stopwatch.GetElapsedTime(Volatile.Read(ref _lastBeat));
+            TimeSpan left = interval - requests.Time.GetElapsedTime(Volatile.Read(ref _lastBeat));
             if (left > TimeSpan.Zero || _mustJoin || IsBlockedByCallback())
             {
-                await Task.Delay(left > TimeSpan.Zero ? left + TimeSpan.FromMilliseconds(1) : interval, stopping)
+                await Task.Delay(left > TimeSpan.Zero ? left + TimeSpan.FromMilliseconds(1) : interval, requests.Time, stopping)
                     .ConfigureAwait(false);
                 continue;
             }
 
             // The node counts the request's arrival, so the next one must not wait for this response either.
-            using var next = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-            next.CancelAfter(interval);
+            using var next = new LinkedTimeout(requests.Time, stopping);
+            next.Restart(interval);
             try
             {
                 await SendHeartbeatAsync(released: null, TimeSpan.Zero, next.Token).ConfigureAwait(false);
@@ -159,7 +159,7 @@ internal sealed class MembershipKeeper(
     /// <summary>A callback that hangs blocks every commit and revocation, so the session is left to expire.</summary>
     private bool IsBlockedByCallback()
     {
-        if (committer.CallbackStart is not { } start || Stopwatch.GetElapsedTime(start) < sessionTimeout)
+        if (committer.CallbackStart is not { } start || requests.Time.GetElapsedTime(start) < sessionTimeout)
         {
             return false;
         }
@@ -190,7 +190,7 @@ internal sealed class MembershipKeeper(
         else if (busy.Count > 0 && released.Length == 0)
         {
             using var pause = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-            await Task.WhenAny(busy.Values.Append(Task.Delay(wait, pause.Token))).ConfigureAwait(false);
+            await Task.WhenAny(busy.Values.Append(Task.Delay(wait, requests.Time, pause.Token))).ConfigureAwait(false);
             await pause.CancelAsync().ConfigureAwait(false);
         }
 
@@ -200,7 +200,7 @@ internal sealed class MembershipKeeper(
 
     private Task<GroupAssignment> SendHeartbeatAsync(PartitionRef[]? released, TimeSpan wait, CancellationToken cancellationToken)
     {
-        Volatile.Write(ref _lastBeat, Stopwatch.GetTimestamp());
+        Volatile.Write(ref _lastBeat, requests.Time.GetTimestamp());
 
         // The timer is read before the assignment, so that a response never confirms a later session.
         return queue?.Timer.ConfirmAsync(SendAsync) ?? SendAsync();
@@ -226,6 +226,8 @@ internal sealed class MembershipKeeper(
 internal sealed class MemberRequests(WiberClient client, string group, GroupConsumerOptions options)
 {
     public string Group { get; } = group;
+
+    public TimeProvider Time => client.Time;
 
     /// <summary>The member's name.</summary>
     public string Member { get; } = options.Member ?? DefaultMemberName.On(Environment.MachineName);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 
@@ -11,7 +10,7 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
     private readonly SemaphoreSlim _committing = new(1);
     private long _callbackStart;
 
-    /// <summary>The <see cref="Stopwatch"/> timestamp at which a running <see cref="GroupConsumerOptions.BeforeCommit"/> began.</summary>
+    /// <summary>The <see cref="TimeProvider"/> timestamp at which a running <see cref="GroupConsumerOptions.BeforeCommit"/> began.</summary>
     public long? CallbackStart => Volatile.Read(ref _callbackStart) is not 0 and var start ? start : null;
 
     /// <summary>
@@ -80,7 +79,7 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
             catch (WiberApiException error) when (GroupErrors.IsGivenUp(error) || error.IsTransient)
             {
                 // Whether the partition is still this consumer's, the next heartbeat says.
-                await Task.Delay(RequestLimits.RetryPause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(RequestLimits.RetryPause, requests.Time, cancellationToken).ConfigureAwait(false);
             }
         }
 
@@ -104,7 +103,7 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
     /// <summary>Makes safe what was done with messages, before they are committed.</summary>
     public async Task MakeSafeAsync(CancellationToken cancellationToken)
     {
-        Volatile.Write(ref _callbackStart, Stopwatch.GetTimestamp());
+        Volatile.Write(ref _callbackStart, requests.Time.GetTimestamp());
         try
         {
             await (options.BeforeCommit?.Invoke(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);

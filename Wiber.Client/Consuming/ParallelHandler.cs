@@ -11,7 +11,12 @@ namespace Wiber.Client.Consuming;
 /// </para>
 /// </summary>
 internal sealed class ParallelHandler(
-    ChannelReader<FetchedMessage> fetched, OwnedPartitions partitions, AttemptCounter attempts, string group, int parallel)
+    ChannelReader<FetchedMessage> fetched,
+    OwnedPartitions partitions,
+    AttemptCounter attempts,
+    string group,
+    int parallel,
+    TimeProvider time)
 {
     // What may begin. What is left when the work is cut short is there when it goes on.
     private readonly Channel<PendingMessage> _ready = Channel.CreateUnbounded<PendingMessage>();
@@ -211,7 +216,7 @@ internal sealed class ParallelHandler(
 
     private async Task ComeAgainAsync(PendingMessage failed, TimeSpan pause, CancellationToken partitionEnds)
     {
-        await Task.Delay(pause, partitionEnds).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(pause, time, partitionEnds).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _ready.Writer.TryWrite(failed);
     }
 

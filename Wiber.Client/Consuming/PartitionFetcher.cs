@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Threading.Channels;
 using Wiber.Client.Api;
 using Wiber.Client.Reading;
@@ -27,11 +26,12 @@ internal sealed class PartitionFetcher(
                 client.TransferDuration,
                 FetchLimit,
                 readers: Math.Max(1, partitions.Count),
+                client.Time,
                 owned.Stop.Token);
             await owned.Before.WaitAsync(owned.Stop.Token).ConfigureAwait(false);
             while (true)
             {
-                long sentAt = Stopwatch.GetTimestamp();
+                long sentAt = client.Time.GetTimestamp();
                 try
                 {
                     FetchAnswer answer = await pages.FetchAsync(start, wait).ConfigureAwait(false);
@@ -102,7 +102,7 @@ internal sealed class PartitionFetcher(
         Task BackOffAsync(long sentAt, string cause)
         {
             stalls.NoteFailure(owned, sentAt, $"fetch from {topic}/{partition}", cause);
-            return Task.Delay(RequestLimits.RetryPause, owned.Stop.Token);
+            return Task.Delay(RequestLimits.RetryPause, client.Time, owned.Stop.Token);
         }
     }
 }

@@ -1,19 +1,17 @@
-using System.Diagnostics;
-
 namespace Wiber.Client.Consuming;
 
 /// <summary>
 /// Calls <see cref="GroupConsumerOptions.OnStall"/> when one of a consumer's loops keeps failing, and when all have recovered. It
 /// needs no timer, because a call fails when it makes no progress. Thread-safe.
 /// </summary>
-internal sealed class StallWatch(GroupConsumerOptions options, CancellationToken stopping)
+internal sealed class StallWatch(GroupConsumerOptions options, TimeProvider time, CancellationToken stopping)
 {
     private readonly Dictionary<object, long> _failingSince = [];
     private readonly HashSet<object> _stalled = [];
 
     /// <summary>Records a failed call.</summary>
     /// <param name="loop">Identifies the loop.</param>
-    /// <param name="sentAt">The <see cref="Stopwatch"/> timestamp at which the call began.</param>
+    /// <param name="sentAt">The <see cref="TimeProvider"/> timestamp at which the call began.</param>
     /// <param name="action">What the loop does, such as "fetch from orders/0".</param>
     /// <param name="cause">Why the call failed.</param>
     public void NoteFailure(object loop, long sentAt, string action, string cause)
@@ -21,7 +19,7 @@ internal sealed class StallWatch(GroupConsumerOptions options, CancellationToken
         lock (_failingSince)
         {
             _failingSince.TryAdd(loop, sentAt);
-            TimeSpan elapsed = Stopwatch.GetElapsedTime(_failingSince[loop]);
+            TimeSpan elapsed = time.GetElapsedTime(_failingSince[loop]);
             if (elapsed >= options.SessionTimeout / 2 && _stalled.Add(loop) && _stalled.Count == 1)
             {
                 options.OnStall?.Invoke(

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Wiber.Client.Api;
 
 namespace Wiber.Client.Consuming;
@@ -20,18 +19,18 @@ public sealed class WorkerReplies(WiberClient client)
     /// <summary>Determines whether a request has timed out by cluster time. Returns false if that time is unknown.</summary>
     public async Task<bool> IsExpiredAsync(Message request, CancellationToken cancellationToken = default)
     {
-        if (ReplyAddress.Find(request)?.Deadline is not { } deadline || deadline >= DateTimeOffset.UtcNow)
+        if (ReplyAddress.Find(request)?.Deadline is not { } deadline || deadline >= client.Time.GetUtcNow())
         {
             return false;
         }
 
         MeasuredClock? clock = _clock;
-        if (clock is null || Stopwatch.GetElapsedTime(clock.At) > ClockAgeMax)
+        if (clock is null || client.Time.GetElapsedTime(clock.At) > ClockAgeMax)
         {
             try
             {
                 ClockMeasurement measured = await client.MeasureClockAsync(cancellationToken).ConfigureAwait(false);
-                _clock = clock = new MeasuredClock(measured.Offset, Stopwatch.GetTimestamp());
+                _clock = clock = new MeasuredClock(measured.Offset, client.Time.GetTimestamp());
             }
             catch (WiberApiException)
             {
@@ -39,7 +38,7 @@ public sealed class WorkerReplies(WiberClient client)
             }
         }
 
-        return deadline < DateTimeOffset.UtcNow + clock.Offset;
+        return deadline < client.Time.GetUtcNow() + clock.Offset;
     }
 
     /// <summary>
@@ -94,7 +93,7 @@ public sealed class WorkerReplies(WiberClient client)
                     report($"was processed; retrying its reply: {fault.Message}");
                 }
 
-                await Task.Delay(RetryBackoff, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(RetryBackoff, client.Time, cancellationToken).ConfigureAwait(false);
             }
             catch (Exception fault) when (fault is WiberApiException or ArgumentException)
             {

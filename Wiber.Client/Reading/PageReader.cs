@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Transport.Policy;
@@ -16,6 +15,7 @@ internal sealed class PageReader : IAsyncDisposable
 
     private readonly Func<PageRequest, CancellationToken, Task<FetchAnswer>> _fetch;
     private readonly CancellationToken _cancellationToken;
+    private readonly TimeProvider _time;
     private readonly TransferSizer _sizer;
     private readonly int _messagesMin;
     private readonly int _messagesMax;
@@ -28,15 +28,17 @@ internal sealed class PageReader : IAsyncDisposable
     /// <param name="target">How long a page should take.</param>
     /// <param name="messages">The number of messages per page on a fast link.</param>
     /// <param name="readers">The number of reads that share the link and the memory.</param>
+    /// <param name="time">The clock.</param>
     /// <param name="cancellationToken">Ends the read.</param>
     public PageReader(
         Func<PageRequest, CancellationToken, Task<FetchAnswer>> fetch,
         TimeSpan target,
         int messages,
         int readers,
+        TimeProvider time,
         CancellationToken cancellationToken)
     {
-        (_fetch, _cancellationToken) = (fetch, cancellationToken);
+        (_fetch, _time, _cancellationToken) = (fetch, time, cancellationToken);
         (_messages, _messagesMin, _messagesMax) = (messages, messages, Math.Max(messages, MessageBatchLimits.MessagesMax / readers));
         _sizer = new TransferSizer(
             target,
@@ -86,7 +88,7 @@ internal sealed class PageReader : IAsyncDisposable
 
     private async Task<FetchAnswer> MeasureAsync(FetchStart start, TimeSpan wait, CancellationToken cancellationToken)
     {
-        long sentAt = Stopwatch.GetTimestamp();
+        long sentAt = _time.GetTimestamp();
         FetchAnswer page;
         try
         {
@@ -102,7 +104,7 @@ internal sealed class PageReader : IAsyncDisposable
         _hasBacklog = page.Complete is false;
         _hadMessages = page.Messages.Count > 0;
         long bytes = page.Messages.Sum(message => (long)message.Size);
-        _sizer.NoteTransfer(bytes, Stopwatch.GetElapsedTime(sentAt), _hasBacklog ? TimeSpan.Zero : wait);
+        _sizer.NoteTransfer(bytes, _time.GetElapsedTime(sentAt), _hasBacklog ? TimeSpan.Zero : wait);
         _messages = _sizer.IsSlow ? (int)Math.Clamp(page.Messages.Count * _sizer.Growth, _messagesMin, _messagesMax) : _messagesMin;
         return page;
     }

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
+using Wiber.Client.Transport;
 
 namespace Wiber.Client.Reading;
 
@@ -18,7 +19,7 @@ public sealed partial class TopicReader
     {
         TopicPosition end = (await source.FetchAsync(FetchStart.Latest, 1, cancellationToken).ConfigureAwait(false)).GetPosition();
         await using PageReader pages = OpenPages(cancellationToken);
-        long lastProgress = Environment.TickCount64;
+        long lastProgress = _time.NowMs();
         while (true)
         {
             FetchAnswer answer = await pages.FetchAsync(start).ConfigureAwait(false);
@@ -34,8 +35,8 @@ public sealed partial class TopicReader
 
             start = FetchStart.AtCursor(answer.Cursor!).InHistory(answer.History);
             bool isBehind = answer is { Messages.Count: 0, Held: 0, Complete: not false };
-            lastProgress = isBehind ? lastProgress : Environment.TickCount64;
-            if (Environment.TickCount64 - lastProgress > CatchUpPatience.TotalMilliseconds)
+            lastProgress = isBehind ? lastProgress : _time.NowMs();
+            if (_time.NowMs() - lastProgress > CatchUpPatience.TotalMilliseconds)
             {
                 throw new TimeoutException("cannot read to the end of the topic: the responding node is lagging and made no "
                     + $"progress for {CatchUpPatience.TotalSeconds:0} s; retry, or read from another node");
@@ -43,7 +44,7 @@ public sealed partial class TopicReader
 
             if (answer.Complete is not false)
             {
-                await Task.Delay(OrderedPause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(OrderedPause, _time, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -79,7 +80,7 @@ public sealed partial class TopicReader
             start = answer?.Cursor is { } cursor ? FetchStart.AtCursor(cursor).InHistory(answer.History) : start;
             if (answer?.Complete is not false)
             {
-                await Task.Delay(OrderedPause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(OrderedPause, _time, cancellationToken).ConfigureAwait(false);
             }
         }
     }

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Transport;
 
 namespace Wiber.Client.Reading;
 
@@ -14,6 +15,8 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan CatchUpPatience = TimeSpan.FromSeconds(10);
+
+    private readonly TimeProvider _time = (source as ClusterSource)?.Time ?? TimeProvider.System;
 
     /// <summary>
     /// Reads up to the end that the topic has when the call starts. A read of <see cref="MessageFilter.Current"/> values continues
@@ -30,7 +33,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
         FetchStart next = start;
         SeenKeys? keys = source is ClusterSource { ReadsCurrentValues: true } ? new() : null;
         await using PageReader pages = OpenPages(cancellationToken);
-        long lastProgress = Environment.TickCount64;
+        long lastProgress = _time.NowMs();
         while (true)
         {
             FetchAnswer answer = await pages.FetchAsync(next).ConfigureAwait(false);
@@ -59,8 +62,8 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
                 yield break;
             }
 
-            lastProgress = isBehind ? lastProgress : Environment.TickCount64;
-            if (Environment.TickCount64 - lastProgress > CatchUpPatience.TotalMilliseconds)
+            lastProgress = isBehind ? lastProgress : _time.NowMs();
+            if (_time.NowMs() - lastProgress > CatchUpPatience.TotalMilliseconds)
             {
                 throw new TimeoutException(
                     $"cannot read to the end of the topic ({end}): the responding node is lagging at {position} and made no "
@@ -70,7 +73,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
             if (isBehind)
             {
                 // A node that was away answers while it still catches up.
-                await Task.Delay(RetryPause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(RetryPause, _time, cancellationToken).ConfigureAwait(false);
             }
 
             next = FetchStart.At(position);
@@ -135,7 +138,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
                 }
             }
 
-            await Task.Delay(RetryPause, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(RetryPause, _time, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -157,6 +160,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
             cluster?.PageDuration ?? TransferSizer.Target,
             FetchLimit,
             readers: 1,
+            _time,
             cancellationToken);
     }
 
@@ -188,7 +192,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
                 Tell(error, ref told);
             }
 
-            await Task.Delay(RetryPause, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(RetryPause, _time, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -234,6 +238,8 @@ public sealed class ClusterSource(
     internal bool IncludesSentBack { get; init; }
 
     internal bool ReadsCurrentValues => filter is { Current: true };
+
+    internal TimeProvider Time => client.Time;
 
     internal TimeSpan PageDuration => client.TransferDuration;
 

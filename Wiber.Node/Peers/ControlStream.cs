@@ -64,7 +64,8 @@ internal sealed class ControlStream : IAsyncDisposable
         while (true)
         {
             // The first delay keeps the handshake away from the start of a node and from its first election.
-            await Task.Delay(_link.Liveness.PingInterval, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(_link.Liveness.PingInterval, _link.Liveness.Time, _stop.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (_stop.IsCancellationRequested)
             {
                 return;
@@ -79,7 +80,7 @@ internal sealed class ControlStream : IAsyncDisposable
 
     private async Task StreamAsync(HttpMessageInvoker http, Uri target)
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+        using var ended = new LinkedTimeout(_link.Liveness.Time, _stop.Token);
         var content = new PeerStreamContent(WriteFramesAsync, ended);
         using HttpRequestMessage request = content.CreateRequest(target, _link);
         try

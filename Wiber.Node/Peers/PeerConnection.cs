@@ -127,8 +127,9 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
 
             if (_hello is { } hello)
             {
-                socket.ReceiveTimeout = (int)options.Streams!.ReadTimeoutOf(hello).TotalMilliseconds;
-                return new PeerStream(hello, input, this, context.Request.Headers.Expect.Count > 0 ? stream : null);
+                PeerLiveness liveness = options.Streams!.Liveness;
+                socket.ReceiveTimeout = (int)liveness.ReadTimeoutOf(hello).TotalMilliseconds;
+                return new PeerStream(hello, input, this, context.Request.Headers.Expect.Count > 0 ? stream : null, liveness.Time);
             }
 
             response.Send(stream, isLast);

@@ -79,8 +79,7 @@ internal sealed class PeerEndpoint(
         }).Run();
     }
 
-    /// <inheritdoc cref="PeerLiveness.ReadTimeoutOf"/>
-    public TimeSpan ReadTimeoutOf(PeerHello hello) => network.Liveness.ReadTimeoutOf(hello);
+    public PeerLiveness Liveness => network.Liveness;
 
     /// <summary>A stream that was taken did not begin.</summary>
     public void Forget(PeerHello hello) => network.RemoveSender(hello);
@@ -172,7 +171,7 @@ internal sealed class PeerEndpoint(
         catch (IOException exception) when (exception.InnerException is SocketException { SocketErrorCode: SocketError.TimedOut })
         {
             // The peer cannot report on the other direction, which has most likely failed too.
-            string reason = $"no data received from it for {ReadTimeoutOf(stream.Hello).TotalMilliseconds:0} ms";
+            string reason = $"no data received from it for {Liveness.ReadTimeoutOf(stream.Hello).TotalMilliseconds:0} ms";
             logger.LogWarning("closed the stream from peer {Peer}: {Reason}", from, reason);
             network.FindLink(from)?.Replace(reason);
         }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
 using System.Net.Sockets;
 using System.Threading.Channels;
 using Wiber.Client.Transport;
@@ -73,7 +72,7 @@ internal sealed class PeerLink : IAsyncDisposable
     /// Whether the peer closed a working stream, and its host has been silent since. That is how a stopped node appears through a
     /// firewall that drops connections to closed ports. In a partition, the stream goes silent first.
     /// </summary>
-    public bool IsPresumedDown => Environment.TickCount64 < Volatile.Read(ref _presumedDownUntilMs);
+    public bool IsPresumedDown => Time.NowMs() < Volatile.Read(ref _presumedDownUntilMs);
 
     /// <summary>The version of what is said to the peer.</summary>
     public ushort Version
@@ -91,7 +90,9 @@ internal sealed class PeerLink : IAsyncDisposable
         : _isConnected && !IsDelivering ? "the connection is open, but no data arrives from the peer"
         : null;
 
-    private TimeSpan SinceConfirmed => Stopwatch.GetElapsedTime(Volatile.Read(ref _confirmedAt));
+    private TimeProvider Time => _options.Liveness.Time;
+
+    private TimeSpan SinceConfirmed => Time.GetElapsedTime(Volatile.Read(ref _confirmedAt));
 
     public void Start() => _run = Task.Run(RunAsync);
 
@@ -156,14 +157,14 @@ internal sealed class PeerLink : IAsyncDisposable
     public bool TakeFenced() => Interlocked.Exchange(ref _fenced, 0) == 1;
 
     /// <summary>Records evidence that the peer receives this link's data.</summary>
-    public void Confirm() => Volatile.Write(ref _confirmedAt, Stopwatch.GetTimestamp());
+    public void Confirm() => Volatile.Write(ref _confirmedAt, Time.GetTimestamp());
 
     /// <summary>Closes the connection and reconnects, unless the connection is within its grace period.</summary>
     public void Replace(string reason) => Abandon(isConnected: true, reason);
 
     /// <summary>The peer's stream has ended, this long after its last data.</summary>
     public void NotePeerDisconnected(TimeSpan silence) => Volatile.Write(
-        ref _presumedDownUntilMs, silence < _options.Liveness.SilenceTimeout / 2 ? Environment.TickCount64 + PresumedDownMs : 0);
+        ref _presumedDownUntilMs, silence < _options.Liveness.SilenceTimeout / 2 ? Time.NowMs() + PresumedDownMs : 0);
 
     /// <summary>The peer has opened a stream, so it is up: an attempt that still hangs leads to where it was before.</summary>
     public void NotePeerConnected(PeerHello hello)
@@ -223,7 +224,7 @@ internal sealed class PeerLink : IAsyncDisposable
             }
 
             delay = wasConnected ? RetryDelayMin : TimeSpan.FromTicks(Math.Min(delay.Ticks * 2, RetryDelayMax.Ticks));
-            await Task.Delay(delay, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(delay, Time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -231,7 +232,7 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <returns>Whether it was.</returns>
     private async Task<bool> TryStreamAsync(NodeAddress address)
     {
-        var attempt = new Attempt();
+        var attempt = new Attempt(Time);
         _attempt = attempt;
         try
         {
@@ -260,7 +261,7 @@ internal sealed class PeerLink : IAsyncDisposable
 
     private async Task StreamAsync(NodeAddress address, Attempt attempt)
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+        using var ended = new LinkedTimeout(Time, _stop.Token);
         var content = new PeerStreamContent(
             (stream, cancellationToken) =>
             {
@@ -360,9 +361,9 @@ internal sealed class PeerLink : IAsyncDisposable
     }
 
     /// <summary>One attempt to connect, and the connection that results from it.</summary>
-    private sealed class Attempt
+    private sealed class Attempt(TimeProvider time)
     {
-        private long _since = Stopwatch.GetTimestamp();
+        private long _since = time.GetTimestamp();
         private volatile bool _isConnected;
 
         /// <summary>Completes with the reason when the attempt must end.</summary>
@@ -371,11 +372,11 @@ internal sealed class PeerLink : IAsyncDisposable
         public bool IsConnected => _isConnected;
 
         /// <summary>The time since the peer accepted the stream; before that, since the attempt began.</summary>
-        public TimeSpan Age => Stopwatch.GetElapsedTime(Volatile.Read(ref _since));
+        public TimeSpan Age => time.GetElapsedTime(Volatile.Read(ref _since));
 
         public void NoteConnected()
         {
-            Volatile.Write(ref _since, Stopwatch.GetTimestamp());
+            Volatile.Write(ref _since, time.GetTimestamp());
             _isConnected = true;
         }
     }

@@ -8,6 +8,9 @@ namespace Wiber.Node.Peers;
 /// </summary>
 internal sealed record PeerLiveness
 {
+    /// <summary>The clock of the links. The ping thread's sleep and a socket's read timeout always run in the kernel.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
     /// <summary>The time between two pings on a link.</summary>
     public TimeSpan PingInterval { get; init; } = TimeSpan.FromMilliseconds(500);
 

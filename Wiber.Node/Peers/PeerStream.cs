@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using Wiber.Client.Transport;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Peers;
@@ -8,7 +8,8 @@ namespace Wiber.Node.Peers;
 /// <param name="input">Its bytes.</param>
 /// <param name="connection">Its connection.</param>
 /// <param name="waiting">Where the sender expects "100 Continue"; null if it does not.</param>
-internal sealed class PeerStream(PeerHello hello, PeerInput input, PeerConnection connection, Stream? waiting)
+/// <param name="time">The clock.</param>
+internal sealed class PeerStream(PeerHello hello, PeerInput input, PeerConnection connection, Stream? waiting, TimeProvider time)
 {
     /// <summary>A frame that takes longer than this is reported as <see cref="Arriving"/>, at most this often.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(25);
@@ -24,7 +25,7 @@ internal sealed class PeerStream(PeerHello hello, PeerInput input, PeerConnectio
     public PeerConnection Connection => connection;
 
     /// <summary>The time since data last arrived.</summary>
-    public TimeSpan Silence => TimeSpan.FromMilliseconds(Environment.TickCount64 - _receivedAtMs);
+    public TimeSpan Silence => TimeSpan.FromMilliseconds(time.NowMs() - _receivedAtMs);
 
     /// <summary>Whether this node has known the sender as a member while the stream was open.</summary>
     public bool WasMember { get; set; }
@@ -53,7 +54,7 @@ internal sealed class PeerStream(PeerHello hello, PeerInput input, PeerConnectio
             messages.Add(ReadPayload(payload, group, rate));
         }
 
-        _receivedAtMs = messages.Count > 0 ? Environment.TickCount64 : _receivedAtMs;
+        _receivedAtMs = messages.Count > 0 ? time.NowMs() : _receivedAtMs;
         return messages;
     }
 
@@ -72,14 +73,14 @@ internal sealed class PeerStream(PeerHello hello, PeerInput input, PeerConnectio
 
     private RaftMessage ReadPayload(byte[] payload, uint group, ReceiveRate rate)
     {
-        long start = Stopwatch.GetTimestamp();
+        long start = time.GetTimestamp();
         while (_payloadRead < payload.Length)
         {
             int read = input.ReadSome(payload.AsSpan(_payloadRead));
             _payloadRead += read > 0 ? read : throw EndedWithin;
-            rate.Add(read, Environment.TickCount64);
+            rate.Add(read, time.NowMs());
             if (_payloadRead < payload.Length
-                && Stopwatch.GetElapsedTime(start) >= ReportInterval
+                && time.GetElapsedTime(start) >= ReportInterval
                 && PeerFrame.ReadIncomplete(_header) is { } arriving)
             {
                 return arriving;

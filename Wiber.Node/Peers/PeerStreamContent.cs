@@ -1,12 +1,13 @@
 using System.Net;
 using System.Net.Http.Headers;
+using Wiber.Client.Transport;
 
 namespace Wiber.Node.Peers;
 
 /// <summary>A request body that is written for as long as the connection lives.</summary>
 /// <param name="write">Writes the frames, once the peer has accepted the stream.</param>
 /// <param name="ended">Cancels the request.</param>
-internal sealed class PeerStreamContent(Func<Stream, CancellationToken, Task> write, CancellationTokenSource ended) : HttpContent
+internal sealed class PeerStreamContent(Func<Stream, CancellationToken, Task> write, LinkedTimeout ended) : HttpContent
 {
     /// <summary>The declared length of the endless body. With chunked encoding, the server would have to parse every chunk.</summary>
     private const long EndlessBytes = 1L << 62;
@@ -17,7 +18,7 @@ internal sealed class PeerStreamContent(Func<Stream, CancellationToken, Task> wr
     /// <summary>Creates the request, and starts its timeout: a server that accepts the connection may never respond.</summary>
     public HttpRequestMessage CreateRequest(Uri target, PeerLinkOptions link)
     {
-        ended.CancelAfter(PeerConnector.ConnectTimeout);
+        ended.Restart(PeerConnector.ConnectTimeout);
         Headers.ContentType = new MediaTypeHeaderValue(PeerProtocol.ContentType);
         var request = new HttpRequestMessage(HttpMethod.Post, target)
         {
@@ -35,7 +36,7 @@ internal sealed class PeerStreamContent(Func<Stream, CancellationToken, Task> wr
 
     protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
     {
-        ended.CancelAfter(Timeout.InfiniteTimeSpan);
+        ended.Restart(Timeout.InfiniteTimeSpan);
         CancellationToken token = ended.Token;
         Writing = write(stream, token);
         await Writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

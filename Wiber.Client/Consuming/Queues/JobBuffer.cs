@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Wiber.Client.Api;
+using Wiber.Client.Transport;
 
 namespace Wiber.Client.Consuming.Queues;
 
@@ -8,7 +9,8 @@ namespace Wiber.Client.Consuming.Queues;
 /// <see cref="PrefetchLimit"/>. Thread-safe.
 /// </summary>
 /// <param name="slots">The number of jobs that the worker runs at once.</param>
-internal sealed class JobBuffer(int slots)
+/// <param name="time">The clock.</param>
+internal sealed class JobBuffer(int slots, TimeProvider time)
 {
     private readonly object _gate = new();
     private readonly Queue<(LeasedJob Job, Deadline StartBy)> _jobs = new();
@@ -137,7 +139,7 @@ internal sealed class JobBuffer(int slots)
         {
             _prefetch.RecordDownload(download);
             waitMax = _prefetch.WaitMax;
-            Deadline startBy = Deadline.After(waitMax);
+            Deadline startBy = Deadline.After(waitMax, time);
             foreach (LeasedJob job in jobs)
             {
                 _jobs.Enqueue((job, startBy));
@@ -204,7 +206,7 @@ internal sealed class JobBuffer(int slots)
     private async Task ExpireLaterAsync(TimeSpan waitMax)
     {
         // The margin covers the resolution of the timer.
-        await Task.Delay(waitMax * 1.1).ConfigureAwait(false);
+        await Task.Delay(waitMax * 1.1, time).ConfigureAwait(false);
         lock (_gate)
         {
             ReleaseIfExpired();
@@ -214,7 +216,7 @@ internal sealed class JobBuffer(int slots)
     /// <summary>Releases every job if the oldest has expired, because the later ones would wait even longer.</summary>
     private void ReleaseIfExpired()
     {
-        if (_jobs.TryPeek(out var oldest) && (oldest.StartBy.HasPassed || !oldest.Job.IsHeld))
+        if (_jobs.TryPeek(out var oldest) && (oldest.StartBy.HasPassed(time) || !oldest.Job.IsHeld))
         {
             _prefetch.Reset();
             while (_jobs.TryDequeue(out var next))
@@ -243,10 +245,10 @@ internal sealed record LeasedJob(Message Message, QueueSession Session, int Topi
 /// A deadline that passes when either clock reaches it: the monotonic clock stops while the machine sleeps, and the wall clock
 /// can be set back.
 /// </summary>
-internal readonly record struct Deadline(long TickCount, DateTime Time)
+internal readonly record struct Deadline(long MonotonicMs, DateTimeOffset Time)
 {
-    public bool HasPassed => Environment.TickCount64 >= TickCount || DateTime.UtcNow >= Time;
+    public bool HasPassed(TimeProvider time) => time.NowMs() >= MonotonicMs || time.GetUtcNow() >= Time;
 
-    public static Deadline After(TimeSpan delay) =>
-        new(Environment.TickCount64 + (long)delay.TotalMilliseconds, DateTime.UtcNow + delay);
+    public static Deadline After(TimeSpan delay, TimeProvider time) =>
+        new(time.NowMs() + (long)delay.TotalMilliseconds, time.GetUtcNow() + delay);
 }

@@ -1,4 +1,5 @@
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Transport;
 
 namespace Wiber.Client.Consuming.Queues;
 
@@ -53,8 +54,8 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     public async Task<IReadOnlyList<QueueJob>> WaitAsync(
         IReadOnlyList<JobRange> jobs, TimeSpan? timeout, CancellationToken cancellationToken)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(timeout ?? Timeout.InfiniteTimeSpan);
+        using var limit = new LinkedTimeout(client.Time, cancellationToken);
+        limit.Restart(timeout ?? Timeout.InfiniteTimeSpan);
         try
         {
             return await client.WaitForJobsAsync(queue, jobs, this, limit.Token).ConfigureAwait(false);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Threading.Channels;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
@@ -212,7 +211,7 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
     /// <summary>Until all nodes are upgraded, the worker postpones a job by keeping its lease.</summary>
     private async Task HoldAsync(LeasedJob job, long delayMs)
     {
-        await Task.Delay((int)Math.Min(delayMs, HoldMsMax), session.Ended).ConfigureAwait(false);
+        await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(delayMs, HoldMsMax)), session.Time, session.Ended).ConfigureAwait(false);
         if (delayMs > HoldMsMax)
         {
             Postpone(job, TimeSpan.FromMilliseconds(delayMs - HoldMsMax));
@@ -228,7 +227,7 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
     {
         while (true)
         {
-            long sentAt = Stopwatch.GetTimestamp();
+            long sentAt = session.Time.GetTimestamp();
             try
             {
                 return await session.SendAsync(request, TimeSpan.Zero, session.Ended).ConfigureAwait(false);
@@ -239,7 +238,7 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
                 TaskCompletionSource<Exception> stalled = _stalled;
                 _stalled = new(TaskCreationOptions.RunContinuationsAsynchronously);
                 stalled.SetResult(error);
-                await Task.Delay(RequestLimits.RetryPause, session.Ended).ConfigureAwait(false);
+                await Task.Delay(RequestLimits.RetryPause, session.Time, session.Ended).ConfigureAwait(false);
             }
         }
     }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
@@ -66,9 +65,9 @@ internal sealed class LeaseReceiver(WiberClient client, QueueSession session, Jo
             IReadOnlyList<Message> messages = lease.Messages;
             if (messages.Count < lease.Attempts.Count)
             {
-                long sentAt = Stopwatch.GetTimestamp();
+                long sentAt = client.Time.GetTimestamp();
                 messages = await ReadRestAsync(lease).ConfigureAwait(false);
-                (duration, wait) = (Stopwatch.GetElapsedTime(sentAt), TimeSpan.Zero);
+                (duration, wait) = (client.Time.GetElapsedTime(sentAt), TimeSpan.Zero);
             }
 
             int bytes = messages.Sum(message => message.Size);
@@ -83,7 +82,7 @@ internal sealed class LeaseReceiver(WiberClient client, QueueSession session, Jo
             // A download can outlast its own confirmation. Releasing its jobs would only repeat it, and a heartbeat follows shortly.
             while (!session.Timer.IsConfirmed)
             {
-                await Task.Delay(ConfirmationPoll, session.Ended).ConfigureAwait(false);
+                await Task.Delay(ConfirmationPoll, client.Time, session.Ended).ConfigureAwait(false);
             }
 
             buffer.Add(

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Transport.Policy;
@@ -64,12 +63,14 @@ internal sealed class QueueSession
             PauseMsMax = (int)retry.LongestPause.TotalMilliseconds,
             DeadTopic = retry.DeadLetterTopic,
         };
-        Timer = new SessionTimer(_timeout * ConfirmedShare);
+        Timer = new SessionTimer(_timeout * ConfirmedShare, Time);
         Results = new JobReporter(this, stalls, options.BeforeCommit);
         Completion = RunAsync();
     }
 
     public CancellationToken Ended { get; }
+
+    public TimeProvider Time => _client.Time;
 
     public SessionTimer Timer { get; }
 
@@ -96,10 +97,10 @@ internal sealed class QueueSession
     /// <summary>Sends a request once, and adds the jobs of a new lease to the buffer.</summary>
     public async Task<LeaseResponse> SendAsync(LeaseRequest request, TimeSpan wait, CancellationToken cancellationToken)
     {
-        long sentAt = Stopwatch.GetTimestamp();
+        long sentAt = Time.GetTimestamp();
         LeaseResponse lease = await Timer.ConfirmAsync(
             () => _requests.LeaseAsync(request, wait, _receiver.AcceptsPartial(request), cancellationToken)).ConfigureAwait(false);
-        TimeSpan duration = Stopwatch.GetElapsedTime(sentAt);
+        TimeSpan duration = Time.GetElapsedTime(sentAt);
         if (request.Max == 0)
         {
             _buffer.RecordRoundTrip(duration);
@@ -138,7 +139,7 @@ internal sealed class QueueSession
                 return false;
             }
 
-            await Task.Delay(EmptyPause, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(EmptyPause, Time, cancellationToken).ConfigureAwait(false);
         }
 
         try
@@ -206,7 +207,7 @@ internal sealed class QueueSession
             int demand = await wanted.ConfigureAwait(false);
             LeaseRequest request = CreateRequest() with { Max = _receiver.FindMax(demand) };
             TimeSpan wait = _expectsJobs ? TimeSpan.Zero : Timing.LimitWait(PollWait, hadJobs);
-            long sentAt = Stopwatch.GetTimestamp();
+            long sentAt = Time.GetTimestamp();
             try
             {
                 LeaseResponse lease = await SendAsync(request, wait, Ended).ConfigureAwait(false);
@@ -216,7 +217,7 @@ internal sealed class QueueSession
                 if (!hadJobs && wait == PollWait)
                 {
                     _buffer.ResetPrefetch();
-                    await Task.Delay(EmptyPause, Ended).ConfigureAwait(false);
+                    await Task.Delay(EmptyPause, Time, Ended).ConfigureAwait(false);
                 }
             }
             catch (WiberApiException error) when (IsRetriable(error))
@@ -224,7 +225,7 @@ internal sealed class QueueSession
                 _expectsJobs = false;
                 _receiver.NoteFailure();
                 _stalls.NoteFailure(this, sentAt, "lease jobs", error.Message);
-                await Task.Delay(RequestLimits.RetryPause, Ended).ConfigureAwait(false);
+                await Task.Delay(RequestLimits.RetryPause, Time, Ended).ConfigureAwait(false);
             }
         }
     }

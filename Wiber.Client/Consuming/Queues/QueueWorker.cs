@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
@@ -16,7 +15,7 @@ internal sealed class QueueWorker(
     private const string Cancelled = "the job was cancelled";
     private const string Unconfirmed = "the cluster was unreachable for the session timeout, so the job was canceled to keep key order";
 
-    private readonly JobBuffer _buffer = new(options.Parallel);
+    private readonly JobBuffer _buffer = new(options.Parallel, client.Time);
     private readonly ManualAcknowledgements? _manual = options.CommitInterval is null ? new() : null;
     private volatile QueueSession? _session;
     private CancellationTokenSource? _sessionEnd;
@@ -113,7 +112,7 @@ internal sealed class QueueWorker(
         RunningJob running = _manual.Find(message);
         if (_manual.TrySettle(running))
         {
-            running.Duration = Stopwatch.GetElapsedTime(running.StartedAt);
+            running.Duration = client.Time.GetElapsedTime(running.StartedAt);
             Acknowledge(running);
         }
 
@@ -231,7 +230,7 @@ internal sealed class QueueWorker(
 
     private void Finish(RunningJob running)
     {
-        running.Duration = Stopwatch.GetElapsedTime(running.StartedAt);
+        running.Duration = client.Time.GetElapsedTime(running.StartedAt);
         if (_manual is null)
         {
             Acknowledge(running);
@@ -271,7 +270,7 @@ internal sealed class QueueWorker(
         }
 
         // This includes the request, because the slot was occupied until now.
-        _buffer.RecordDuration(Stopwatch.GetElapsedTime(running.StartedAt));
+        _buffer.RecordDuration(client.Time.GetElapsedTime(running.StartedAt));
         var failure = new MessageFailure(job.Message, error.Describe(outcome?.DeadLetterError), outcome?.Attempt ?? job.Attempt)
         {
             Pause = outcome is null ? TimeSpan.Zero : outcome.PauseMs is { } pauseMs ? TimeSpan.FromMilliseconds(pauseMs) : null,

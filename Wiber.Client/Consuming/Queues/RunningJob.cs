@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Processes;
 
@@ -11,7 +10,7 @@ internal sealed class RunningJob(LeasedJob job) : IRunningJob
 
     public LeasedJob Job => job;
 
-    public long StartedAt { get; } = Stopwatch.GetTimestamp();
+    public long StartedAt { get; } = job.Session.Time.GetTimestamp();
 
     public TimeSpan Duration { get; set; }
 

@@ -100,7 +100,7 @@ internal sealed class ClientConnection : IDisposable
     /// Lets a client that got its last answer end what it is sending: it would see a broken connection instead of the answer.
     /// </summary>
     /// <exception cref="OperationCanceledException">It was ended.</exception>
-    public Task LingerAsync(CancellationToken ended) => LingeringClose.TryReadAwayAsync(Input, Silence, ended);
+    public Task LingerAsync(CancellationToken ended) => LingeringClose.TryReadAwayAsync(Input, Silence, TimeProvider.System, ended);
 
     public void Dispose() => _writing.Dispose();
 

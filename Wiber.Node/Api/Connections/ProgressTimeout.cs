@@ -1,3 +1,5 @@
+using Wiber.Client.Transport;
+
 namespace Wiber.Node.Api.Connections;
 
 /// <summary>
@@ -6,7 +8,7 @@ namespace Wiber.Node.Api.Connections;
 /// </summary>
 /// <param name="source">The source to cancel.</param>
 /// <param name="timeout">The time allowed without progress.</param>
-internal struct ProgressTimeout(CancellationTokenSource source, TimeSpan timeout)
+internal struct ProgressTimeout(LinkedTimeout source, TimeSpan timeout)
 {
     /// <summary>Kestrel's default for request bodies.</summary>
     private const int BytesPerSecondMin = 240;
@@ -27,7 +29,7 @@ internal struct ProgressTimeout(CancellationTokenSource source, TimeSpan timeout
             || bytes - before >= Math.Max(BytesPerSecondMin, before / ResendSecondsMax) * timeout.TotalSeconds)
         {
             _bytesAtRestart = bytes;
-            source.CancelAfter(timeout);
+            source.Restart(timeout);
         }
     }
 }

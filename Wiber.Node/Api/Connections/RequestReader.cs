@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Wiber.Client.Measuring;
+using Wiber.Client.Transport;
 
 namespace Wiber.Node.Api.Connections;
 
@@ -16,12 +17,14 @@ internal abstract class RequestReader<TRequest>(
     PipeReader input, TimeSpan requestTimeout, int bytesMax, ResourceLimit memory)
     where TRequest : class
 {
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
     /// <summary>
     /// The next request; nothing when the client sends no more. What has no end then may be half a request, and is none.
     /// </summary>
     public async Task<TRequest?> ReadAsync(CancellationToken ended)
     {
-        using var slow = CancellationTokenSource.CreateLinkedTokenSource(ended);
+        using var slow = new LinkedTimeout(Time, ended);
         var progress = new ProgressTimeout(slow, requestTimeout);
         long held = 0;
         try

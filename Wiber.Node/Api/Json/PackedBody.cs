@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http.Features;
+using Wiber.Client.Transport;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 
@@ -83,12 +84,13 @@ internal sealed class LingeringClose(RequestDelegate next)
     /// <summary>Reads what a client still sends, and throws it away.</summary>
     /// <param name="input">What it sends.</param>
     /// <param name="silence">How long the client may make no progress.</param>
+    /// <param name="time">The clock.</param>
     /// <param name="ended">Ends the reading.</param>
     /// <returns>Whether the input ended; false if the client stalled or exceeded <see cref="BytesMax"/>.</returns>
     /// <exception cref="OperationCanceledException">It was ended.</exception>
-    public static async Task<bool> TryReadAwayAsync(PipeReader input, TimeSpan silence, CancellationToken ended)
+    public static async Task<bool> TryReadAwayAsync(PipeReader input, TimeSpan silence, TimeProvider time, CancellationToken ended)
     {
-        using var stalled = CancellationTokenSource.CreateLinkedTokenSource(ended);
+        using var stalled = new LinkedTimeout(time, ended);
         var progress = new ProgressTimeout(stalled, silence);
         try
         {
@@ -123,7 +125,7 @@ internal sealed class LingeringClose(RequestDelegate next)
                 size.MaxRequestBodySize = null;
             }
 
-            if (!await TryReadAwayAsync(context.Request.BodyReader, Silence, context.RequestAborted))
+            if (!await TryReadAwayAsync(context.Request.BodyReader, Silence, TimeProvider.System, context.RequestAborted))
             {
                 context.Abort();
             }
