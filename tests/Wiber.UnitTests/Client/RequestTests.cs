@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Consuming;
 using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Client;
@@ -11,7 +12,7 @@ namespace Wiber.UnitTests.Client;
 /// </summary>
 public sealed class RequestTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {
-    private readonly WiberClient _client = new([node.Http.BaseAddress!]);
+    private readonly WiberClient _client = new([node.Http.BaseAddress!], LongTimeouts.Client);
 
     public void Dispose() => _client.Dispose();
 
@@ -36,9 +37,9 @@ public sealed class RequestTests(SingleNode node) : IClassFixture<SingleNode>, I
     public async Task A_request_says_where_its_answer_goes_and_until_when()
     {
         OutgoingMessage asked = OutgoingMessage.Text("tea") with { Headers = new Dictionary<string, string> { ["trace"] = "7" } };
-        var options = new RequestOptions { Timeout = TimeSpan.FromSeconds(2) };
+        var options = new RequestOptions { Timeout = TimeSpan.FromMinutes(5) };
 
-        WiberApiException late = await Assert.ThrowsAsync<WiberApiException>(() => _client.RequestAsync("slow", asked, options));
+        WiberApiException late = await TimeOutAsync("slow", asked, options);
 
         Assert.Equal(WiberErrorCodes.NoAnswer, late.Code);
         Assert.True(late.MayBeStored);
@@ -59,7 +60,7 @@ public sealed class RequestTests(SingleNode node) : IClassFixture<SingleNode>, I
     {
         await _client.CreateTopicAsync(new NewTopic { Topic = "retried", Partitions = 4 });
         using var stop = new CancellationTokenSource();
-        using var restarted = new WiberClient([node.Http.BaseAddress!]);
+        using var restarted = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         Task worker = AnswerAsync("retried", stop.Token);
         var options = new RequestOptions { Timeout = TimeSpan.FromSeconds(60) };
         OutgoingMessage request = OutgoingMessage.Text("tea") with { Id = "order-1" };
@@ -68,8 +69,7 @@ public sealed class RequestTests(SingleNode node) : IClassFixture<SingleNode>, I
         Message second = await restarted.RequestAsync("retried", request, options);
 
         Assert.Equal((first.Id, "tea!"), (second.Id, second.GetText()));
-        WiberApiException other = await Assert.ThrowsAsync<WiberApiException>(() => restarted.RequestAsync(
-            "retried", OutgoingMessage.Text("coffee") with { Id = request.Id }, new RequestOptions { Timeout = TimeSpan.FromMilliseconds(500) }));
+        WiberApiException other = await TimeOutAsync("retried", OutgoingMessage.Text("coffee") with { Id = request.Id }, options);
         Assert.Equal(WiberErrorCodes.NoAnswer, other.Code);
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => worker);
@@ -82,7 +82,7 @@ public sealed class RequestTests(SingleNode node) : IClassFixture<SingleNode>, I
             context.Request.Path == $"/v1/topics/{ReplyAddress.RepliesTopic}/messages"
                 ? FakeApiNode.ProblemAsync(context, 403, WiberErrorCodes.Forbidden)
                 : FakeApiNode.ForwardAsync(context, body, node.Http));
-        using var client = new WiberClient([proxy.Uri]);
+        using var client = new WiberClient([proxy.Uri], LongTimeouts.Client);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
             () => client.RequestAsync("unread", "tea", new RequestOptions { Timeout = TimeSpan.FromSeconds(60) }));
@@ -99,6 +99,19 @@ public sealed class RequestTests(SingleNode node) : IClassFixture<SingleNode>, I
         ArgumentException refused = await Assert.ThrowsAsync<ArgumentException>(() => _client.ReplyAsync(plain, OutgoingMessage.Text("y")));
 
         Assert.Contains("plain[0]@0: it is not a request", refused.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>Sends a request, and skips its timeout when it begins to wait for the reply.</summary>
+    private async Task<WiberApiException> TimeOutAsync(string topic, OutgoingMessage request, RequestOptions options)
+    {
+        var clock = new SkippingClock();
+        await using FakeApiNode proxy = await FakeApiNode.StartAsync((context, body) =>
+        {
+            clock.Skip(context.Request.Query["waitMs"] is [not "0"] ? options.Timeout : TimeSpan.Zero);
+            return FakeApiNode.ForwardAsync(context, body, node.Http);
+        });
+        using var client = new WiberClient([proxy.Uri], clock.Options);
+        return await Assert.ThrowsAsync<WiberApiException>(() => client.RequestAsync(topic, request, options).WaitAsync(TimeSpan.FromMinutes(1)));
     }
 
     private async Task AnswerAsync(string topic, CancellationToken stop)

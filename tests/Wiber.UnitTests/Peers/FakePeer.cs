@@ -51,7 +51,7 @@ internal sealed class FakePeer : IDisposable
         {
             Assert.True(Environment.TickCount64 < deadline, "the condition did not hold in time");
             step();
-            Thread.Sleep(100);
+            Thread.Sleep(10);
         }
     }
 

@@ -30,7 +30,7 @@ public sealed class PeerLinkTests
 
         link.Start();
 
-        await connections.AllThrown.WaitAsync(TimeSpan.FromSeconds(20));
+        await connections.AllThrown.WaitAsync(TimeSpan.FromSeconds(60));
     }
 
     private sealed class FailingConnections(Exception[] errors) : HttpMessageHandler

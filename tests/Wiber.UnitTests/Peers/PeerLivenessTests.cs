@@ -1,26 +1,50 @@
-using System.Diagnostics;
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Client.Measuring;
+using Wiber.Client.Processes;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Peers;
 
 /// <summary>
-/// Goal: a node replaces connections that stay open but deliver nothing, and keeps those that are only slow. Method: a real node
-/// with default timeouts, and a peer on raw sockets whose kernel acknowledges every byte.
+/// Goal: a node replaces connections that stay open but deliver nothing, and keeps those that are only slow. Method: a node's network
+/// on a manual clock, and a peer on raw sockets whose kernel acknowledges every byte. The read timeout is the kernel's, and takes real time.
 /// </summary>
-public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
+public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime
 {
     private static readonly byte[] Rejection = FakePeer.Frame(new RequestVoteReply(Term.Zero, IsGranted: false, IsPreVote: true));
 
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(1);
+
     private readonly FakePeer _peer = new();
+    private readonly ManualClock _clock = new();
+    private PeerServer? _server;
 
-    private PeerNetwork Network => node.Context.Peers;
+    private PeerNetwork Network { get; set; } = null!;
 
-    public void Dispose() => _peer.Dispose();
+    private PeerLiveness Liveness => new()
+    {
+        Time = _clock,
+        PingInterval = TimeSpan.FromMilliseconds(20),
+        SilenceTimeout = TimeSpan.FromMinutes(3),
+        ReplyTimeout = TimeSpan.FromMinutes(10),
+    };
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        _peer.Dispose();
+        if (_server is not null)
+        {
+            await _server.DisposeAsync();
+            await Network.DisposeAsync();
+        }
+    }
 
     [Fact]
     public void An_idle_link_is_pinged_and_is_replaced_when_the_peer_receives_nothing()
@@ -35,20 +59,26 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
 
         Assert.True(Network.IsConnected(_peer.Id));
 
-        FakePeer.Repeat(() => stream.Write(FakePeer.Frame(PeerPing.Create(isReceiving: false))), until: () => _peer.HasConnection);
+        _clock.Advance(Liveness.GracePeriod + Tick);
+        stream.Write(FakePeer.Frame(PeerPing.Create(isReceiving: false)));
 
-        Assert.True(PeerPing.TryRead(FakePeer.Read(_peer.AcceptLink()), out _));
+        AssertReconnects();
     }
 
     [Fact]
     public async Task A_silent_stream_is_closed_together_with_the_requests_to_that_peer()
     {
-        Stream stream = Connect(sendsPings: true);
+        // The stream opens last, so that its timeout cannot expire before the request is in flight.
+        Uri address = Listen(Liveness with { SilenceTimeout = TimeSpan.FromMilliseconds(200) });
+        Network.TryAddSender(HelloOf(sendsPings: true));
         FakePeer.Read(_peer.AcceptLink());
         using var http = new HttpClient(Network.Connector.CreateHandler(Timeout.InfiniteTimeSpan));
         Task<string> request = http.GetStringAsync(_peer.Address.Peers);
         _peer.Accept();
         _peer.StopListening();
+        _clock.Advance(Liveness.GracePeriod + Tick);
+
+        Stream stream = _peer.Connect(address, HelloOf(sendsPings: true));
 
         Assert.Equal(-1, stream.ReadByte());
 
@@ -72,11 +102,12 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
 
         link.Flush();
 
-        // For more than six seconds the peer reads nothing, and sends less than one frame.
+        // For longer than every timeout, the peer reads nothing, and sends less than one frame.
         foreach (byte next in ping)
         {
             stream.WriteByte(next);
-            Thread.Sleep(100);
+            _clock.Advance(Liveness.SilenceTimeout / 2);
+            link.Ping();
         }
 
         Assert.NotEqual(0, link.QueuedMessages);
@@ -89,15 +120,21 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
     {
         Stream stream = Connect(sendsPings: false);
         Stream link = _peer.AcceptLink();
-        var time = Stopwatch.StartNew();
-        FakePeer.Repeat(
-            () => stream.Write(PeerPing.TryRead(FakePeer.Read(link), out _) ? Rejection : []),
-            until: () => time.Elapsed > Network.Liveness.SilenceTimeout + Network.Liveness.GracePeriod);
-        Assert.True(Network.IsConnected(_peer.Id));
+        FakePeer.Read(link);
+        _clock.Advance(Liveness.SilenceTimeout);
+        Assert.False(Network.IsConnected(_peer.Id));
+        FakePeer.Repeat(() => stream.Write(Rejection), until: () => Network.IsConnected(_peer.Id));
 
-        // A leader whose inbound stream is dead still sends requests.
+        // A leader whose inbound stream is dead still sends requests. Each step waits for a ping, so the node has time to read them.
         byte[] request = FakePeer.Frame(new ReadIndex(Term.Zero, 1));
-        FakePeer.Repeat(() => stream.Write(request), until: () => !Network.IsConnected(_peer.Id));
+        FakePeer.Repeat(
+            () =>
+            {
+                stream.Write(request);
+                FakePeer.Read(link);
+                _clock.Advance(Liveness.SilenceTimeout / 20);
+            },
+            until: () => !Network.IsConnected(_peer.Id));
     }
 
     [Theory]
@@ -110,29 +147,32 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
     [Fact]
     public async Task A_link_to_a_released_node_is_replaced_without_replies()
     {
-        await using PeerNetwork network = StartNetwork(new PeerLiveness { ReplyTimeout = TimeSpan.FromSeconds(1) });
+        await using PeerNetwork network = StartNetwork(Liveness);
         network.TryAddSender(HelloOf(sendsPings: false));
-        _peer.AcceptLink();
+        FakePeer.Read(_peer.AcceptLink());
 
-        Assert.True(PeerPing.TryRead(FakePeer.Read(_peer.AcceptLink()), out _));
+        _clock.Advance(Liveness.ReplyTimeout + Tick);
+
+        AssertReconnects();
     }
 
     [Fact]
     public async Task A_link_to_a_released_node_is_replaced_when_that_node_reconnects()
     {
-        await using PeerNetwork network = StartNetwork(new PeerLiveness { ReplyTimeout = TimeSpan.FromHours(1) });
+        await using PeerNetwork network = StartNetwork(Liveness);
         network.TryAddSender(HelloOf(sendsPings: false));
-        _peer.AcceptLink();
+        FakePeer.Read(_peer.AcceptLink());
+        _clock.Advance(Liveness.GracePeriod + Tick);
 
-        FakePeer.Repeat(() => network.TryAddSender(HelloOf(sendsPings: false)), until: () => _peer.HasConnection);
+        network.TryAddSender(HelloOf(sendsPings: false));
 
-        Assert.True(PeerPing.TryRead(FakePeer.Read(_peer.AcceptLink()), out _));
+        AssertReconnects();
     }
 
     [Fact]
     public async Task A_peer_that_closes_a_working_stream_is_presumed_down_until_its_host_responds()
     {
-        await using PeerNetwork network = StartNetwork(new PeerLiveness { GracePeriod = TimeSpan.FromHours(1) });
+        await using PeerNetwork network = StartNetwork(Liveness with { GracePeriod = TimeSpan.FromHours(1) });
         network.TryAddSender(HelloOf(sendsPings: true));
         PeerLink link = network.FindLink(_peer.Id)!;
 
@@ -145,18 +185,20 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
 
         link.NotePeerDisconnected(TimeSpan.Zero);
         _peer.StopListening();
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(!link.IsPresumedDown), "a refused connection");
+        FakePeer.Repeat(() => _clock.Advance(10 * Tick), until: () => !link.IsPresumedDown);
     }
 
     [Fact]
     public async Task A_follower_that_cannot_reply_to_its_leader_is_not_ready()
     {
         // The peer never accepts the node's link. It raises its term each time, because the node elects itself again.
-        Stream stream = Connect(sendsPings: true);
+        Stream stream = _peer.Connect(node.Context.Node.PeerUri, HelloOf(sendsPings: true));
 
         await TestCluster.WaitUntilAsync(
             async () =>
             {
+                // This node has the default read timeout, and closes the stream if a busy machine delays the test.
+                stream = node.Context.Peers.FindLink(_peer.Id) is null ? _peer.Connect(node.Context.Node.PeerUri, HelloOf(sendsPings: true)) : stream;
                 Term term = node.Context.Loop.Status.Term.Next;
                 await stream.WriteAsync(FakePeer.Frame(new AppendEntries(term, LogIndex.Zero, Term.Zero, [], LogIndex.Zero, 0)));
                 using HttpResponseMessage response = await node.Http.GetAsync("/readyz");
@@ -168,7 +210,27 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
 
     private PeerHello HelloOf(bool sendsPings) => _peer.HelloTo(node.Context.Cluster.Name, node.Context.Self, sendsPings);
 
-    private Stream Connect(bool sendsPings) => _peer.Connect(node.Context.Node.PeerUri, HelloOf(sendsPings));
+    private Stream Connect(bool sendsPings) => _peer.Connect(Listen(Liveness), HelloOf(sendsPings));
+
+    /// <summary>The steps end the link's backoff, and are too small to reach the timeout of its next attempt.</summary>
+    private void AssertReconnects()
+    {
+        FakePeer.Repeat(() => _clock.Advance(Tick), until: () => _peer.HasConnection);
+        Assert.True(PeerPing.TryRead(FakePeer.Read(_peer.AcceptLink()), out _));
+    }
+
+    private Uri Listen(PeerLiveness liveness)
+    {
+        int port = FreePorts.Pick(1)[0];
+        Network = StartNetwork(liveness);
+        var streams = new PeerEndpoint(
+            node.Context.Cluster.Name, PeerProtocol.Group, node.Context.Self, Network, node.Context.Loop, NullLogger.Instance);
+        _server = new PeerServer(
+            new PeerServerOptions([IPAddress.Loopback], port, null, new ResourceLimit(8), _ => true, streams.HandleAsync, streams),
+            NullLogger.Instance);
+        _server.Start();
+        return new Uri($"http://127.0.0.1:{port}");
+    }
 
     private PeerNetwork StartNetwork(PeerLiveness liveness)
     {

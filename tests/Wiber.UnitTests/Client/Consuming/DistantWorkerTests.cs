@@ -17,7 +17,7 @@ public sealed class DistantWorkerTests(SingleNode node) : IClassFixture<SingleNo
     public async Task Each_job_runs_once_even_if_the_messages_of_a_partial_lease_cannot_be_read(bool rejectsReads)
     {
         string name = $"distant-{rejectsReads}";
-        using var direct = new WiberClient([node.Http.BaseAddress!]);
+        using var direct = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         await direct.PublishAsync(name, [.. Enumerable.Range(0, Jobs).Select(number => OutgoingMessage.Text($"{number}"))]);
         int reads = 0;
         await using FakeApiNode proxy = await FakeApiNode.StartAsync(async (context, body) =>
@@ -29,9 +29,9 @@ public sealed class DistantWorkerTests(SingleNode node) : IClassFixture<SingleNo
                 ? FakeApiNode.ProblemAsync(context, 403, "forbidden")
                 : FakeApiNode.ForwardAsync(context, body, node.Http));
         });
-        using var client = new WiberClient([proxy.Uri]);
+        using var client = new WiberClient([proxy.Uri], LongTimeouts.Client);
         await using GroupConsumer worker = await GroupConsumer.JoinAsync(
-            client, name, new() { Topics = [name], Queue = true, SessionTimeout = TimeSpan.FromMinutes(1) });
+            client, name, new() { Topics = [name], Queue = true, SessionTimeout = LongTimeouts.Session });
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
 
         List<Message> jobs = await worker.ReceiveAsync(deadline.Token).Take(Jobs).ToListAsync();

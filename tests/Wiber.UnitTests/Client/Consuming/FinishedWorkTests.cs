@@ -13,7 +13,7 @@ namespace Wiber.UnitTests.Client.Consuming;
 /// </summary>
 public sealed class FinishedWorkTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {
-    private readonly WiberClient _client = new([node.Http.BaseAddress!]);
+    private readonly WiberClient _client = new([node.Http.BaseAddress!], LongTimeouts.Client);
     private readonly CancellationTokenSource _deadline = new(TimeSpan.FromSeconds(60));
     private readonly ConcurrentQueue<MessageFailure> _failures = new();
 
@@ -28,7 +28,7 @@ public sealed class FinishedWorkTests(SingleNode node) : IClassFixture<SingleNod
     public async Task A_slow_message_holds_back_only_its_own_partition_in_a_rebalance()
     {
         await using ScriptedGroupNode scripted = await ScriptedGroupNode.StartAsync(endOffset: 1, partitionCount: 3);
-        using var client = new WiberClient([scripted.Uri]);
+        using var client = new WiberClient([scripted.Uri], LongTimeouts.Client);
         var options = new GroupConsumerOptions { Topics = [ScriptedGroupNode.Topic], Parallel = 3, CommitInterval = TimeSpan.FromHours(1) };
         await using GroupConsumer consumer = await GroupConsumer.JoinAsync(client, "g", options, _deadline.Token);
         var finish = new TaskCompletionSource();
@@ -104,7 +104,7 @@ public sealed class FinishedWorkTests(SingleNode node) : IClassFixture<SingleNod
         await SendAsync(topic, ["good0"], ["poison"], ["good2"]);
 
         // The state after a first crash with all three in flight.
-        GroupAssignment first = await _client.JoinGroupAsync(topic, "m", new GroupJoin { Topics = [topic] });
+        GroupAssignment first = await _client.JoinGroupAsync(topic, "m", new GroupJoin { Topics = [topic], SessionTimeoutMs = 60_000 });
         foreach (int partition in Enumerable.Range(0, 3))
         {
             await _client.CountAttemptAsync(
@@ -174,6 +174,7 @@ public sealed class FinishedWorkTests(SingleNode node) : IClassFixture<SingleNod
         new GroupConsumerOptions
         {
             Topics = [topic],
+            SessionTimeout = LongTimeouts.Session,
             Member = "m",
             Parallel = parallel,
             TimeLimit = timeLimit,

@@ -14,9 +14,10 @@ public sealed class GroupConsumerTests : IAsyncLifetime
 {
     private static readonly TimeSpan Quick = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan Never = TimeSpan.FromHours(1);
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
     private readonly CancellationTokenSource _deadline = new(Deadline);
+    private readonly SkippingClock _clock = new();
     private ScriptedGroupNode? _node;
     private WiberClient? _client;
 
@@ -25,7 +26,7 @@ public sealed class GroupConsumerTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _node = await ScriptedGroupNode.StartAsync(endOffset: 8);
-        _client = new WiberClient([_node.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(1) });
+        _client = new WiberClient([_node.Uri], _clock.Options with { CallTimeout = Deadline });
     }
 
     public async Task DisposeAsync()
@@ -221,9 +222,9 @@ public sealed class GroupConsumerTests : IAsyncLifetime
         await using GroupConsumer consumer = await JoinAsync(Never);
         await ReceiveAsync(consumer, 1);
 
-        Node.Refuse(GroupRequest.Join, 503, "no_leader", times: 20);
+        FailNextCall(GroupRequest.Join);
         Node.Refuse(GroupRequest.Heartbeat, 404, "unknown_member");
-        await ScriptedGroupNode.WaitAsync(() => Node.Count(GroupRequest.Join) > 21, "the second join");
+        await ScriptedGroupNode.WaitAsync(() => Node.Count(GroupRequest.Join) > 3, "the second join");
 
         Assert.Equal([0L, 1L], await ReceiveAsync(consumer, 2));
     }
@@ -247,7 +248,7 @@ public sealed class GroupConsumerTests : IAsyncLifetime
     public async Task At_most_once_goes_on_when_a_leader_is_found_again()
     {
         await using GroupConsumer consumer = await JoinAsync(Never, Delivery.AtMostOnce);
-        Node.Refuse(GroupRequest.Commit, 503, "no_leader", times: 20);
+        FailNextCall(GroupRequest.Commit);
 
         Assert.Equal([0L, 1L], await ReceiveAsync(consumer, 2));
     }
@@ -269,7 +270,7 @@ public sealed class GroupConsumerTests : IAsyncLifetime
     {
         await using ScriptedGroupNode wide = await ScriptedGroupNode.StartAsync(endOffset: 0, partitionCount: 4_500);
         wide.RevokeAll();
-        using var client = new WiberClient([wide.Uri]);
+        using var client = new WiberClient([wide.Uri], LongTimeouts.Client);
         var options = new GroupConsumerOptions { Topics = [ScriptedGroupNode.Topic], Member = "m" };
         await using GroupConsumer consumer = await GroupConsumer.JoinAsync(client, "g", options, _deadline.Token);
 
@@ -339,11 +340,22 @@ public sealed class GroupConsumerTests : IAsyncLifetime
         });
         TimeSpan never = TimeSpan.FromMinutes(10);
         _client!.Dispose();
-        _client = new WiberClient([Node.Uri], new WiberClientOptions { CallTimeout = never, AttemptTimeout = never });
+        _client = new WiberClient([Node.Uri], LongTimeouts.Of(never) with { CallTimeout = never });
         await using GroupConsumer consumer = await JoinAsync(Quick, sessionTimeout: TimeSpan.FromSeconds(1));
         await delayed.Task.WaitAsync(_deadline.Token);
 
         await Node.PassAsync(GroupRequest.Heartbeat, 3);
+    }
+
+    /// <summary>Rejects the first attempt, and lets the call time out during the second.</summary>
+    private void FailNextCall(GroupRequest kind)
+    {
+        Node.Refuse(kind, 503, "no_leader");
+        Node.Next(kind, context =>
+        {
+            _clock.Skip(Deadline);
+            return FakeApiNode.ProblemAsync(context, 503, "no_leader");
+        });
     }
 
     private Task<GroupConsumer> JoinAsync(
@@ -362,7 +374,7 @@ public sealed class GroupConsumerTests : IAsyncLifetime
                 Delivery = delivery,
                 CommitInterval = interval,
                 BeforeCommit = beforeCommit,
-                SessionTimeout = sessionTimeout ?? TimeSpan.FromSeconds(30),
+                SessionTimeout = sessionTimeout ?? LongTimeouts.Session,
             },
             _deadline.Token);
 

@@ -12,8 +12,8 @@ namespace Wiber.UnitTests.Client.Consuming;
 /// </summary>
 public sealed class ParallelTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {
-    private readonly WiberClient _client = new([node.Http.BaseAddress!]);
-    private readonly CancellationTokenSource _deadline = new(TimeSpan.FromSeconds(30));
+    private readonly WiberClient _client = new([node.Http.BaseAddress!], LongTimeouts.Client);
+    private readonly CancellationTokenSource _deadline = new(TimeSpan.FromSeconds(60));
     private readonly CancellationTokenSource _end = new();
     private readonly ConcurrentQueue<string> _begun = new();
     private readonly ConcurrentQueue<string> _done = new();
@@ -238,7 +238,7 @@ public sealed class ParallelTests(SingleNode node) : IClassFixture<SingleNode>, 
     public async Task A_message_in_hand_does_not_begin_again_beside_itself()
     {
         await using ScriptedGroupNode scripted = await ScriptedGroupNode.StartAsync(endOffset: 8);
-        using var client = new WiberClient([scripted.Uri]);
+        using var client = new WiberClient([scripted.Uri], LongTimeouts.Client);
         await using GroupConsumer consumer = await JoinAsync(ScriptedGroupNode.Topic, parallel: 2, client: client);
         Hold("1:0");
         Task handling = HandleAsync(consumer);
@@ -259,7 +259,7 @@ public sealed class ParallelTests(SingleNode node) : IClassFixture<SingleNode>, 
     public async Task A_partition_is_let_go_of_when_all_that_is_in_hand_of_it_has_ended()
     {
         await using ScriptedGroupNode scripted = await ScriptedGroupNode.StartAsync(endOffset: 2);
-        using var client = new WiberClient([scripted.Uri]);
+        using var client = new WiberClient([scripted.Uri], LongTimeouts.Client);
         await using GroupConsumer consumer = await JoinAsync(
             ScriptedGroupNode.Topic, parallel: 2, TimeSpan.FromHours(1), client, TimeSpan.FromSeconds(1));
         Hold("1:0", "1:1");
@@ -331,7 +331,7 @@ public sealed class ParallelTests(SingleNode node) : IClassFixture<SingleNode>, 
             Member = "m",
             Parallel = parallel,
             CommitInterval = commitInterval ?? TimeSpan.FromMilliseconds(20),
-            SessionTimeout = sessionTimeout ?? TimeSpan.FromSeconds(30),
+            SessionTimeout = sessionTimeout ?? LongTimeouts.Session,
             Retry = new RetryOptions
             {
                 // The scripted node does not count.

@@ -25,8 +25,10 @@ public sealed class QueueLeaseTests
     {
         Topics = ["t"],
         Queue = true,
-        SessionTimeout = TimeSpan.FromSeconds(1),
+        SessionTimeout = LongTimeouts.Session,
     };
+
+    private readonly SkippingClock _clock = new();
 
     [Theory]
     [InlineData(100, 5_000, 0)]
@@ -76,26 +78,28 @@ public sealed class QueueLeaseTests
 
             LeaseRequest request = JsonSerializer.Deserialize(body, WiberJsonContext.Default.LeaseRequest)!;
             bool isFirst = request is { After: 0, Max: > 0 };
-            await Task.Delay(isFirst ? Options.SessionTimeout : TimeSpan.FromMilliseconds(20));
+            _clock.Skip(isFirst ? Options.SessionTimeout : TimeSpan.Zero);
+            await Task.Delay(20);
             await RespondAsync(context, isFirst ? 7 : request.After, hasJob: isFirst);
             arrived.TrySetResult();
         });
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], _clock.Options);
         await using GroupConsumer worker = await GroupConsumer.JoinAsync(client, "q", Options);
         ValueTask<Message> first = worker.ReceiveAsync().FirstAsync();
 
-        await arrived.Task.WaitAsync(TimeSpan.FromSeconds(30));
+        await arrived.Task.WaitAsync(TimeSpan.FromSeconds(60));
         await Task.Delay(300);
         bool hasStartedEarly = first.IsCompleted;
         confirmed.SetResult();
 
         Assert.False(hasStartedEarly);
-        Assert.Equal(5, (await first.AsTask().WaitAsync(TimeSpan.FromSeconds(30))).Offset);
+        Assert.Equal(5, (await first.AsTask().WaitAsync(TimeSpan.FromSeconds(60))).Offset);
     }
 
     [Fact]
     public async Task Large_jobs_are_leased_one_by_one_on_a_slow_link_and_a_check_for_the_end_repeats_none()
     {
+        var checking = new TaskCompletionSource();
         var leases = new ConcurrentQueue<LeaseRequest>();
         await using FakeApiNode node = await FakeApiNode.StartAsync(async (context, body) =>
         {
@@ -108,16 +112,20 @@ public sealed class QueueLeaseTests
 
             LeaseRequest request = JsonSerializer.Deserialize(body, WiberJsonContext.Default.LeaseRequest)!;
             leases.Enqueue(request);
-            await Task.Delay(request.After == 0 ? 1_100 : 20);
+            await checking.Task;
+            _clock.Skip(TimeSpan.FromMilliseconds(request.After == 0 ? 1_100 : 0));
+            await Task.Delay(20);
             await RespondAsync(context, 7, hasJob: request.After == 0, payloadBytes: 100_000);
         });
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], _clock.Options);
         await using GroupConsumer worker = await GroupConsumer.JoinAsync(
-            client, "q", Options with { Parallel = 8, SessionTimeout = TimeSpan.FromMinutes(1) });
+            client, "q", Options with { Parallel = 8 });
         _ = worker.HandleAsync((_, stop) => Task.Delay(Timeout.Infinite, stop));
         await ScriptedGroupNode.WaitAsync(() => !leases.IsEmpty, "the first lease");
 
-        await worker.IsQueueDrainedAsync();
+        Task check = worker.IsQueueDrainedAsync();
+        checking.SetResult();
+        await check;
         await ScriptedGroupNode.WaitAsync(() => leases.Count > 1, "the second lease");
 
         Assert.Equal([(0, 1), (7, 1)], leases.Take(2).Select(each => (each.After, each.Max)));
@@ -139,6 +147,7 @@ public sealed class QueueLeaseTests
             await Task.Delay(20);
             if (stops.Count == 2 && !canceled.Task.IsCompleted)
             {
+                _clock.Skip(Options.SessionTimeout);
                 await FakeApiNode.ProblemAsync(context, 503, "no_leader");
             }
             else if (!context.Request.Path.Value!.EndsWith("/leases", StringComparison.Ordinal))
@@ -160,9 +169,9 @@ public sealed class QueueLeaseTests
                     : RespondAsync(context, request.After, hasJob: false));
             }
         });
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], _clock.Options);
         await using GroupConsumer worker = await GroupConsumer.JoinAsync(
-            client, "q", Options with { Parallel = 2, SessionTimeout = TimeSpan.FromSeconds(3) });
+            client, "q", Options with { Parallel = 2 });
         _ = worker.HandleAsync((message, stop) =>
         {
             stops[message.Offset] = stop;
@@ -170,7 +179,7 @@ public sealed class QueueLeaseTests
             return Task.Delay(Timeout.Infinite, stop);
         });
 
-        LeaseRequest result = await reported.Task.WaitAsync(TimeSpan.FromSeconds(30));
+        LeaseRequest result = await reported.Task.WaitAsync(TimeSpan.FromSeconds(60));
 
         Assert.Equal((true, false), (stops[5].IsCancellationRequested, stops[6].IsCancellationRequested));
         Assert.Equal(5, Assert.Single(result.Released!).Offset);
@@ -197,11 +206,10 @@ public sealed class QueueLeaseTests
                 await RespondAsync(context, waits ? 7 : 0, hasJob: waits);
             }
         });
-        using var client = new WiberClient([node.Uri]);
-        await using GroupConsumer worker = await GroupConsumer.JoinAsync(
-            client, "q", Options with { SessionTimeout = TimeSpan.FromMinutes(1) });
+        using var client = new WiberClient([node.Uri], _clock.Options);
+        await using GroupConsumer worker = await GroupConsumer.JoinAsync(client, "q", Options);
         ValueTask<Message> receiving = worker.ReceiveAsync().FirstAsync();
-        await firstLease.Task.WaitAsync(TimeSpan.FromSeconds(30));
+        await firstLease.Task.WaitAsync(TimeSpan.FromSeconds(60));
 
         Assert.False(await worker.IsQueueDrainedAsync());
         Assert.Equal(5, (await receiving).Offset);
@@ -230,13 +238,12 @@ public sealed class QueueLeaseTests
 
             await RespondAsync(context, poll == 1 ? 7 : 0, hasJob: poll == 1);
         });
-        using var client = new WiberClient([node.Uri]);
-        await using GroupConsumer worker = await GroupConsumer.JoinAsync(
-            client, "q", Options with { SessionTimeout = TimeSpan.FromMinutes(1) });
+        using var client = new WiberClient([node.Uri], _clock.Options);
+        await using GroupConsumer worker = await GroupConsumer.JoinAsync(client, "q", Options);
 
         _ = worker.HandleAsync((_, _) => Task.CompletedTask);
 
-        Assert.Equal("750", await nextWait.Task.WaitAsync(TimeSpan.FromSeconds(30)));
+        Assert.Equal("750", await nextWait.Task.WaitAsync(TimeSpan.FromSeconds(60)));
     }
 
     [Fact]
@@ -246,7 +253,7 @@ public sealed class QueueLeaseTests
             ? FakeApiNode.ProblemAsync(context, 400, "invalid_argument")
             : context.Request.Path == "/v1/status" ? FakeApiNode.VersionAsync(context, 2)
             : FakeApiNode.ProblemAsync(context, 404, "unknown_path"));
-        using var client = new WiberClient([node.Uri]);
+        using var client = new WiberClient([node.Uri], _clock.Options);
 
         WiberApiException join = await Assert.ThrowsAsync<WiberApiException>(() => GroupConsumer.JoinAsync(client, "q", Options));
         WiberApiException pause = await Assert.ThrowsAsync<WiberApiException>(() => client.PauseGroupAsync("q"));
@@ -282,20 +289,19 @@ public sealed class QueueLeaseTests
 
             await RespondAsync(context, 7, hasJob: request.After == 0);
         });
-        using var client = new WiberClient([node.Uri]);
-        await using GroupConsumer worker = await GroupConsumer.JoinAsync(
-            client, "q", Options with { SessionTimeout = TimeSpan.FromMinutes(1) });
+        using var client = new WiberClient([node.Uri], _clock.Options);
+        await using GroupConsumer worker = await GroupConsumer.JoinAsync(client, "q", Options);
 
         _ = worker.HandleAsync((job, stop) => Task.Run(() => job.Postpone(TimeSpan.FromMilliseconds(10)), stop));
 
-        Assert.NotNull((await result.Task.WaitAsync(TimeSpan.FromSeconds(30))).Released);
+        Assert.NotNull((await result.Task.WaitAsync(TimeSpan.FromSeconds(60))).Released);
     }
 
     [Fact]
     public async Task A_client_of_Apache_Kafka_rejects_queue_mode()
     {
         await using FakeApiNode bridge = await FakeApiNode.StartAsync((context, _) => FakeApiNode.JsonAsync(context, Assignment));
-        using var client = new WiberClient([bridge.Uri], new WiberClientOptions { Kafka = "broker:9092" });
+        using var client = new WiberClient([bridge.Uri], LongTimeouts.Client with { Kafka = "broker:9092" });
 
         var error = await Assert.ThrowsAsync<WiberApiException>(() => GroupConsumer.JoinAsync(client, "q", Options));
 

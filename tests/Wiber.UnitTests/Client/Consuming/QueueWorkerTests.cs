@@ -10,7 +10,7 @@ namespace Wiber.UnitTests.Client.Consuming;
 /// <summary>Queue workers of an in-process node. Each test uses one name for its topic and its queue.</summary>
 public sealed class QueueWorkerTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {
-    private readonly WiberClient _client = new([node.Http.BaseAddress!]);
+    private readonly WiberClient _client = new([node.Http.BaseAddress!], LongTimeouts.Client);
     private readonly CancellationTokenSource _deadline = new(TimeSpan.FromSeconds(60));
     private readonly ConcurrentQueue<MessageFailure> _failures = new();
     private readonly ConcurrentQueue<string> _finished = new();
@@ -324,7 +324,7 @@ public sealed class QueueWorkerTests(SingleNode node) : IClassFixture<SingleNode
 
     private Task<GroupConsumer> JoinAsync(string name, Func<GroupConsumerOptions, GroupConsumerOptions>? configure = null)
     {
-        var options = new GroupConsumerOptions { Topics = [name], Queue = true, OnFailure = _failures.Enqueue };
+        var options = new GroupConsumerOptions { Topics = [name], SessionTimeout = LongTimeouts.Session, Queue = true, OnFailure = _failures.Enqueue };
         return GroupConsumer.JoinAsync(_client, name, configure?.Invoke(options) ?? options, _deadline.Token);
     }
 }

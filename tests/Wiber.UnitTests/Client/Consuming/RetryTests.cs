@@ -11,8 +11,8 @@ namespace Wiber.UnitTests.Client.Consuming;
 /// </summary>
 public sealed class RetryTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {
-    private readonly WiberClient _client = new([node.Http.BaseAddress!]);
-    private readonly CancellationTokenSource _deadline = new(TimeSpan.FromSeconds(30));
+    private readonly WiberClient _client = new([node.Http.BaseAddress!], LongTimeouts.Client);
+    private readonly CancellationTokenSource _deadline = new(TimeSpan.FromSeconds(60));
 
     public void Dispose()
     {
@@ -27,15 +27,31 @@ public sealed class RetryTests(SingleNode node) : IClassFixture<SingleNode>, IDi
         await SendAsync("two", "bad", "after");
         var handled = new ConcurrentQueue<string>();
         var failures = new ConcurrentQueue<MessageFailure>();
-        await using GroupConsumer consumer = await JoinAsync("two", "g", failures.Enqueue);
+        var clock = new SkippingClock();
+        var backoff = TimeSpan.FromMinutes(5);
+        using var client = new WiberClient([node.Http.BaseAddress!], clock.Options);
+        await using GroupConsumer consumer = await GroupConsumer.JoinAsync(client, "two", new()
+        {
+            Topics = ["two"],
+            SessionTimeout = LongTimeouts.Session,
+            Retry = new RetryOptions { Attempts = 3, FirstPause = backoff, LongestPause = backoff },
+            OnFailure = failures.Enqueue,
+        });
 
         Task handling = HandleAsync(consumer, handled, until: "after");
         await ScriptedGroupNode.WaitAsync(() => !failures.IsEmpty, "the first failure");
         await _client.PublishAsync("two", OutgoingMessage.Text("other"), partition: 1);
+        await ScriptedGroupNode.WaitAsync(() => handled.Contains("other"), "the other partition");
+        await ScriptedGroupNode.WaitAsync(
+            () =>
+            {
+                clock.Skip(backoff / 50);
+                return handling.IsCompleted;
+            },
+            "both backoffs");
         await handling;
 
-        Assert.Equal(["bad", "bad", "bad", "after"], handled.Where(each => each != "other"));
-        Assert.InRange(Array.IndexOf([.. handled], "other"), 1, 3);
+        Assert.Equal(["bad", "other", "bad", "bad", "after"], handled);
         Assert.Equal([1, 2, 3], failures.Select(each => each.Attempt));
         Assert.Equal("two.dead", failures.Last().DeadLetter?.Topic);
         Assert.Equal("InvalidOperationException: bad it is", failures.Last().Reason);
@@ -146,7 +162,7 @@ public sealed class RetryTests(SingleNode node) : IClassFixture<SingleNode>, IDi
                 }
             }
 
-            var options = new GroupConsumerOptions { Topics = [topic] };
+            var options = new GroupConsumerOptions { Topics = [topic], SessionTimeout = LongTimeouts.Session };
             var handled = new ConcurrentQueue<string>();
             await using GroupConsumer first = await GroupConsumer.JoinAsync(_client, topic, options, _deadline.Token);
             IAsyncEnumerator<Message> received = first.ReceiveAsync(_deadline.Token).GetAsyncEnumerator();
@@ -194,6 +210,7 @@ public sealed class RetryTests(SingleNode node) : IClassFixture<SingleNode>, IDi
         var options = new GroupConsumerOptions
         {
             Topics = ["endless"],
+            SessionTimeout = LongTimeouts.Session,
             Retry = new RetryOptions { Attempts = null, FirstPause = TimeSpan.FromMilliseconds(1), LongestPause = TimeSpan.FromMilliseconds(2) },
         };
         await using GroupConsumer consumer = await GroupConsumer.JoinAsync(_client, "g", options, _deadline.Token);
@@ -258,6 +275,7 @@ public sealed class RetryTests(SingleNode node) : IClassFixture<SingleNode>, IDi
             new GroupConsumerOptions
             {
                 Topics = [topic],
+                SessionTimeout = LongTimeouts.Session,
                 Member = "m",
                 CommitInterval = commitInterval ?? TimeSpan.FromMilliseconds(20),
                 Retry = new RetryOptions { Attempts = 3, FirstPause = TimeSpan.FromMilliseconds(300), LongestPause = TimeSpan.FromMilliseconds(300) },

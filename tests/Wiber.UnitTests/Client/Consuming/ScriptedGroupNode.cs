@@ -17,7 +17,7 @@ internal sealed class ScriptedGroupNode : IAsyncDisposable
     public const string Topic = "t";
 
     private const int WaitMs = 20;
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
     private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web);
 
     private readonly object _gate = new();

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -16,11 +17,15 @@ namespace Wiber.UnitTests.Client.Consuming;
 /// <summary>A consumer reports when it cannot fetch, and only then. A proxy before a real node fails or delays its requests.</summary>
 public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<SingleNode>
 {
-    private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SessionTimeout = LongTimeouts.Session;
+    private static readonly TimeSpan CallTimeout = SessionTimeout * 0.8;
 
+    private readonly SkippingClock _clock = new();
     private volatile bool _rejectsFetches = true;
     private volatile bool _rejectsResults;
-    private TimeSpan _fetchDelay;
+    private volatile bool _delaysNextFetch;
+    private int _rejections;
+    private int _fetches;
 
     [Theory]
     [InlineData(false, "fetch from stalled-False/0")]
@@ -29,7 +34,7 @@ public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<Single
     {
         var reports = new ConcurrentQueue<string?>();
         await using FakeApiNode proxy = await StartProxyAsync($"stalled-{isQueue}");
-        using var client = new WiberClient([proxy.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(2) });
+        using var client = new WiberClient([proxy.Uri], _clock.Options with { CallTimeout = CallTimeout });
         await using GroupConsumer consumer = await JoinAsync(client, $"stalled-{isQueue}", isQueue, reports);
         ValueTask<Message> first = consumer.ReceiveAsync().FirstAsync();
 
@@ -46,16 +51,18 @@ public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<Single
     [InlineData(true)]
     public async Task A_consumer_that_is_slow_or_idle_is_not_stalled(bool isQueue)
     {
-        (_rejectsFetches, _fetchDelay) = (false, SessionTimeout * 0.6);
+        (_rejectsFetches, _delaysNextFetch) = (false, true);
         var reports = new ConcurrentQueue<string?>();
         await using FakeApiNode proxy = await StartProxyAsync($"slow-{isQueue}");
-        using var client = new WiberClient([proxy.Uri]);
+        using var client = new WiberClient([proxy.Uri], _clock.Options);
         await using GroupConsumer consumer = await JoinAsync(client, $"slow-{isQueue}", isQueue, reports);
         int received = 0;
         _ = consumer.HandleAsync((_, _) => Task.FromResult(Interlocked.Increment(ref received)));
 
         await ScriptedGroupNode.WaitAsync(() => Volatile.Read(ref received) > 0, "the message");
-        await Task.Delay(SessionTimeout * 0.6);
+        _clock.Skip(SessionTimeout * 0.6);
+        Volatile.Write(ref _fetches, 0);
+        await ScriptedGroupNode.WaitAsync(() => Volatile.Read(ref _fetches) > 2, "more fetches");
 
         Assert.Empty(reports);
     }
@@ -66,7 +73,7 @@ public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<Single
         (_rejectsFetches, _rejectsResults) = (false, true);
         var reports = new ConcurrentQueue<string?>();
         await using FakeApiNode proxy = await StartProxyAsync("results");
-        using var client = new WiberClient([proxy.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(2) });
+        using var client = new WiberClient([proxy.Uri], _clock.Options with { CallTimeout = CallTimeout });
         await using GroupConsumer consumer = await JoinAsync(client, "results", isQueue: true, reports);
         _ = consumer.HandleAsync((_, _) => Task.CompletedTask);
 
@@ -82,13 +89,14 @@ public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<Single
     {
         string name = $"callback-{hangs}";
         var callback = new TaskCompletionSource();
-        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         await client.PublishAsync(name, OutgoingMessage.Text("x"));
         bool wasCalled = false;
         await using GroupConsumer consumer = await GroupConsumer.JoinAsync(client, name, new()
         {
             Topics = [name],
-            SessionTimeout = SessionTimeout,
+            SessionTimeout = TimeSpan.FromSeconds(1),
+            CommitInterval = TimeSpan.FromMilliseconds(20),
             BeforeCommit = _ => Interlocked.Exchange(ref wasCalled, true) ? Task.CompletedTask
                 : hangs ? callback.Task
                 : throw new IOException("the output is closed"),
@@ -107,7 +115,7 @@ public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<Single
         await using FakeApiNode proxy = await StartProxyAsync("hosted");
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Configuration["ConnectionStrings:wiber"] = proxy.Uri.ToString();
-        builder.AddWiber(configure: options => options with { CallTimeout = TimeSpan.FromSeconds(2) })
+        builder.AddWiber(configure: _ => _clock.Options with { CallTimeout = CallTimeout })
             .UseJson(JsonSerializerOptions.Web);
         builder.Services.AddWiberConsumer<string>(
             "hosted", "hosted", (_, _, _) => Task.CompletedTask, new() { SessionTimeout = SessionTimeout });
@@ -132,18 +140,34 @@ public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<Single
     /// <summary>Stores one message, and starts the proxy.</summary>
     private async Task<FakeApiNode> StartProxyAsync(string topic)
     {
-        using var direct = new WiberClient([node.Http.BaseAddress!]);
+        using var direct = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         await direct.PublishAsync(topic, OutgoingMessage.Text("\"x\""));
         return await FakeApiNode.StartAsync(async (context, body) =>
         {
             bool isFetch = context.Request.Path.Value!.Split('/')[^1] is "messages" or "leases";
             if ((isFetch && _rejectsFetches) || (_rejectsResults && body.Contains("\"acknowledged\":[", StringComparison.Ordinal)))
             {
+                Interlocked.Increment(ref _rejections);
                 await FakeApiNode.ProblemAsync(context, 503, "overloaded");
                 return;
             }
 
-            await Task.Delay(isFetch ? _fetchDelay : TimeSpan.Zero, context.RequestAborted);
+            Interlocked.Add(ref _fetches, isFetch ? 1 : 0);
+            if (isFetch && _delaysNextFetch)
+            {
+                _delaysNextFetch = false;
+                _clock.Skip(SessionTimeout * 0.6);
+            }
+
+            // Time passes only when every loop has made a request since the last skip, so only the rejected call reaches its timeout.
+            if (context.Request.Path.Value.EndsWith("/heartbeat", StringComparison.Ordinal)
+                && _rejections > 0 && (_rejectsFetches || (_rejectsResults && _fetches > 0)))
+            {
+                (_rejections, _fetches) = (0, 0);
+                _clock.Skip(CallTimeout / 3);
+            }
+
+            context.Request.QueryString = new(Regex.Replace(context.Request.QueryString.Value!, "waitMs=[1-9][0-9]*", "waitMs=20"));
             await FakeApiNode.ForwardAsync(context, body, node.Http);
         });
     }

@@ -12,13 +12,13 @@ public sealed class WorkerRepliesTests
     public async Task The_time_limit_pauses_during_a_reply_and_applies_again_after_it()
     {
         var limit = TimeSpan.FromSeconds(1);
+        var clock = new ManualClock();
         await using FakeApiNode node = await FakeApiNode.StartAsync(async (context, _) =>
         {
-            await Task.Delay(1.5 * limit);
+            clock.Advance(1.5 * limit);
             await FakeApiNode.StoredAsync(context);
         });
-        var timeout = TimeSpan.FromMinutes(1);
-        using var client = new WiberClient([node.Uri], new() { CallTimeout = timeout, AttemptTimeout = timeout });
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
         var request = new Message
         {
             Topic = "requests",
@@ -33,9 +33,11 @@ public sealed class WorkerRepliesTests
             {
                 // The module replies to a copy if the script block has read the headers.
                 stored = await replies.SendAsync(message with { }, OutgoingMessage.Text("done"), _ => { }, token);
-                await Task.Delay(timeout, token);
+                clock.Advance(limit);
+                token.ThrowIfCancellationRequested();
             },
-            limit);
+            limit,
+            clock);
 
         AttemptError? error = await invoker.InvokeAsync(request, CancellationToken.None);
 
