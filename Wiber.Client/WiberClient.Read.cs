@@ -89,9 +89,10 @@ public sealed partial class WiberClient
             : string.Create(CultureInfo.InvariantCulture, $"&limit={limit}&waitMs={(long)waiting.TotalMilliseconds}");
         string partitionPart = partition is null ? "" : string.Create(CultureInfo.InvariantCulture, $"&partition={partition}");
         string query = $"{start}{limitPart}{partitionPart}{filter?.ToQuery()}{Query(consistency)}{order?.ToQuery()}";
-        byte[] answer = await _sender.SendAsync(
-            Get($"{TopicPath(topic)}/messages?{query}", waiting) with { Headers = accept },
-            cancellationToken).ConfigureAwait(false);
+        ApiRequest request = Get($"{TopicPath(topic)}/messages?{query}", waiting);
+        SemaphoreSlim? connections = page.IsPooled && waiting == TimeSpan.Zero ? FetchPool.Connections : request.Limit;
+        byte[] answer = await _sender.SendAsync(request with { Headers = accept, Limit = connections }, cancellationToken)
+            .ConfigureAwait(false);
         return ReadMessages(topic, answer);
     }
 
@@ -293,7 +294,10 @@ public sealed partial class WiberClient
             ReceiveLimit,
             readers: 1,
             Time,
-            cancellationToken);
+            cancellationToken)
+        {
+            Pooled = order is null ? PoolRead(topic, partition, filter) : null,
+        };
 
     /// <summary>Reads once while receiving; nothing if there is no such topic.</summary>
     private async Task<FetchAnswer?> FetchIfThereAsync(

@@ -27,7 +27,10 @@ internal sealed class PartitionFetcher(
                 FetchLimit,
                 readers: Math.Max(1, partitions.Count),
                 client.Time,
-                owned.Stop.Token);
+                owned.Stop.Token)
+            {
+                Pooled = client.PoolRead(topic, partition),
+            };
             await owned.Before.WaitAsync(owned.Stop.Token).ConfigureAwait(false);
             while (true)
             {

@@ -147,7 +147,7 @@ internal sealed class MirroredCluster(MirrorSide side, string name)
     /// <summary>Fetches a page that includes all acknowledged messages, and the dead letters that were sent back.</summary>
     public Task<FetchAnswer> FetchAsync(
         string topic, int partition, FetchStart start, int limit, CancellationToken cancellationToken) => Client.FetchPageAsync(
-            topic, new(start, limit), partition, consistency: ReadConsistency.Linearizable,
+            topic, new(start, limit) { IsPooled = !IsKafka }, partition, consistency: ReadConsistency.Linearizable,
             cancellationToken: cancellationToken);
 
     /// <summary>Returns the message at an offset, or null if there is none.</summary>

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Reading;
 using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Mirroring;
@@ -11,6 +12,7 @@ internal sealed class SourceReader(PartitionPair pair, MirrorCheckpoint checkpoi
 
     private static readonly TimeSpan FollowWait = TimeSpan.FromSeconds(2);
 
+    private readonly PooledRead? _pooled = pair.Context.Source.Client.PoolRead(pair.Topic, pair.Partition);
     private long? _lastOffset = checkpoint.LastOffset;
     private string? _lastHash = checkpoint.LastHash;
     private long _trustedUntil;
@@ -21,13 +23,15 @@ internal sealed class SourceReader(PartitionPair pair, MirrorCheckpoint checkpoi
     {
         MirroredCluster source = pair.Context.Source;
         TimeSpan wait = isFollowing ? Timing.LimitWait(FollowWait, _hadMessages) : TimeSpan.Zero;
+        Task<FetchAnswer> FetchPageAsync(TimeSpan allowed) => source.Client.FetchPageAsync(
+            pair.Topic,
+            new(FetchStart.At(from), MirroredCluster.PageMessages, Wait: allowed) { IsPooled = _pooled is not null },
+            pair.Partition,
+            consistency: isFollowing ? ReadConsistency.Local : ReadConsistency.Linearizable,
+            cancellationToken: cancellationToken);
+
         FetchAnswer page = await pair.Calls.RunAsync(
-            () => source.Client.FetchPageAsync(
-                pair.Topic,
-                new(FetchStart.At(from), MirroredCluster.PageMessages, Wait: wait),
-                pair.Partition,
-                consistency: isFollowing ? ReadConsistency.Local : ReadConsistency.Linearizable,
-                cancellationToken: cancellationToken),
+            () => _pooled?.FetchAsync(wait, FetchPageAsync, cancellationToken) ?? FetchPageAsync(wait),
             cancellationToken).ConfigureAwait(false);
         _hadMessages = page.Messages.Count > 0;
         if (!source.IsKafka && !TopicIdentity.Of(source.Name, page).MayEqual(pair.Source.Identity))

@@ -46,6 +46,9 @@ internal sealed class PageReader : IAsyncDisposable
             Math.Max(BytesMaxMin, MessageBatchLimits.BatchBytesMax / readers));
     }
 
+    /// <summary>Schedules the fetches; null to send them at once.</summary>
+    public PooledRead? Pooled { get; init; }
+
     /// <summary>Returns the page at a position.</summary>
     public async Task<FetchAnswer> FetchAsync(FetchStart start, TimeSpan wait = default)
     {
@@ -53,7 +56,7 @@ internal sealed class PageReader : IAsyncDisposable
         if (_prefetch is not { Page.IsFaulted: false } prefetch || prefetch.Start != start)
         {
             await CancelPrefetchAsync().ConfigureAwait(false);
-            return await MeasureAsync(start, Timing.LimitWait(wait, _hadMessages), _cancellationToken).ConfigureAwait(false);
+            return await ScheduleAsync(start, Timing.LimitWait(wait, _hadMessages), _cancellationToken).ConfigureAwait(false);
         }
 
         _prefetch = null;
@@ -69,7 +72,7 @@ internal sealed class PageReader : IAsyncDisposable
         if (_hasBacklog && _sizer.IsSlow)
         {
             var cancel = CancellationTokenSource.CreateLinkedTokenSource(_cancellationToken);
-            _prefetch = (start, MeasureAsync(start, TimeSpan.Zero, cancel.Token), cancel);
+            _prefetch = (start, ScheduleAsync(start, TimeSpan.Zero, cancel.Token), cancel);
         }
     }
 
@@ -86,13 +89,18 @@ internal sealed class PageReader : IAsyncDisposable
         }
     }
 
+    private Task<FetchAnswer> ScheduleAsync(FetchStart start, TimeSpan wait, CancellationToken cancellationToken) =>
+        Pooled?.FetchAsync(wait, allowed => MeasureAsync(start, allowed, cancellationToken), cancellationToken)
+        ?? MeasureAsync(start, wait, cancellationToken);
+
     private async Task<FetchAnswer> MeasureAsync(FetchStart start, TimeSpan wait, CancellationToken cancellationToken)
     {
         long sentAt = _time.GetTimestamp();
         FetchAnswer page;
         try
         {
-            page = await _fetch(new PageRequest(start, _messages, _sizer.Bytes, wait), cancellationToken).ConfigureAwait(false);
+            var request = new PageRequest(start, _messages, _sizer.Bytes, wait) { IsPooled = Pooled is not null };
+            page = await _fetch(request, cancellationToken).ConfigureAwait(false);
         }
         catch (WiberApiException)
         {
@@ -115,4 +123,7 @@ internal readonly record struct PageRequest(FetchStart Start, int Limit, int? By
 {
     /// <summary>The <c>sent-back</c> parameter. Without it, a read of one partition returns every copy that was sent back.</summary>
     public string? SentBack { get; init; }
+
+    /// <summary>Whether the fetch counts toward <see cref="FetchPool.Connections"/>, unless it is a long poll.</summary>
+    public bool IsPooled { get; init; }
 }

@@ -36,6 +36,7 @@ internal sealed class ClientRoutes(
         routes.MapGet("/v1/topics/{topic}/batches", ToLeader(fetchBatches.HandleAsync)).WithMetadata(kinds.ReadBatches);
         routes.MapPost("/v1/batches", ToLeader(batches.HandleAsync)).WithMetadata(kinds.PublishBatches);
         routes.MapGet("/v1/topics/{topic}/stream", stream.HandleAsync).WithMetadata(kinds.Stream);
+        routes.MapPost("/v1/wait", new WaitEndpoint(node, gate).HandleAsync).WithMetadata(kinds.Read);
         routes.MapGet("/v1/ordering", ordering.HandleStatusAsync);
         routes.MapPost("/v1/ordering/force", ordering.HandleForceAsync);
         MapTransactions(routes, publisher);

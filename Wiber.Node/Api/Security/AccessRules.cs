@@ -49,6 +49,7 @@ internal static class AccessRules
         [
             "GET /v1/topics/{topic}/messages",
             "GET /v1/topics/{topic}/stream",
+            "POST /v1/wait",
         ],
         [ClientAction.ReadTopic] =
         [

@@ -20,11 +20,12 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
     private static readonly Type[] ClientOnly = [typeof(ClusterStatus), typeof(ClusterNodeStatus), typeof(CatchUpStatus)];
 
     // What the client library has no property for: it reads the first as raw JSON, ignores the second, and reads or writes the
-    // others by hand.
+    // others by hand or with an internal type.
     private static readonly string[] WithoutType =
     [
         "PeerStatus", "ProducerEpoch", "ControlResponse", nameof(OutgoingMessage), nameof(MessageHeader), nameof(PublishSummary),
         nameof(Schedule), "NewSchedule", "ScheduleList", "UsageDocument", "QuotaChange", "QuotaRelease", "JobSelection", "QueueLimit",
+        nameof(WaitRequest), nameof(WaitResponse),
     ];
 
     // What nodes send and the client library does not read.

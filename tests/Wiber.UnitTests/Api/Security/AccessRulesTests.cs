@@ -115,7 +115,7 @@ public sealed partial class AccessRulesTests(GuardedNode node) : IClassFixture<G
     private static ApiRole RoleOf(string route) => route switch
     {
         "POST /time/correct" or "POST /request_vote" or "POST /append_entries" => ApiRole.Monitor,
-        "POST /sync" or "GET /messages" => ApiRole.Read,
+        "POST /sync" or "GET /messages" or "POST /v1/wait" => ApiRole.Read,
         _ when route.StartsWith("GET /v1/topics/{topic}/", StringComparison.Ordinal) => ApiRole.Read,
         "POST /send" or "POST /replicate" or "POST /v1/batches" or "GET /v1/publish" => ApiRole.Write,
         "POST /v1/topics/{topic}/messages" or "POST /v1/topics" => ApiRole.Write,

@@ -1,0 +1,220 @@
+using System.Globalization;
+using Wiber.Client.Api;
+using Wiber.Client.Transport;
+
+namespace Wiber.Client.Reading;
+
+/// <summary>
+/// Waits for many reads in one long poll. When a read joins, a second poll with the same id replaces the first, because canceling an
+/// HTTP/1.1 request would close its connection. Thread-safe.
+/// </summary>
+internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
+{
+    public const int PollsMax = 2;
+
+    /// <summary>How long the result for an older node is reused before the version is checked again.</summary>
+    public const int UnsupportedMs = 60_000;
+
+    /// <summary>The node accepts a body of 1 MiB.</summary>
+    private const int BytesMax = 1_000_000;
+
+    /// <summary>A poll costs CPU time and bandwidth for each read, so large polls are paced.</summary>
+    private const int ReadsPerMs = 100;
+
+    private static readonly TimeSpan WaitMin = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(2);
+
+    private readonly string _id = Guid.NewGuid().ToString("N");
+    private readonly HashSet<Waiter> _waiters = [];
+    private Waiter[]? _latest;
+    private int _bytes;
+    private int _polls;
+    private bool _isPollDue;
+    private bool _isStarting;
+    private long _nextPollMs;
+    private long _unsupportedUntilMs;
+    private volatile bool _isSupported;
+
+    public int Count
+    {
+        get
+        {
+            lock (_waiters)
+            {
+                return _waiters.Count;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Completes when a read is worth a fetch, or with the first successful poll after the timeout. Returns false if the cluster does not
+    /// support the shared poll.
+    /// </summary>
+    /// <exception cref="WiberApiException">The poll failed, as a long poll of this read would have.</exception>
+    public async Task<bool> TryWaitAsync(WaitedRead read, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var waiter = new Waiter(read, time.NowMs() + (long)timeout.TotalMilliseconds);
+        bool fits;
+        lock (_waiters)
+        {
+            if (time.NowMs() < _unsupportedUntilMs)
+            {
+                return false;
+            }
+
+            fits = _waiters.Count < WaitRequest.ReadsMax && _bytes + waiter.Bytes <= BytesMax;
+            if (fits)
+            {
+                _waiters.Add(waiter);
+                _bytes += waiter.Bytes;
+                _isPollDue = true;
+                StartIfDue();
+            }
+        }
+
+        if (!fits)
+        {
+            await Task.Delay(WaitMax, time, cancellationToken).ConfigureAwait(false);
+            return true;
+        }
+
+        try
+        {
+            return await waiter.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            Remove(waiter);
+        }
+    }
+
+    private bool Remove(Waiter waiter)
+    {
+        lock (_waiters)
+        {
+            bool wasWaiting = _waiters.Remove(waiter);
+            _bytes -= wasWaiting ? waiter.Bytes : 0;
+            return wasWaiting;
+        }
+    }
+
+    private void StartIfDue()
+    {
+        if (_isPollDue && !_isStarting && _polls < PollsMax && _waiters.Count > 0)
+        {
+            _isStarting = true;
+            _polls++;
+            var delay = TimeSpan.FromMilliseconds(Math.Max(_nextPollMs - time.NowMs(), 0));
+            _ = Task.Run(() => RunAsync(delay));
+        }
+    }
+
+    private async Task RunAsync(TimeSpan delay)
+    {
+        await Task.Delay(delay, time).ConfigureAwait(false);
+        Waiter[] waiters;
+        lock (_waiters)
+        {
+            _latest = waiters = [.. _waiters];
+            (_isStarting, _isPollDue, _nextPollMs) = (false, false, time.NowMs() + (waiters.Length / ReadsPerMs));
+        }
+
+        try
+        {
+            if (waiters.Length > 0 && !await TryPollAsync(waiters).ConfigureAwait(false))
+            {
+                FallBack();
+            }
+        }
+        catch (Exception error)
+        {
+            foreach (Waiter waiter in waiters.Where(Remove))
+            {
+                // Callers modify the exception.
+                waiter.SetException(error is WiberApiException api ? new WiberApiException(api.Code, api.Status, api.Detail, api) : error);
+            }
+        }
+
+        lock (_waiters)
+        {
+            _polls--;
+            _isPollDue |= waiters == _latest;
+            StartIfDue();
+        }
+    }
+
+    private async Task<bool> TryPollAsync(Waiter[] waiters)
+    {
+        try
+        {
+            if (!_isSupported && !await route.IsSupportedAsync().ConfigureAwait(false))
+            {
+                return false;
+            }
+
+            _isSupported = true;
+            double waitMs = Math.Clamp(waiters.Min(each => each.UntilMs) - time.NowMs(), WaitMin.TotalMilliseconds, WaitMax.TotalMilliseconds);
+            var request = new WaitRequest(Array.ConvertAll(waiters, each => each.Read), _id);
+            Complete(waiters, await route.WaitAsync(request, TimeSpan.FromMilliseconds(waitMs)).ConfigureAwait(false));
+            return true;
+        }
+        catch (WiberApiException error) when (!error.IsTransient && error.Code != WiberErrorCodes.QuotaExceeded)
+        {
+            // An older node in a mixed cluster, or a rejection of one read. That read gets the error from its own fetch.
+            return false;
+        }
+    }
+
+    private void Complete(Waiter[] waiters, WaitResponse response)
+    {
+        HashSet<int> ready = [.. response.Ready];
+        TopicPosition? scanned = response.RepliesCursor is null ? null : TopicPosition.Parse(response.RepliesCursor);
+        long now = time.NowMs();
+        for (int i = 0; i < waiters.Length; i++)
+        {
+            Waiter waiter = waiters[i];
+            if ((ready.Contains(i) || now >= waiter.UntilMs) && Remove(waiter))
+            {
+                waiter.SetResult(true);
+            }
+            else if (waiter.Read is { CorrelationId: not null, Partition: { } partition } && scanned?[partition] is > 0 and var offset)
+            {
+                string cursor = string.Create(CultureInfo.InvariantCulture, $"{scanned.TopicNumber}~{partition}-{offset}");
+                waiter.Read = waiter.Read with { Cursor = cursor };
+            }
+        }
+    }
+
+    private void FallBack()
+    {
+        lock (_waiters)
+        {
+            _isSupported = false;
+            _unsupportedUntilMs = time.NowMs() + UnsupportedMs;
+            foreach (Waiter waiter in _waiters.ToArray().Where(Remove))
+            {
+                waiter.SetResult(false);
+            }
+        }
+    }
+
+    private sealed class Waiter(WaitedRead read, long untilMs) : TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously)
+    {
+        private const int JsonOverheadBytes = 64;
+
+        public WaitedRead Read { get; set; } = read;
+
+        public long UntilMs => untilMs;
+
+        public int Bytes { get; } = JsonOverheadBytes + read.Topic.Length + (read.Cursor?.Length ?? 0) + (read.CorrelationId?.Length ?? 0);
+    }
+}
+
+/// <summary>The requests of a <see cref="SharedPoll"/>.</summary>
+internal interface IWaitRoute
+{
+    /// <summary>Whether the version of the responding node has the route.</summary>
+    public Task<bool> IsSupportedAsync();
+
+    public Task<WaitResponse> WaitAsync(WaitRequest reads, TimeSpan wait);
+}

@@ -1,0 +1,112 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using Microsoft.AspNetCore.Http;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Consuming;
+using Wiber.Client.Reading;
+using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Failover;
+
+namespace Wiber.UnitTests.Client.Consuming;
+
+/// <summary>A client's connections do not grow with its partitions or waiting requests. A proxy before a real node counts them.</summary>
+public sealed class ConnectionCountTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
+{
+    private const int Reads = 100;
+
+    private readonly WiberClient _direct = new([node.Http.BaseAddress!], LongTimeouts.Client);
+    private readonly CancellationTokenSource _deadline = new(TimeSpan.FromMinutes(2));
+    private readonly ConcurrentDictionary<string, bool> _connections = new();
+    private volatile int _sharedReads;
+
+    public void Dispose()
+    {
+        _deadline.Dispose();
+        _direct.Dispose();
+    }
+
+    [Fact]
+    public async Task A_consumer_of_many_partitions_needs_few_connections()
+    {
+        await using FakeApiNode proxy = await StartProxyAsync(_ => null);
+
+        await ConsumeAsync(proxy, "wide", () => _sharedReads >= Reads - FetchPool.LongPollsMax);
+
+        AssertFewConnections();
+    }
+
+    [Fact]
+    public async Task Many_requests_that_wait_for_replies_need_few_connections()
+    {
+        await using FakeApiNode proxy = await StartProxyAsync(_ => null);
+        using var client = new WiberClient([proxy.Uri], LongTimeouts.Client);
+        await _direct.CreateTopicAsync(new NewTopic { Topic = "calls" });
+        List<(Message Request, Task<Message> Reply)> calls = [];
+        for (int i = 0; i < Reads; i++)
+        {
+            // One at a time, because the proxy has no publish connection.
+            Task<Message> reply = client.RequestAsync("calls", $"{i}", new RequestOptions { Timeout = TimeSpan.FromMinutes(2) });
+            calls.Add(((await _direct.FetchAsync("calls", FetchStart.At(i), wait: TimeSpan.FromMinutes(1))).Messages[0], reply));
+        }
+
+        await ScriptedGroupNode.WaitAsync(() => _sharedReads >= Reads - FetchPool.LongPollsMax, "the shared poll");
+        await Task.WhenAll(calls.Select(call => _direct.ReplyAsync(call.Request, call.Request.GetText())));
+
+        Message[] replies = await Task.WhenAll(calls.Select(call => call.Reply));
+        Assert.Equal(calls.Select(call => call.Request.GetText()), replies.Select(reply => reply.GetText()));
+        AssertFewConnections();
+    }
+
+    [Theory]
+    [InlineData("0.4.0", false)]
+    [InlineData("0.4.1", true)]
+    public async Task With_an_older_node_each_partition_has_its_own_long_poll(string reportedVersion, bool triesRoute)
+    {
+        string status = $$"""{"node":"n1","role":"leader","term":1,"commitIndex":1,"appliedIndex":1,"version":"{{reportedVersion}}"}""";
+        await using FakeApiNode proxy = await StartProxyAsync(context =>
+            context.Request.Path == "/v1/status" ? FakeApiNode.JsonAsync(context, status)
+            : context.Request.Path == WaitRequest.Path ? FakeApiNode.ProblemAsync(context, 404, "unknown_path")
+            : null);
+
+        await ConsumeAsync(
+            proxy,
+            $"older-{triesRoute}",
+            () => proxy.Requests.Where(each => each.Target.Contains("waitMs=2000&partition", StringComparison.Ordinal))
+                .DistinctBy(each => each.Target).Count() >= Reads);
+
+        Assert.Equal(triesRoute, _sharedReads > 0);
+    }
+
+    /// <summary>The margin is for heartbeats, commits and publishes.</summary>
+    private void AssertFewConnections() =>
+        Assert.InRange(_connections.Count, 1, FetchPool.LongPollsMax + FetchPool.FetchesMax + SharedPoll.PollsMax + 16);
+
+    private async Task ConsumeAsync(FakeApiNode proxy, string topic, Func<bool> isWaiting)
+    {
+        await _direct.CreateTopicAsync(new NewTopic { Topic = topic, Partitions = Reads });
+        using var client = new WiberClient([proxy.Uri], LongTimeouts.Client);
+        await using GroupConsumer consumer = await GroupConsumer.JoinAsync(
+            client, topic, new() { Topics = [topic], SessionTimeout = LongTimeouts.Session });
+        await ScriptedGroupNode.WaitAsync(isWaiting, "all partitions to wait");
+
+        await Task.WhenAll(Enumerable.Range(0, Reads).Select(partition => _direct.PublishAsync(topic, "x", partition: partition)));
+
+        List<Message> messages = await consumer.ReceiveAsync(_deadline.Token).Take(Reads).ToListAsync();
+        Assert.Equal(Enumerable.Range(0, Reads), messages.Select(message => message.Partition).Order());
+
+        // Closing cancels the fetches in flight, and other requests then open new connections.
+        proxy.Answer = (context, body) => FakeApiNode.ForwardAsync(context, body, node.Http);
+    }
+
+    private Task<FakeApiNode> StartProxyAsync(Func<HttpContext, Task?> respond) => FakeApiNode.StartAsync((context, body) =>
+    {
+        _connections[context.Connection.Id] = true;
+        if (context.Request.Path == WaitRequest.Path)
+        {
+            _sharedReads = Math.Max(_sharedReads, JsonSerializer.Deserialize(body, WaitJsonContext.Default.WaitRequest)!.Reads!.Length);
+        }
+
+        return respond(context) ?? FakeApiNode.ForwardAsync(context, body, node.Http);
+    });
+}

@@ -1,0 +1,113 @@
+using System.Threading.Channels;
+using Wiber.Client.Api;
+using Wiber.Client.Reading;
+using Wiber.UnitTests.Client.Failover;
+
+namespace Wiber.UnitTests.Client.Consuming;
+
+/// <summary>How reads share polls and connections, with a manual clock and without sockets.</summary>
+public sealed class FetchPoolTests : IWaitRoute
+{
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(1);
+    private static readonly FetchAnswer Empty = new() { Messages = [], Cursor = "1~0-5", Complete = true };
+
+    private readonly ManualClock _clock = new();
+    private readonly Channel<Poll> _polls = Channel.CreateUnbounded<Poll>();
+    private readonly FetchPool _pool;
+    private bool _isSupported = true;
+
+    public FetchPoolTests() => _pool = new FetchPool(new SharedPoll(this, _clock), _clock);
+
+    [Fact]
+    public async Task A_new_read_replaces_the_poll_and_only_a_ready_read_leaves_it()
+    {
+        Task<bool> reply = JoinAsync(new WaitedRead(ReplyAddress.RepliesTopic, 3, "7~3-1", "id"));
+        Poll first = await NextPollAsync();
+        Task<bool> partition = JoinAsync(new WaitedRead("t", 0));
+        Poll second = await NextPollAsync();
+        Assert.Equal(first.Request.Id, second.Request.Id);
+
+        second.SetResult(new WaitResponse([Array.FindIndex(second.Request.Reads!, read => read.Topic == "t")], "7~2-4.3-9"));
+
+        Assert.True(await partition);
+        Assert.Equal("7~3-9", Assert.Single((await NextPollAsync()).Request.Reads!).Cursor);
+        Assert.False(reply.IsCompleted);
+    }
+
+    [Fact]
+    public async Task A_read_without_a_long_poll_fails_with_the_shared_poll_and_fetches_after_it_has_recovered()
+    {
+        var wait = TimeSpan.FromSeconds(2);
+        var read = new PooledRead(_pool, new WaitedRead("t", 0));
+        Task<FetchAnswer> FetchAsync() => read.FetchAsync(wait, _ => Task.FromResult(Empty), default).WaitAsync(Deadline);
+        await FetchAsync();
+        Assert.All(Enumerable.Range(0, FetchPool.LongPollsMax), _ => Assert.True(_pool.TryBeginLongPoll(isActive: true)));
+
+        Task<FetchAnswer> failing = FetchAsync();
+        (await NextPollAsync()).SetException(new WiberApiException(WiberErrorCodes.NoLeader, 503, "stalled"));
+        Assert.True((await Assert.ThrowsAsync<WiberApiException>(() => failing)).AwaitsLeader);
+
+        foreach (TimeSpan timeout in (TimeSpan[])[wait, PooledRead.IdleMax])
+        {
+            Task<FetchAnswer> page = FetchAsync();
+            for (int half = 0; half < 2; half++)
+            {
+                Poll poll = await NextPollAsync();
+                Assert.Equal((Empty.Cursor, false), (poll.Request.Reads![0].Cursor, page.IsCompleted));
+                _clock.Advance(timeout / 2);
+                poll.SetResult(new WaitResponse([], null));
+            }
+
+            await page;
+        }
+    }
+
+    [Fact]
+    public async Task An_upgrade_of_the_cluster_is_noticed()
+    {
+        _isSupported = false;
+        Assert.False(await JoinAsync(new WaitedRead("t", 0)));
+        _isSupported = true;
+        Assert.False(await JoinAsync(new WaitedRead("t", 0)));
+
+        _clock.Advance(TimeSpan.FromMilliseconds(SharedPoll.UnsupportedMs));
+
+        Task<bool> waiting = JoinAsync(new WaitedRead("t", 0));
+        (await NextPollAsync()).SetResult(new WaitResponse([0], null));
+        Assert.True(await waiting);
+    }
+
+    [Fact]
+    public async Task Fetches_take_turns_and_those_that_keep_retrying_do_not_block_the_others()
+    {
+        for (int i = 0; i < FetchPool.FetchesMax; i++)
+        {
+            _ = _pool.FetchInTurnAsync(() => new TaskCompletionSource<FetchAnswer>().Task, default);
+        }
+
+        Task<FetchAnswer> next = _pool.FetchInTurnAsync(() => Task.FromResult(Empty), default);
+        Assert.False(next.IsCompleted);
+
+        _clock.Advance(FetchPool.TurnMax);
+
+        await next.WaitAsync(Deadline);
+    }
+
+    Task<bool> IWaitRoute.IsSupportedAsync() => Task.FromResult(_isSupported);
+
+    Task<WaitResponse> IWaitRoute.WaitAsync(WaitRequest reads, TimeSpan wait)
+    {
+        var poll = new Poll(reads);
+        _polls.Writer.TryWrite(poll);
+        return poll.Task;
+    }
+
+    private Task<bool> JoinAsync(WaitedRead read) => _pool.Shared.TryWaitAsync(read, PooledRead.IdleMax, default).WaitAsync(Deadline);
+
+    private Task<Poll> NextPollAsync() => _polls.Reader.ReadAsync().AsTask().WaitAsync(Deadline);
+
+    private sealed class Poll(WaitRequest request) : TaskCompletionSource<WaitResponse>
+    {
+        public WaitRequest Request => request;
+    }
+}
