@@ -41,18 +41,11 @@ public sealed partial class WiberClient : IWaitRoute
         ApiRequest request = Get(path, wait) with
         {
             Method = HttpMethod.Post,
+            IsQuery = true,
             Body = JsonSerializer.SerializeToUtf8Bytes(reads, WaitJsonContext.Default.WaitRequest),
             ContentType = "application/json",
         };
-        try
-        {
-            byte[] body = await _sender.SendAsync(request, CancellationToken.None).ConfigureAwait(false);
-            return Read(body, WaitJsonContext.Default.WaitResponse);
-        }
-        catch (WiberApiException error) when (error is { Code: WiberErrorCodes.OutcomeUnknown, InnerException: WiberApiException cause })
-        {
-            // The transport treats every POST as a write.
-            throw new WiberApiException(cause.Code, cause.Status, cause.Detail, cause);
-        }
+        byte[] body = await _sender.SendAsync(request, CancellationToken.None).ConfigureAwait(false);
+        return Read(body, WaitJsonContext.Default.WaitResponse);
     }
 }

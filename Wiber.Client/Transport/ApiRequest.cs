@@ -81,8 +81,11 @@ internal sealed record ApiRequest
     /// </summary>
     public SemaphoreSlim? Limit { get; init; }
 
+    /// <summary>True for a POST that only reads.</summary>
+    public bool IsQuery { get; init; }
+
     /// <summary>True if an attempt without an answer may have changed something.</summary>
-    public bool IsWrite => Method != HttpMethod.Get && Method != HttpMethod.Head;
+    public bool IsWrite => !IsQuery && Method != HttpMethod.Get && Method != HttpMethod.Head;
 
     public static ApiRequest Get(string pathAndQuery, int timeoutMs) => new()
     {

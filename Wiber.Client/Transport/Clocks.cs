@@ -19,6 +19,9 @@ internal sealed class LinkedTimeout : CancellationTokenSource
         : base(Timeout.InfiniteTimeSpan, time) =>
         _link = parent.UnsafeRegister(static source => ((LinkedTimeout)source!).Cancel(), this);
 
+    /// <summary>Replaces <c>CancelAfter</c>, which is banned because the analyzer cannot see which clock a token source uses.</summary>
+    public void Restart(TimeSpan timeout) => CancelAfter(timeout);
+
     protected override void Dispose(bool disposing)
     {
         _link.Dispose();
