@@ -19,6 +19,7 @@ internal sealed class PartitionFetcher(
         // A node that is behind names an end that the group is past already; it must not lead back there.
         long next = owned.Start ?? 0;
         (string topic, int partition) = (owned.Partition.Topic, owned.Partition.Partition);
+        PooledRead? pooled = client.PoolRead(topic, partition);
         try
         {
             await using var pages = new PageReader(
@@ -29,7 +30,7 @@ internal sealed class PartitionFetcher(
                 client.Time,
                 owned.Stop.Token)
             {
-                Pooled = client.PoolRead(topic, partition),
+                Pooled = pooled,
             };
             await owned.Before.WaitAsync(owned.Stop.Token).ConfigureAwait(false);
             while (true)
@@ -104,7 +105,7 @@ internal sealed class PartitionFetcher(
 
         Task BackOffAsync(long sentAt, string cause)
         {
-            stalls.NoteFailure(owned, sentAt, $"fetch from {topic}/{partition}", cause);
+            stalls.NoteFailure(owned, Math.Max(sentAt, pooled?.IdleUntil ?? 0), $"fetch from {topic}/{partition}", cause);
             return Task.Delay(RequestLimits.RetryPause, client.Time, owned.Stop.Token);
         }
     }

@@ -20,6 +20,8 @@ internal sealed class FetchPool(SharedPoll shared, TimeProvider time)
 
     public SharedPoll Shared => shared;
 
+    public TimeProvider Time => time;
+
     /// <summary>Limits the attempts of fetches that do not wait, including those that have outlasted their turn.</summary>
     public SemaphoreSlim Connections { get; } = new(FetchesMax);
 

@@ -14,6 +14,9 @@ internal sealed class PooledRead(FetchPool pool, WaitedRead read)
     // Whether the last fetch waited and found nothing. Until then, the caller needs an empty page to save its position or end a stall.
     private bool _isIdle;
 
+    /// <summary>The timestamp up to which the shared poll has confirmed that the read was only idle.</summary>
+    public long IdleUntil { get; private set; }
+
     /// <summary>Returns the next page. An idle read may wait for up to <see cref="IdleMax"/> instead of <paramref name="wait"/>.</summary>
     /// <param name="wait">How long to wait for messages.</param>
     /// <param name="fetch">Fetches the page, and lets the node wait for the given time.</param>
@@ -49,9 +52,32 @@ internal sealed class PooledRead(FetchPool pool, WaitedRead read)
             }
         }
 
-        bool needsLongPoll = wait > TimeSpan.Zero && _end is not null
-            && !await pool.Shared.TryWaitAsync(_end, _isIdle ? IdleMax : wait, cancellationToken).ConfigureAwait(false);
-        return await (needsLongPoll ? fetch(wait) : pool.FetchInTurnAsync(() => fetch(TimeSpan.Zero), cancellationToken))
-            .ConfigureAwait(false);
+        WaitedRead? end = wait > TimeSpan.Zero ? _end : null;
+        long start = pool.Time.GetTimestamp();
+        if (end is not null && !await TryShareAsync(end, _isIdle ? IdleMax : wait, cancellationToken).ConfigureAwait(false))
+        {
+            return await fetch(wait).ConfigureAwait(false);
+        }
+
+        FetchAnswer page = await pool.FetchInTurnAsync(() => fetch(TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
+        if (end is { CorrelationId: not null } && page.Cursor == end.Cursor && pool.Time.GetElapsedTime(start) < wait)
+        {
+            // A reply in an open transaction is reported as ready until the transaction ends.
+            await Task.Delay(Consuming.RequestLimits.RetryPause, pool.Time, cancellationToken).ConfigureAwait(false);
+        }
+
+        return page;
+    }
+
+    private async Task<bool> TryShareAsync(WaitedRead end, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await pool.Shared.TryWaitAsync(end, timeout, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            IdleUntil = pool.Shared.LastSuccess;
+        }
     }
 }

@@ -32,8 +32,12 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
     private bool _isPollDue;
     private bool _isStarting;
     private long _nextPollMs;
+    private long _lastSuccess;
     private long _unsupportedUntilMs;
     private volatile bool _isSupported;
+
+    /// <summary>The timestamp of the last successful poll.</summary>
+    public long LastSuccess => Volatile.Read(ref _lastSuccess);
 
     public int Count
     {
@@ -167,6 +171,7 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
 
     private void Complete(Waiter[] waiters, WaitResponse response)
     {
+        Volatile.Write(ref _lastSuccess, time.GetTimestamp());
         HashSet<int> ready = [.. response.Ready];
         TopicPosition? scanned = response.RepliesCursor is null ? null : TopicPosition.Parse(response.RepliesCursor);
         long now = time.NowMs();

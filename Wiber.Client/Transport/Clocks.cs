@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Wiber.Client.Transport;
 
 internal static class Clocks
@@ -6,8 +8,10 @@ internal static class Clocks
     public static long NowMs(this TimeProvider time) =>
         time == TimeProvider.System ? Environment.TickCount64 : (long)time.GetElapsedTime(0).TotalMilliseconds;
 
-    public static ITimer CreatePeriodicTimer(this TimeProvider time, TimerCallback callback, object? state, int periodMs) =>
-        time.CreateTimer(callback, state, TimeSpan.FromMilliseconds(periodMs), TimeSpan.FromMilliseconds(periodMs));
+    /// <summary>Waits until a task ends, the time has passed or the token is canceled. Never throws.</summary>
+    public static ConfiguredTaskAwaitable WaitAtMost(this Task task, long ms, TimeProvider time, CancellationToken cancellationToken) =>
+        task.WaitAsync(TimeSpan.FromMilliseconds(Math.Clamp(ms, 0, int.MaxValue)), time, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 }
 
 /// <summary>A linked token source whose timeout runs on a <see cref="TimeProvider"/>, which the framework's does not support.</summary>

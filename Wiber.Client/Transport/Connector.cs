@@ -70,12 +70,14 @@ internal sealed class Connector(PolicyDriver driver, ConnectionOptions options, 
             await (options.Guard?.RequireOwnAsync(socket, context, cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
             if (setup.UsesTls)
             {
-                using var slot = new HandshakeSlot(socket.RemoteEndPoint!);
-                await slot.WaitAsync(driver.Time, () => driver.Run(_ => setup.NoteQueueAdvanced()), cancellationToken).ConfigureAwait(false);
                 var tls = new SslStream(stream);
                 stream = tls;
-                await tls.AuthenticateAsClientAsync(CreateTlsOptions(target), cancellationToken).ConfigureAwait(false);
-                slot.NoteSuccess();
+                await SharedHandshakes.RunAsync(
+                    socket.RemoteEndPoint!,
+                    () => tls.AuthenticateAsClientAsync(CreateTlsOptions(target), cancellationToken),
+                    () => driver.Run(_ => setup.NoteQueueAdvanced()),
+                    driver.Time,
+                    cancellationToken).ConfigureAwait(false);
             }
 
             if (isDirect && driver.Run(policy => policy.Links.FindIdToConfirm(target)) is { } id)

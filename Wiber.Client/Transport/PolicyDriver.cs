@@ -99,8 +99,7 @@ internal sealed class PolicyDriver
         Task<T> turn = wait(expired.Token);
         while (!turn.IsCompleted && Run(_ => budget.LeftMs) is > 0 and var leftMs)
         {
-            Task limited = turn.WaitAsync(TimeSpan.FromMilliseconds(Math.Min(leftMs, int.MaxValue)), Time, CancellationToken.None);
-            await limited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await turn.WaitAtMost(leftMs, Time, CancellationToken.None);
             Run(_ => budget.NoteQueued());
         }
 

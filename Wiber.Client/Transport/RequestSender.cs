@@ -101,9 +101,7 @@ internal sealed partial class RequestSender : IDisposable
             if (Policy.Run(policy => policy.Links.NeedsMembers(node) ? policy.Links.Seeds : null) is [_, ..] seeds)
             {
                 Task discovery = Task.WhenAll(seeds.Select(seed => TryInBackgroundAsync(Members, seed)));
-                long leftMs = Math.Clamp(Policy.Run(_ => call.Budget?.LeftMs) ?? Timing.Forever, 0, int.MaxValue);
-                await discovery.WaitAsync(TimeSpan.FromMilliseconds(leftMs), Policy.Time, cancellationToken)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await discovery.WaitAtMost(Policy.Run(_ => call.Budget?.LeftMs) ?? Timing.Forever, Policy.Time, cancellationToken);
             }
 
             string? token = _token.Value;

@@ -56,7 +56,8 @@ internal sealed class MemberForwarder(NodeContext node, ClusterGate cluster, Laz
         }
 
         // A stream would keep this node from stopping.
-        CancellationToken stopping = LeaderExchange.IsRead(context.Request) ? node.Stopping : CancellationToken.None;
+        bool isRead = LeaderExchange.IsRead(context.Request) || context.Request.Path == Client.Api.WaitRequest.Path;
+        CancellationToken stopping = isRead ? node.Stopping : CancellationToken.None;
         await using CancellationTokenRegistration abort = stopping.Register(context.Abort);
         try
         {

@@ -15,6 +15,9 @@ internal sealed class WaitedReads(MessageBroker broker, WaitedRead[] reads)
     private const int BytesPerRead = 256;
     private const int BytesPerChar = 8;
 
+    /// <summary>A read that lags further is reported as ready, because its own fetch can skip blocks.</summary>
+    private const int ScannedRepliesMax = 4_096;
+
     private readonly TopicCursor[] _cursors = Array.ConvertAll(reads, read => ParseCursor(read.Cursor));
     private readonly ILookup<string, int> _byTopic = Enumerable.Range(0, reads.Length).ToLookup(index => reads[index].Topic);
     private readonly TopicCursor _scanned = TopicCursor.Start;
@@ -70,6 +73,11 @@ internal sealed class WaitedReads(MessageBroker broker, WaitedRead[] reads)
         if (broker.FindBounds(ReplyAddress.RepliesTopic, partition) is not { } bounds || from >= bounds.HighWatermark)
         {
             return [];
+        }
+
+        if (bounds.HighWatermark - from > ScannedRepliesMax)
+        {
+            return waiting;
         }
 
         ILookup<string?, int> byId = waiting.ToLookup(index => reads[index].CorrelationId);

@@ -29,7 +29,7 @@ internal sealed class HttpOperation(JsonNode document, string path, string metho
     public override bool RequiresSecurity =>
         EndsNode || path.Split('/') is [_, "v1", "token" or "tokens" or "quotas" or "certificate", ..];
 
-    protected override bool MayWait => Name is "fetch" or "fetchBatches" or "stream" or "heartbeat" or "leaseJobs";
+    protected override bool MayWait => Name is "fetch" or "fetchBatches" or "stream" or "heartbeat" or "leaseJobs" or "waitForReads";
 
     /// <summary>A run treats a node that stops as a failure, so these requests always have <c>validateOnly=true</c>.</summary>
     private bool EndsNode => Name is "stopNode" or "restartNode";

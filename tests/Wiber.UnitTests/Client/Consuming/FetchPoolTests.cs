@@ -59,7 +59,23 @@ public sealed class FetchPoolTests : IWaitRoute
             }
 
             await page;
+            Assert.Equal(_clock.GetTimestamp(), read.IdleUntil);
         }
+    }
+
+    [Fact]
+    public async Task A_reply_that_is_ready_but_not_committed_causes_a_backoff()
+    {
+        var read = new PooledRead(_pool, new WaitedRead(ReplyAddress.RepliesTopic, 0, CorrelationId: "id"));
+        Task<FetchAnswer> FetchAsync() => read.FetchAsync(TimeSpan.FromHours(1), _ => Task.FromResult(Empty), default);
+        await FetchAsync();
+        Assert.All(Enumerable.Range(0, FetchPool.LongPollsMax), _ => Assert.True(_pool.TryBeginLongPoll(isActive: true)));
+        Task<FetchAnswer> page = FetchAsync();
+
+        (await NextPollAsync()).SetResult(new WaitResponse([0], null));
+
+        Assert.NotSame(page, await Task.WhenAny(page, Task.Delay(100)));
+        await _clock.AdvanceUntilAsync(() => page.IsCompleted);
     }
 
     [Fact]

@@ -59,18 +59,17 @@ public sealed class ConnectionSetupTests : IDisposable
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         List<Socket> accepted = [];
-        RequestSender[] senders = [.. Enumerable.Range(0, HandshakeSlot.SlotsMax + 1).Select(_ => CreateSender(() => IPAddress.Loopback))];
-        Task attempts = Task.WhenAll(senders.Select(sender => sender.TryAsync(Request, new Uri($"https://{listener.LocalEndpoint}"), _deadline.Token)));
+        RequestSender[] senders = [.. Enumerable.Range(0, SharedHandshakes.SlotsMax + 1).Select(_ => CreateSender(() => IPAddress.Loopback))];
+        var node = new Uri($"https://{listener.LocalEndpoint}");
+        Task attempts = Task.WhenAll(senders.Select(sender => sender.TryAsync(ApiRequest.Get("/", Timeout.Infinite), node, _deadline.Token)));
         while (accepted.Count < senders.Length)
         {
             accepted.Add(await listener.AcceptSocketAsync(_deadline.Token));
         }
 
-        await PublishTests.WaitUntilAsync(() => accepted.Count(socket => socket.Available > 0) >= HandshakeSlot.SlotsMax);
+        await PublishTests.WaitUntilAsync(() => accepted.Count(socket => socket.Available > 0) >= SharedHandshakes.SlotsMax);
         Socket waiting = Assert.Single(accepted, socket => !socket.Poll(TimeSpan.FromMilliseconds(100), SelectMode.SelectRead));
-        accepted.First(socket => socket != waiting).Close();
-
-        Assert.Equal(1, await waiting.ReceiveAsync(new byte[1], _deadline.Token));
+        await _clock.AdvanceUntilAsync(() => waiting.Available > 0);
         accepted.ForEach(socket => socket.Close());
         await attempts;
         Array.ForEach(senders, sender => sender.Dispose());

@@ -24,7 +24,7 @@ public sealed class RedirectTests : IDisposable
         await using FakeApiNode plain = await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context));
         await using FakeApiNode secure = await FakeApiNode.StartAsync(
             (context, _) => FakeApiNode.RedirectAsync(context, plain.Uri), certificate: certificate);
-        using WiberClient client = ClientOf(secure, maker);
+        using WiberClient client = ClientOf(secure, maker, FakeTimeouts.Skipping);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
             () => client.PublishAsync("t", OutgoingMessage.Text("x")));
@@ -49,7 +49,7 @@ public sealed class RedirectTests : IDisposable
             certificate: certificate);
         await using FakeApiNode follower = await FakeApiNode.StartAsync(
             (context, _) => FakeApiNode.RedirectAsync(context, leader.Uri), certificate: certificate);
-        using WiberClient client = ClientOf(follower, maker);
+        using WiberClient client = ClientOf(follower, maker, FakeTimeouts.Patient);
 
         Assert.Equal(7, (await client.PublishAsync("t", OutgoingMessage.Text("x"))).Offset);
         Assert.Equal($"Bearer {Token}", shown);
@@ -61,9 +61,9 @@ public sealed class RedirectTests : IDisposable
         return ServerCertificate.Load(certificate, key);
     }
 
-    private static WiberClient ClientOf(FakeApiNode node, CertificateMaker maker) => new(
+    private static WiberClient ClientOf(FakeApiNode node, CertificateMaker maker, WiberClientOptions options) => new(
         [node.Uri],
-        FakeTimeouts.Skipping with
+        options with
         {
             Token = Token,
             CertificateAuthority = maker.AuthorityPath,
