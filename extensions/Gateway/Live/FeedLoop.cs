@@ -105,7 +105,7 @@ internal sealed partial class FeedLoop(ILiveFeed feed, ILogger logger, Cancellat
     private async Task RunAsync(Task before, CancellationToken cancellationToken)
     {
         await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        using var timer = new PeriodicTimer(feed.Interval);
+        using var timer = new PeriodicTimer(Timeout.InfiniteTimeSpan);
         lock (_sync)
         {
             _timer = timer;
