@@ -23,7 +23,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
     public Task InitializeAsync()
     {
         string path = Path.Combine(_folder, ClusterConfig.DefaultFileName);
-        ClusterConfigWriter.Save(new ClusterConfig("browser", path, "data", new RaftOptions(), FreePorts.PickNodes(3)));
+        ClusterConfigWriter.Save(new ClusterConfig("browser", path, "data", TestTiming.Stable.Raft, FreePorts.PickNodes(3)));
         _config = ClusterConfig.Load(path);
         return Task.CompletedTask;
     }

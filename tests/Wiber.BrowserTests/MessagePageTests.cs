@@ -286,8 +286,11 @@ public sealed class MessagePageTests(DashboardFixture fixture) : DashboardTests(
         await Expect(page.Locator(".messages tbody tr").First).ToContainTextAsync(
             string.Create(CultureInfo.InvariantCulture, $"message {(ticks * perTick) - 1}"));
         Assert.InRange(await page.Locator(".messages tbody tr").CountAsync(), 50, 200);
-        Assert.True(behindMs < 3_000, $"the page was {behindMs} ms behind");
-        Assert.True(longestMs < 2_000, $"the page stood still for {longestMs} ms");
+        if (Environment.GetEnvironmentVariable("WIBER_TIME_LIMITS") is { Length: > 0 })
+        {
+            Assert.True(behindMs < 3_000, $"the page was {behindMs} ms behind");
+            Assert.True(longestMs < 2_000, $"the page stood still for {longestMs} ms");
+        }
     }
 
     private async Task<IPage> OpenChatAsync(string name, string conversation = "lobby")

@@ -50,8 +50,7 @@ public sealed class ArchiveTests : IDisposable
 
         await cluster.Node("n3").StartAsync();
         await WaitForMessagesAsync(cluster, "n3", expected);
-        await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(cluster.LogLines("n3", "ARCHIVE -> repaired").Any()), "n3 to report the repair");
+        await cluster.WaitForLogAsync("n3", "ARCHIVE -> repaired");
     }
 
     [Fact]
@@ -72,7 +71,7 @@ public sealed class ArchiveTests : IDisposable
 
         await cluster.Client.PublishAsync(Kept, messages);
 
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(cluster.LogLines("n1", "restarting to rebuild").Any()), "the report");
+        await cluster.WaitForLogAsync("n1", "restarting to rebuild");
         Assert.Equal(messages.Length, (await cluster.Client.PublishAsync(Kept, OutgoingMessage.Text("next"))).Offset);
     }
 

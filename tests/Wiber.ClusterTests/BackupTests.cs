@@ -41,6 +41,7 @@ public sealed class BackupTests : IDisposable
         BackupSummary backup = await saved.Client.BackupAsync(new BackupFile(Path.Combine(_folder, "under-load")));
         await load.WaitForMoreAsync(50);
         await load.StopAsync();
+        await saved.WaitForCatchUpAsync();
         IReadOnlyList<Message> all = await saved.ReadAllAsync("n1", Topic);
 
         Assert.Equal("test", backup.Manifest.Cluster);

@@ -19,7 +19,7 @@ public sealed class BatchFetchTests(ThreeNodesWithLines nodes) : IClassFixture<T
 {
     private const string Topic = "all";
     private const string SeedsTopic = "messages";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false });
     private TestCluster? _cluster;

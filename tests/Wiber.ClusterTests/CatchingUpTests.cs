@@ -10,7 +10,7 @@ public sealed class CatchingUpTests
     [Fact]
     public async Task A_wiped_node_with_few_large_entries_to_fetch_is_not_ready_and_reports_nothing_as_unknown()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft, profile: TestProfile.Local);
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         byte[] payload = new byte[1_000_000];
         Random.Shared.NextBytes(payload);
         await cluster.Client.PublishAsync("first", new OutgoingMessage { Payload = payload, ContentType = "application/octet-stream" });

@@ -6,15 +6,16 @@ using Wiber.Testing;
 namespace Wiber.ClusterTests;
 
 /// <summary>The chat protocol over real sockets: a client at the leader and one at a follower.</summary>
-public sealed class ChatTests(ThreeNodesWithChat nodes) : IClassFixture<ThreeNodesWithChat>, IAsyncLifetime
+public sealed class ChatTests : IAsyncLifetime
 {
     private TestCluster? _cluster;
 
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
-    public async Task InitializeAsync() => _cluster = await nodes.ResetAsync();
+    // In a shared cluster, the announcement that the previous test's user has left could arrive during this test.
+    public async Task InitializeAsync() => _cluster = await TestCluster.StartAsync(hasChatPorts: true, profile: TestProfile.Local);
 
-    public Task DisposeAsync() => Task.CompletedTask;
+    public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
     [Fact]
     public async Task Who_is_at_any_node_hears_everyone_in_one_order()

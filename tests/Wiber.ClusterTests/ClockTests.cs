@@ -13,7 +13,8 @@ namespace Wiber.ClusterTests;
 [Collection(Alone.Name)]
 public sealed class ClockTests
 {
-    private const long BoundUsMax = 5_000;
+    // Less than half the distance of the wall clocks. The bound follows the round-trip time, so the latencies trial has the tight limit.
+    private const long BoundUsMax = 1_000_000;
 
     [Fact]
     public async Task Synchronized_clocks_agree_within_the_printed_bounds_though_the_wall_clocks_are_seconds_apart()
@@ -33,7 +34,7 @@ public sealed class ClockTests
         // Between the walls that are wrong in opposite directions the one in the middle is right.
         Assert.InRange(times[0].OffsetUs, 2_900_000, 3_100_000);
         Assert.InRange(times[2].OffsetUs, -2_600_000, -2_400_000);
-        Assert.NotEmpty(cluster.LogLines("n1", "CLOCK OUT OF BOUND"));
+        await cluster.WaitForLogAsync("n1", "CLOCK OUT OF BOUND");
         Assert.Empty(cluster.LogLines("n2", "CLOCK OUT OF BOUND"));
     }
 

@@ -12,17 +12,8 @@ namespace Wiber.ClusterTests;
 public sealed class CompactionTests
 {
     private const string Topic = "compaction";
+    private const string SnapshotInstalled = "SNAPSHOT -> installed the snapshot";
     private const int PayloadBytes = 4_000;
-
-    /// <summary>A node says it in its log a moment after others can see it.</summary>
-    private static async Task WaitForSnapshotAsync(TestCluster cluster, string node)
-    {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        while (!cluster.LogLines(node, "SNAPSHOT -> installed the snapshot").Any())
-        {
-            await Task.Delay(20, deadline.Token);
-        }
-    }
 
     private static readonly LogOptions Short = new()
     {
@@ -42,7 +33,7 @@ public sealed class CompactionTests
         await cluster.Node(away).StartAsync();
         await cluster.WaitForEqualHashesAsync();
 
-        await WaitForSnapshotAsync(cluster, away);
+        await cluster.WaitForLogAsync(away, SnapshotInstalled);
         await AssertAllHaveTheSameAsync(cluster);
 
         // With one of the others gone, whatever is stored now is stored on this one.
@@ -67,7 +58,7 @@ public sealed class CompactionTests
         await cluster.WaitForRoleAsync(wiped, "voter");
         await cluster.WaitForEqualHashesAsync();
 
-        await WaitForSnapshotAsync(cluster, wiped);
+        await cluster.WaitForLogAsync(wiped, SnapshotInstalled);
         await AssertAllHaveTheSameAsync(cluster);
     }
 

@@ -18,7 +18,7 @@ public sealed class ConsoleTests : IAsyncLifetime
 
     public Task InitializeAsync()
     {
-        new ClusterConfig("console", ConfigPath, "data", new RaftOptions(), FreePorts.PickNodes(3)).Save();
+        new ClusterConfig("console", ConfigPath, "data", TestTiming.Stable.Raft, FreePorts.PickNodes(3)).Save();
         return Task.CompletedTask;
     }
 

@@ -26,19 +26,16 @@ public sealed class DivergenceTests
         Replace(Path.Combine(folder, "broker.db"), [0x7A, 0x5B, 0x3C, 1], [0, 0, 0, 1]);
 
         await Task.WhenAll(cluster.Node("n1").StartAsync(), cluster.Node("n2").StartAsync());
-        await WaitForLogAsync("no majority agrees");
+        await cluster.WaitForLogAsync("n1", "no majority agrees");
         Assert.False(Directory.Exists(Path.Combine(folder, "corrupt")));
 
         await cluster.Node("n3").StartAsync();
-        await WaitForLogAsync("moved the data");
+        await cluster.WaitForLogAsync("n1", "moved the data");
         await cluster.WaitForEqualHashesAsync();
         await cluster.WaitForRoleAsync("n1", "voter");
 
         Assert.Equal(2, (await cluster.ReadAllAsync("n1", "t")).Count);
         Assert.Equal(["n1"], cluster.NodeIds.SelectMany(id => cluster.LogLines(id, "DIVERGED ->").Select(_ => id)));
-
-        Task WaitForLogAsync(string text) =>
-            TestCluster.WaitUntilAsync(() => Task.FromResult(cluster.LogLines("n1", text).Any()), $"n1 to log '{text}'");
     }
 
     private static void Replace(string path, ReadOnlySpan<byte> old, ReadOnlySpan<byte> value)

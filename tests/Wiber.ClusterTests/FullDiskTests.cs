@@ -56,8 +56,7 @@ public sealed class FullDiskTests
             Assert.Equal(
                 ["before", .. large.Select(message => Encoding.UTF8.GetString(message.Payload.Span))],
                 (await cluster.ReadAllAsync("n1", "kept")).Select(message => message.GetText()));
-            await TestCluster.WaitUntilAsync(
-                () => Task.FromResult(cluster.LogLines("n1", "DISK FULL").Any()), "its log to tell of it");
+            await cluster.WaitForLogAsync("n1", "DISK FULL");
         }
         finally
         {

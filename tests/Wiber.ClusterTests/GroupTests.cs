@@ -36,7 +36,13 @@ public sealed class GroupTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>, IA
         // The other one is played by hand, so that it can fall silent between a commit and the next one.
         GroupAssignment victim = await JoinByHandAsync("crew", "victim", deadline.Token);
         Assert.Equal(Partitions / 2, victim.Partitions.Count);
-        await PublishAsync("work", Count, deadline.Token);
+        for (int sent = 0; sent < Count; sent += 100)
+        {
+            await PublishAsync("work", 100, deadline.Token, from: sent);
+            var heartbeat = new GroupHeartbeat { JoinedAt = victim.JoinedAt, Generation = victim.Generation };
+            await Cluster.Client.HeartbeatAsync("crew", "victim", heartbeat, cancellationToken: deadline.Token);
+        }
+
         int committed = await ConsumeSomeByHandAsync(victim, delivered, deadline.Token);
         Assert.True(committed > 0);
 
@@ -188,7 +194,6 @@ public sealed class GroupTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>, IA
             {
                 Topics = [topic],
                 Member = member,
-                SessionTimeout = TimeSpan.FromSeconds(3),
                 CommitInterval = TimeSpan.FromMilliseconds(200),
             },
             cancellationToken);

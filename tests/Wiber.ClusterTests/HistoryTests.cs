@@ -19,7 +19,7 @@ public sealed class HistoryTests
     [Fact]
     public async Task While_nodes_are_killed_and_suspended_publishes_and_linearizable_reads_are_linearizable()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: TestTiming.Product.Raft);
         await using HistoryLoad load = HistoryLoad.Start(cluster, new HistoryLoadOptions());
         var faults = new FaultInjector(cluster, seed: 1, load.ReadBurstAsync);
         await faults.DoAsync(FaultKind.SuspendLeader);
@@ -41,7 +41,7 @@ public sealed class HistoryTests
     [Fact]
     public async Task Local_reads_at_a_leader_that_was_suspended_are_found_to_be_stale()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: TestTiming.Product.Raft);
         await using HistoryLoad load = HistoryLoad.Start(
             cluster, new HistoryLoadOptions { Consistency = ReadConsistency.Local });
         var faults = new FaultInjector(cluster, seed: 1, load.ReadBurstAsync);

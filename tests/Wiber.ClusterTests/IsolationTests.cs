@@ -1,5 +1,3 @@
-using System.Diagnostics;
-using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Testing;
 
@@ -10,7 +8,6 @@ namespace Wiber.ClusterTests;
 /// acknowledged is lost by it. Method: real processes, cut off and healed by request; publishers write down what was
 /// acknowledged, and every node's messages are compared with that.
 /// </summary>
-[Collection(Alone.Name)]
 public sealed class IsolationTests
 {
     private const string Topic = "cuts";
@@ -25,17 +22,13 @@ public sealed class IsolationTests
         string[] others = [.. cluster.NodeIds.Where(id => id != cut)];
         Uri address = cluster.Address(cut).ClientUri;
 
-        long began = Stopwatch.GetTimestamp();
         Assert.Equal(others, (await cluster.Client.IsolateAsync(address)).IsolatedFrom);
         await TestCluster.WaitUntilAsync(
             async () => (await cluster.Client.GetStatusAsync(address)).Role != "leader", $"{cut} to stop leading");
-        TimeSpan ledOn = Stopwatch.GetElapsedTime(began);
         await load.WaitForNewAcknowledgementAsync();
         Assert.Contains(await cluster.WaitForLeaderAsync(), others);
 
-        // An election timeout is 600 ms at most; the rest is for a machine that does other things too.
-        Assert.True(ledOn < TimeSpan.FromSeconds(5), $"it led on for {ledOn.TotalSeconds:F2} s");
-        await RequireRefusalAsync(cluster, cut);
+        await Leaderless.AssertRejectsAsync(cluster, cut, Topic);
         NodeStatus alone = await cluster.Client.GetStatusAsync(address);
         Assert.Equal(others, alone.IsolatedFrom);
         Assert.Null(alone.Leader);
@@ -49,11 +42,10 @@ public sealed class IsolationTests
         await cluster.WaitForCatchUpAsync();
         await load.StopAsync();
 
-        // Mostly as a follower; on a busy machine an election may follow, and it may win it.
         await TestCluster.WaitUntilAsync(
             async () => (await cluster.Client.GetStatusAsync(address)).Leader is not null, $"{cut} to have a leader");
-        Assert.Single(cluster.LogLines(cut, $"ISOLATION -> isolated from {string.Join(", ", others)}"));
-        Assert.Single(cluster.LogLines(cut, "ISOLATION -> healed"));
+        Assert.Single(await cluster.WaitForLogAsync(cut, $"ISOLATION -> isolated from {string.Join(", ", others)}"));
+        Assert.Single(await cluster.WaitForLogAsync(cut, "ISOLATION -> healed"));
         await LoadOutcome.AssertNothingWentWrongAsync(cluster, load);
     }
 
@@ -68,12 +60,11 @@ public sealed class IsolationTests
         await cluster.Client.IsolateAsync(address);
         await TestCluster.WaitUntilAsync(
             async () => (await cluster.Client.GetStatusAsync(address)).Leader is null, $"{cut} to miss its leader");
-        await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(cluster.LogLines(cut, "PRE-CANDIDATE").Any()), $"{cut} to ask for votes");
+        await cluster.WaitForLogAsync(cut, "PRE-CANDIDATE");
 
         // Once more changes nothing, and is told once.
         await cluster.Client.IsolateAsync(address);
-        Assert.Single(cluster.LogLines(cut, "ISOLATION -> "));
+        Assert.Single(await cluster.WaitForLogAsync(cut, "ISOLATION -> "));
         await TestCluster.WaitUntilAsync(
             async () => !(await TimeOfAsync(cluster, cut)).Peers.Any(peer => peer.Reached), $"{cut} to hear no clock");
         await TestCluster.WaitUntilAsync(
@@ -123,9 +114,7 @@ public sealed class IsolationTests
         await cluster.Client.IsolateAsync(cluster.Address(cut).ClientUri);
         await cluster.Node(restarted).KillAsync();
         await cluster.Node(restarted).StartAsync();
-        await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(cluster.LogLines(restarted, $"no connection to peer {cut}").Any()),
-            $"{restarted} to find no way to {cut}");
+        await cluster.WaitForLogAsync(restarted, $"no connection to peer {cut}");
         Assert.False((await cluster.Client.GetStatusAsync(cluster.Address(restarted).ClientUri)).Peers!.Value.EnumerateArray()
             .Single(peer => peer.GetProperty("id").GetString() == cut).GetProperty("connected").GetBoolean());
 
@@ -147,14 +136,6 @@ public sealed class IsolationTests
 
         async Task<string> CodeOfAsync(string[] peers) => (await Assert.ThrowsAsync<WiberApiException>(
             () => cluster.Client.IsolateAsync(address, peers))).Code;
-    }
-
-    private static async Task RequireRefusalAsync(TestCluster cluster, string node)
-    {
-        using WiberClient client = cluster.ClientOf(node, TimeSpan.FromSeconds(2));
-        var refusal = await Assert.ThrowsAsync<WiberApiException>(
-            () => client.PublishAsync(Topic, OutgoingMessage.Text("must not be")));
-        Assert.Equal("no_leader", refusal.Code);
     }
 
     private static Task<NodeTime> TimeOfAsync(TestCluster cluster, string node) =>

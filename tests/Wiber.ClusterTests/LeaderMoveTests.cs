@@ -14,7 +14,7 @@ public sealed class LeaderMoveTests
     [Fact]
     public async Task Leadership_moves_to_the_node_that_is_named_and_nothing_is_lost()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         await using PublishLoad load = PublishLoad.Start(cluster, Topic, publishers: 4, messagesPerSecond: 300);
         await load.WaitForMoreAsync(100);
         string before = await cluster.WaitForLeaderAsync();

@@ -96,7 +96,7 @@ public sealed class LineEndTests(OneNodeWithLines nodes) : IClassFixture<OneNode
     public async Task Netcat_gets_its_answers()
     {
         using Process nc = Process.Start(
-            new ProcessStartInfo("sh", ["-c", $"printf 'PUB t --id a x\\nPING\\n' | timeout 5 nc -N 127.0.0.1 {Port}"])
+            new ProcessStartInfo("sh", ["-c", $"printf 'PUB t --id a x\\nPING\\n' | timeout 60 nc -N 127.0.0.1 {Port}"])
             {
                 RedirectStandardOutput = true,
             })!;

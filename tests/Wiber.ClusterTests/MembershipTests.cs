@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text;
-using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
@@ -21,7 +20,7 @@ public sealed class MembershipTests
     [InlineData(true)]
     public async Task A_node_whose_disk_was_wiped_rejoins_and_serves_with_nothing_lost(bool isLeader)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         await using PublishLoad load = PublishLoad.Start(cluster, Topic, publishers: 4, messagesPerSecond: 300);
         await load.WaitForMoreAsync(200);
         string leader = await cluster.WaitForLeaderAsync();
@@ -37,14 +36,14 @@ public sealed class MembershipTests
         await load.WaitForMoreAsync(100);
         await load.StopAsync();
 
-        Assert.Single(cluster.LogLines(wiped, $"{wiped} lost its data and is rejoining the cluster"));
+        Assert.Single(await cluster.WaitForLogAsync(wiped, $"{wiped} lost its data and is rejoining the cluster"));
         await LoadOutcome.AssertNothingWentWrongAsync(cluster, load);
     }
 
     [Fact]
     public async Task A_cluster_goes_from_three_nodes_to_five_and_back_under_load_with_nothing_lost()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         await using PublishLoad load = PublishLoad.Start(cluster, Topic, publishers: 8, messagesPerSecond: 500);
         await load.WaitForMoreAsync(200);
         await cluster.AddNodeAsync("n4");
@@ -71,7 +70,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task With_two_of_three_disks_gone_no_node_leads_until_one_of_them_is_back()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: TestTiming.Product.Raft);
         await cluster.Client.PublishAsync(Topic, OutgoingMessage.Text("kept"));
         await cluster.WaitForEqualHashesAsync();
 
@@ -90,15 +89,12 @@ public sealed class MembershipTests
         await cluster.StartAllAsync();
         foreach (string wiped in (string[])["n1", "n2"])
         {
-            await TestCluster.WaitUntilAsync(
-                () => Task.FromResult(cluster.LogLines(wiped, "lost its data and will rejoin the cluster when").Any()),
-                $"{wiped} to hear that it is known");
+            await cluster.WaitForLogAsync(wiped, "lost its data and will rejoin the cluster when");
         }
 
-        using WiberClient impatient = cluster.CreateClient(TimeSpan.FromSeconds(3));
-        WiberApiException refusal = await Assert.ThrowsAsync<WiberApiException>(
-            () => impatient.PublishAsync(Topic, OutgoingMessage.Text("must not be")));
-        Assert.Equal("no_leader", refusal.Code);
+        // Several election timeouts, in which no node may be elected.
+        await Task.Delay(TimeSpan.FromSeconds(2));
+        await Task.WhenAll(cluster.NodeIds.Select(node => Leaderless.AssertRejectsAsync(cluster, node, Topic)));
         Assert.DoesNotContain(await cluster.GetStatusesAsync(), status => status.Role == "leader");
         Assert.Empty(cluster.LogLines("n1", "bootstraps cluster"));
         Assert.Equal(
@@ -118,20 +114,18 @@ public sealed class MembershipTests
     [Fact]
     public async Task A_first_start_waits_for_every_node_and_a_later_one_for_a_majority()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         await cluster.KillAllAsync();
         await Task.WhenAll(cluster.NodeIds.Select(cluster.WipeAsync));
 
         await cluster.Node("n1").StartAsync();
         await cluster.Node("n2").StartAsync();
-        await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(cluster.LogLines("n1", "waiting for n3 to start for the first time").Any()),
-            "n1 to wait for n3");
+        await cluster.WaitForLogAsync("n1", "waiting for n3 to start for the first time");
         Assert.All(await cluster.GetStatusesAsync(), status => Assert.Equal("waiting", status.Role));
 
         await cluster.Node("n3").StartAsync();
         await cluster.WaitForLeaderAsync();
-        Assert.Single(cluster.LogLines("n1", "n1 bootstraps cluster test with n1, n2, n3"));
+        Assert.Single(await cluster.WaitForLogAsync("n1", "n1 bootstraps cluster test with n1, n2, n3"));
         await cluster.Client.PublishAsync(Topic, OutgoingMessage.Text("first"));
 
         await cluster.KillAllAsync();
@@ -143,7 +137,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task A_folder_of_another_node_of_the_same_cluster_is_refused()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         await cluster.Node("n3").KillAsync();
         await cluster.WipeAsync("n2");
         Directory.Move(cluster.Address("n3").DataDirectory, cluster.Address("n2").DataDirectory);
@@ -176,7 +170,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task A_removed_node_is_told_when_it_comes_back_and_can_be_added_again()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         string leader = await cluster.WaitForLeaderAsync();
         string removed = cluster.NodeIds.First(id => id != leader);
         await cluster.Node(removed).KillAsync();
@@ -185,10 +179,7 @@ public sealed class MembershipTests
         Assert.Equal("unknown_node", await CodeAsync(cluster.Client.RemoveNodeAsync(removed)));
 
         await cluster.Node(removed).StartAsync();
-        await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(
-                cluster.LogLines(removed, $"{removed} is not a member of the cluster; to add it, run: wiber node add {removed}").Any()),
-            $"{removed} to hear that it was removed");
+        await cluster.WaitForLogAsync(removed, $"{removed} is not a member of the cluster; to add it, run: wiber node add {removed}");
 
         NodeConfig node = cluster.Address(removed);
         await cluster.Client.AddNodeAsync(
@@ -200,7 +191,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task A_change_that_would_cost_the_majority_is_refused()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         string leader = await cluster.WaitForLeaderAsync();
         string[] others = [.. cluster.NodeIds.Where(id => id != leader)];
         await cluster.Node(others[0]).KillAsync();
@@ -218,7 +209,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task Changes_that_are_asked_for_at_the_same_time_wait_for_their_turn()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         string leader = await cluster.WaitForLeaderAsync();
 
         // Not with the client: it would ask again by itself.
@@ -248,7 +239,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task A_node_that_cannot_be_added_is_refused_with_the_reason()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         int[] ports = FreePorts.Pick(2);
         NodeConfig n2 = cluster.Address("n2");
         var absent = new NewNode { Id = "n4", Host = "127.0.0.1", Port = ports[0], PeerPort = ports[1] };

@@ -23,7 +23,7 @@ public sealed class MonitorTests : IAsyncLifetime
     private readonly ClusterConfig _config;
 
     public MonitorTests() => _config = new ClusterConfig(
-        "monitored", Path.Combine(_folder, ClusterConfig.DefaultFileName), "data", new RaftOptions(), FreePorts.PickNodes(3));
+        "monitored", Path.Combine(_folder, ClusterConfig.DefaultFileName), "data", TestTiming.Stable.Raft, FreePorts.PickNodes(3));
 
     public Task InitializeAsync()
     {

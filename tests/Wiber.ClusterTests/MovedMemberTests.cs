@@ -20,7 +20,7 @@ public sealed class MovedMemberTests
     [InlineData(TestProfile.Production)]
     public async Task A_member_that_comes_back_elsewhere_is_found_and_clients_are_sent_there(TestProfile profile)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft, profile: profile);
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: profile);
         (string moved, string other) = await FindFollowersAsync(cluster);
         await cluster.Node(moved).StopAsync();
         NodeConfig place = await MoveAsync(cluster, moved);
@@ -49,7 +49,7 @@ public sealed class MovedMemberTests
     [Fact]
     public async Task A_node_that_is_removed_and_added_again_elsewhere_gets_the_log_and_votes()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         (string moved, _) = await FindFollowersAsync(cluster);
         await cluster.Client.RemoveNodeAsync(moved);
         await cluster.Node(moved).StopAsync();
@@ -64,7 +64,7 @@ public sealed class MovedMemberTests
     [Fact]
     public async Task A_member_that_lost_its_disk_joins_again_from_elsewhere()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         (string moved, _) = await FindFollowersAsync(cluster);
         string? lost = await DiskOfAsync(cluster, moved);
         await cluster.WipeAsync(moved);

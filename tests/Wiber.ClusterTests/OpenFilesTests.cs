@@ -39,7 +39,7 @@ public sealed class OpenFilesTests
             }
 
             Assert.Equal(4, (await cluster.ReadAllAsync("n1", "kept")).Count);
-            Assert.NotEmpty(cluster.LogLines("n1", "REFUSED connections"));
+            await cluster.WaitForLogAsync("n1", "REFUSED connections");
             ProgramRun doctor = await ProgramRun.OfAsync(
                 ProgramRun.Locate("Wiber.Tui", "wiber"),
                 ["doctor", "--config", cluster.Config.FilePath],

@@ -24,7 +24,7 @@ public sealed class PartitionTests
     public async Task While_the_network_is_cut_publishes_and_linearizable_reads_are_linearizable_and_nothing_is_lost()
     {
         using NodeNetwork network = NodeNetwork.Create(Nodes);
-        await using TestCluster cluster = await TestCluster.StartAsync(Nodes, surroundings: network.Surroundings);
+        await using TestCluster cluster = await TestCluster.StartAsync(Nodes, TestTiming.Product.Raft, surroundings: network.Surroundings);
         await using HistoryLoad history = HistoryLoad.Start(cluster, new HistoryLoadOptions { Lanes = 1 });
         await using PublishLoad load = PublishLoad.Start(cluster, "partitions", publishers: 4, messagesPerSecond: 100);
         var partitions = new PartitionInjector(cluster, network, seed: 1);

@@ -1,6 +1,5 @@
 using System.Net;
 using Wiber.Client.Api;
-using Wiber.Client.Configuration;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;
@@ -13,8 +12,7 @@ public sealed class ReadFailoverTests
     [Fact]
     public async Task A_follower_completes_a_linearizable_read_with_the_next_leader()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(
-            raft: new RaftOptions { ElectionTimeoutMsMin = 2_000, ElectionTimeoutMsMax = 3_000 });
+        await using TestCluster cluster = await TestCluster.StartAsync();
         await cluster.Client.PublishAsync("t", OutgoingMessage.Text("hello"));
 
         HttpStatusCode status = default;

@@ -18,8 +18,7 @@ public sealed class RebuildTests
         File.Delete(Path.Combine(folder, "identity"));
 
         Task starting = cluster.Node("n1").StartAsync();
-        await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(cluster.LogLines("n1", "will rebuild when").Any()), "n1 to wait for a majority");
+        await cluster.WaitForLogAsync("n1", "will rebuild when");
         Assert.False(Directory.Exists(Path.Combine(folder, "corrupt")));
         await TestCluster.WaitUntilAsync(
             async () => (await cluster.Client.GetClusterStatusAsync()).Nodes[0].Problem

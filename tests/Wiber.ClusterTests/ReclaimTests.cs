@@ -147,9 +147,9 @@ public sealed class ReclaimTests
     {
         HashSet<string> found = [];
         var folder = new DirectoryInfo(cluster.Address(node).DataDirectory);
-        foreach (FileInfo file in folder.EnumerateFiles("*", SearchOption.AllDirectories))
+        foreach (FileInfo file in folder.EnumerateFiles("*", SearchOption.AllDirectories).Where(file => file.Name != "node.lock"))
         {
-            if (file.Name != "node.lock")
+            try
             {
                 using var stream = new FileStream(
                     file.FullName, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
@@ -157,6 +157,10 @@ public sealed class ReclaimTests
                 stream.ReadAtLeast(content, content.Length, throwOnEndOfStream: false);
                 found.UnionWith(
                     payloads.Where(each => content.AsSpan().IndexOf(each.Value.AsSpan(1_000, 32)) >= 0).Select(each => each.Key));
+            }
+            catch (FileNotFoundException)
+            {
+                // The node deleted it after the listing.
             }
         }
 

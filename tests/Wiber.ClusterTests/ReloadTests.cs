@@ -44,9 +44,7 @@ public sealed class ReloadTests
             await kill.WaitForExitAsync();
         }
 
-        await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(cluster.LogLines("n1", "RELOAD -> applied topics.auto_create").Any()),
-            "the node to read its file");
+        await cluster.WaitForLogAsync("n1", "RELOAD -> applied topics.auto_create");
         await Assert.ThrowsAsync<WiberApiException>(
             () => cluster.Client.PublishAsync("after", OutgoingMessage.Text("no topic")));
     }

@@ -15,7 +15,7 @@ public sealed class RetirementTests
     [Fact]
     public async Task A_replaced_host_stays_out_with_its_old_disk_and_with_an_empty_one()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft, profile: TestProfile.Local);
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         await cluster.Client.PublishAsync(Topic, OutgoingMessage.Text("before"));
         await cluster.WaitForCatchUpAsync();
         await cluster.Node("n3").KillAsync();
@@ -58,7 +58,7 @@ public sealed class RetirementTests
     [Fact]
     public async Task A_removed_node_stays_retired_after_a_restart_without_members()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft, profile: TestProfile.Local);
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         await cluster.Client.PublishAsync(Topic, OutgoingMessage.Text("before"));
         await cluster.Client.RemoveNodeAsync("n3");
         string marker = Path.Combine(cluster.Address("n3").DataDirectory, "retired");

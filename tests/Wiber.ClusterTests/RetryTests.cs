@@ -12,7 +12,9 @@ public sealed class RetryTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     private const int Count = 1_000;
     private const string Poison = "500";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+
+    // This covers a whole test, which starts a thousand processes, so it must only end a hang.
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     /// <summary>Leaders are killed between attempts, so that each next one is counted by a node that did not count before.</summary>
     [Fact]

@@ -5,15 +5,12 @@ namespace Wiber.ClusterTests;
 /// <summary>Three nodes with TLS, tokens and separate folders.</summary>
 public sealed class ThreeNodes() : SharedCluster(() => TestCluster.StartAsync());
 
-/// <summary>Three nodes with a stable leader and without TLS or tokens, for tests of redirects and of plaintext sockets.</summary>
-public sealed class ThreeLocalNodes() : SharedCluster(() => TestCluster.StartAsync(raft: StableLeader.Raft, profile: TestProfile.Local));
+/// <summary>Three nodes without TLS or tokens, for tests of redirects and of plaintext sockets.</summary>
+public sealed class ThreeLocalNodes() : SharedCluster(() => TestCluster.StartAsync(profile: TestProfile.Local));
 
-/// <summary>Three nodes with a stable leader and ports for the line protocol.</summary>
+/// <summary>Three nodes with ports for the line protocol.</summary>
 public sealed class ThreeNodesWithLines()
-    : SharedCluster(() => TestCluster.StartAsync(raft: StableLeader.Raft, hasLinePorts: true, profile: TestProfile.Local));
-
-/// <summary>Three nodes with ports for the chat.</summary>
-public sealed class ThreeNodesWithChat() : SharedCluster(() => TestCluster.StartAsync(hasChatPorts: true, profile: TestProfile.Local));
+    : SharedCluster(() => TestCluster.StartAsync(hasLinePorts: true, profile: TestProfile.Local));
 
 /// <summary>One node, for what has nothing to do with others.</summary>
 public sealed class OneNode() : SharedCluster(() => TestCluster.StartAsync(nodes: 1));

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Net;
 using System.Text.RegularExpressions;
 using Wiber.Client.Api;
-using Wiber.Client.Configuration;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;
@@ -13,13 +12,11 @@ namespace Wiber.ClusterTests;
 /// </summary>
 public sealed class SlowdownTests
 {
-    private static readonly RaftOptions LongTimeouts = new() { ElectionTimeoutMsMin = 2_000, ElectionTimeoutMsMax = 3_000 };
-
     /// <summary>With two nodes, every commit crosses the slowed link.</summary>
     [Fact]
     public async Task A_slowed_node_delays_commits_and_is_reported_until_it_is_healed()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 2, raft: LongTimeouts);
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 2);
         await PublishAsync(cluster, 1);
 
         Assert.Contains("n2 is slowed (200ms, 1mbit)", await RunAsync(cluster, "slow", "n2", "--delay", "200ms", "--rate", "1mbit"));
@@ -35,7 +32,7 @@ public sealed class SlowdownTests
     [Fact]
     public async Task A_lagging_follower_shows_its_time_left_and_holds_a_linearizable_read_while_entries_arrive()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: LongTimeouts);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         await PublishAsync(cluster, 1);
         await cluster.WaitForCatchUpAsync();
         string leader = await cluster.WaitForLeaderAsync();
@@ -65,7 +62,7 @@ public sealed class SlowdownTests
     [Fact]
     public async Task A_leader_whose_disk_hangs_hands_over_and_is_unhealthy_until_it_is_healed()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: LongTimeouts);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         await PublishAsync(cluster, 1);
         await cluster.WaitForCatchUpAsync();
         string leader = await cluster.WaitForLeaderAsync();

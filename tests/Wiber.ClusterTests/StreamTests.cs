@@ -242,6 +242,7 @@ public sealed class StreamTests(ThreeLocalNodes nodes) : IClassFixture<ThreeLoca
 
     private async Task<Uri> FollowerUriAsync(string path)
     {
+        await Cluster.WaitForCatchUpAsync();
         string leader = await Cluster.WaitForLeaderAsync();
         return new Uri(Cluster.Address(Cluster.NodeIds.First(id => id != leader)).ClientUri, path);
     }

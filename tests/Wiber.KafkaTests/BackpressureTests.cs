@@ -16,8 +16,7 @@ public sealed class BackpressureTests
         await using TestCluster cluster = await TestCluster.StartAsync(
             nodes: 2,
             hasKafkaPorts: true,
-            profile: TestProfile.Local,
-            raft: new RaftOptions { ElectionTimeoutMsMin = 2_000, ElectionTimeoutMsMax = 3_000 });
+            profile: TestProfile.Local);
         await cluster.Client.CreateTopicAsync(new NewTopic { Topic = "t", Partitions = 1 });
         Uri leader = cluster.Address(await cluster.WaitForLeaderAsync()).ClientUri;
         await cluster.Client.SlowAsync(leader, new NodeSlowdown { LinkBitsPerSecond = 4_000_000 });

@@ -14,7 +14,7 @@ namespace Wiber.KafkaTests;
 /// meanwhile and what is there in the end are compared, and the history must be linearizable.
 /// <c>WIBER_KAFKA_FAULT_SECONDS</c> makes it longer.
 /// </summary>
-public sealed class FaultTests(KafkaNodes nodes, ITestOutputHelper output) : IClassFixture<KafkaNodes>
+public sealed class FaultTests(ElectingKafkaNodes nodes, ITestOutputHelper output) : IClassFixture<ElectingKafkaNodes>
 {
     private const int Producers = 3;
 

@@ -5,7 +5,7 @@ using Wiber.Testing;
 namespace Wiber.KafkaTests;
 
 /// <summary>Three nodes that Kafka clients can reach, for all tests of a class.</summary>
-public sealed class KafkaNodes : IAsyncLifetime
+public class KafkaNodes : IAsyncLifetime
 {
     private TestCluster? _cluster;
     private int _topics;
@@ -15,7 +15,10 @@ public sealed class KafkaNodes : IAsyncLifetime
     /// <summary>What clients are told to connect to first.</summary>
     public string Bootstrap => string.Join(',', Cluster.Config.Nodes.Select(node => node.KafkaAddress));
 
-    public async Task InitializeAsync() => _cluster = await TestCluster.StartAsync(hasKafkaPorts: true, profile: TestProfile.Local);
+    protected virtual TestTiming Timing => TestTiming.Stable;
+
+    public async Task InitializeAsync() =>
+        _cluster = await TestCluster.StartAsync(raft: Timing.Raft, hasKafkaPorts: true, profile: TestProfile.Local);
 
     public async Task DisposeAsync() => await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
 
@@ -43,4 +46,10 @@ public sealed class KafkaNodes : IAsyncLifetime
         Assert.Equal(count, messages.Count);
         return messages;
     }
+}
+
+/// <summary>The same nodes with the default election timeout, so that a fault of a second causes an election.</summary>
+public sealed class ElectingKafkaNodes : KafkaNodes
+{
+    protected override TestTiming Timing => TestTiming.Product;
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Confluent.Kafka;
 using Wiber.Client.Security;
 using Wiber.Testing;
@@ -31,8 +32,8 @@ public sealed class LoginTests
         ProduceException<Null, string> refused = await Assert.ThrowsAsync<ProduceException<Null, string>>(
             () => SendAsync(With(security.Tokens[ApiRole.Read])));
         Assert.Equal(ErrorCode.TopicAuthorizationFailed, refused.Error.Code);
-        Assert.Contains("unknown API token", FindRefusal(With("wrong")), StringComparison.Ordinal);
-        _ = FindRefusal(With(null));
+        await AssertRejectedAsync(With("wrong"), "unknown API token");
+        await AssertRejectedAsync(With(null), reason: null);
         using IConsumer<Ignore, string> reader = new ConsumerBuilder<Ignore, string>(
             new ConsumerConfig(With(security.Tokens[ApiRole.Read])) { GroupId = "none" }).Build();
         reader.Assign(new TopicPartitionOffset("t", 0, 0));
@@ -52,13 +53,15 @@ public sealed class LoginTests
         return await producer.ProduceAsync(topic, new Message<Null, string> { Value = "x" }).WaitAsync(Patience);
     }
 
-    /// <summary>What a client says that cannot connect.</summary>
-    private static string FindRefusal(ClientConfig config)
+    private static async Task AssertRejectedAsync(ClientConfig config, string? reason)
     {
-        var said = new List<string>();
+        var said = new ConcurrentQueue<string>();
         using IAdminClient client = new AdminClientBuilder(config)
-            .SetErrorHandler((_, error) => said.Add(error.Reason)).SetLogHandler((_, _) => { }).Build();
+            .SetErrorHandler((_, error) => said.Enqueue(error.Reason)).SetLogHandler((_, _) => { }).Build();
         Assert.Throws<KafkaException>(() => client.GetMetadata(TimeSpan.FromSeconds(3)));
-        return string.Join('\n', said);
+        await TestCluster.WaitUntilAsync(
+            () => Task.FromResult(reason is null || said.Any(error => error.Contains(reason, StringComparison.Ordinal))),
+            $"the error {reason}",
+            () => Task.FromResult(string.Join('\n', said)));
     }
 }

@@ -98,7 +98,7 @@ Describe 'Completion' {
             $null = Complete 'Get-WiberTopic '
             $clock = [Diagnostics.Stopwatch]::StartNew()
             Complete 'Get-WiberTopic x' | Should -BeNullOrEmpty
-            $clock.Elapsed.TotalMilliseconds | Should -BeLessThan 1000
+            $clock.Elapsed.TotalMilliseconds | Should -BeLessThan (Get-TimeLimit 1000)
         }
         finally {
             Resume-WiberNode n1, n2, n3

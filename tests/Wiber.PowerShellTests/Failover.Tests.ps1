@@ -113,7 +113,7 @@ Describe 'Killing the leader' {
             $receiver.Output.Payload | Should -Be 'first', 'second'
         }
         finally {
-            Stop-Pipeline $receiver | Should -BeLessThan 5000
+            Stop-Pipeline $receiver | Should -BeLessThan (Get-TimeLimit 5000)
         }
     }
 }

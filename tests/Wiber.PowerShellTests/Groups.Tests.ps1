@@ -71,7 +71,7 @@ Describe 'A member' {
         1..3 | Send-WiberMessage $topic
         $worker = Start-Pipeline $cluster.Config "Receive-WiberMessage $topic -Group halting$_ -Wait | ForEach-Object { `$_.Payload; if (`$_.Payload -eq '2') { Start-Sleep 60 } }"
         Wait-Until { $worker.Output.Count -ge 2 } 'the second message'
-        Stop-Pipeline $worker | Should -BeLessThan 10000
+        Stop-Pipeline $worker | Should -BeLessThan (Get-TimeLimit 10000)
         (Receive-WiberMessage $topic -Group "halting$_").Payload | Should -Be 2, 3
     }
 

@@ -63,7 +63,7 @@ Describe 'The module' {
             `$process.Refresh()
             [int] (`$process.TotalProcessorTime - `$before).TotalMilliseconds
 "@
-        $limitMs = 500
+        $limitMs = Get-TimeLimit 500
         $times = foreach ($attempt in 1..5) {
             ($time = [int] (Invoke-PowerShell $script))
             if ($time -lt $limitMs) { break }

@@ -226,7 +226,7 @@ Describe 'Receiving' {
         $clock = [Diagnostics.Stopwatch]::StartNew()
         Receive-WiberMessage many -Wait -Timeout 500ms | Should -BeNullOrEmpty
         $clock.Elapsed.TotalSeconds | Should -BeGreaterThan 0.4
-        $clock.Elapsed.TotalSeconds | Should -BeLessThan 10
+        $clock.Elapsed.TotalMilliseconds | Should -BeLessThan (Get-TimeLimit 10000)
         Receive-WiberMessage many -Timeout 500ms | Should -HaveCount 3000
     }
 
@@ -239,7 +239,7 @@ Describe 'Receiving' {
             $receiver.Output[0].Payload | Should -Be 'made now'
         }
         finally {
-            Stop-Pipeline $receiver | Should -BeLessThan 5000
+            Stop-Pipeline $receiver | Should -BeLessThan (Get-TimeLimit 5000)
         }
     }
 
@@ -248,7 +248,7 @@ Describe 'Receiving' {
         try {
             Wait-Until { $receiver.Shell.Streams.Warning -match 'does not exist yet' } 'the receiver'
             'a', 'b' | Send-WiberMessage first-one
-            Wait-Until { $receiver.Output.Count -ge 2 } 'the end of the pipeline' -Seconds 10
+            Wait-Until { $receiver.Output.Count -ge 2 } 'the end of the pipeline'
             $receiver.Output[0].Payload | Should -Be 'a'
             $receiver.Output[1] | Should -Be 'ended'
         }
@@ -260,7 +260,7 @@ Describe 'Receiving' {
     It 'ends at once with Ctrl+C while it waits' {
         $receiver = Start-Pipeline $cluster.Config 'Receive-WiberMessage nothing-comes -Wait'
         Wait-Until { $receiver.Shell.Streams.Warning -match 'does not exist yet' } 'the receiver'
-        Stop-Pipeline $receiver | Should -BeLessThan 2000
+        Stop-Pipeline $receiver | Should -BeLessThan (Get-TimeLimit 2000)
     }
 
     It 'copies from topic to topic, and stores nothing twice when it is done again' {
@@ -292,7 +292,7 @@ Describe 'Receiving' {
             (Receive-WiberMessage out).Payload | Should -Be 'X', 'Y'
         }
         finally {
-            Stop-Pipeline $worker | Should -BeLessThan 5000
+            Stop-Pipeline $worker | Should -BeLessThan (Get-TimeLimit 5000)
         }
     }
 }

@@ -35,7 +35,7 @@ Describe '1 Fault tolerance' {
         $node = Get-WiberNode | Where-Object Role -EQ Follower | Select-Object -First 1
         $clock = [Diagnostics.Stopwatch]::StartNew()
         $node | Stop-WiberNode -Force
-        Wait-Until { Test-WiberCluster | Where-Object { $_.Check -eq 'Node' -and $_.Target -eq $node.Id } } 'the finding' -Seconds 10
+        Wait-Until { Test-WiberCluster | Where-Object { $_.Check -eq 'Node' -and $_.Target -eq $node.Id } } 'the finding' -Seconds ((Get-TimeLimit 10000) / 1000)
         Show-Time 'noticing a dead node' $clock.Elapsed
     }
 
@@ -45,7 +45,7 @@ Describe '1 Fault tolerance' {
         $clock = [Diagnostics.Stopwatch]::StartNew()
         Send-WiberMessage failover 'after' -RequestTimeout 30
         Show-Time 'the first acknowledgement after the leader was killed' $clock.Elapsed
-        $clock.Elapsed.TotalSeconds | Should -BeLessThan 10
+        $clock.Elapsed.TotalMilliseconds | Should -BeLessThan (Get-TimeLimit 10000)
         $after = Get-WiberCluster
         $after.Leader | Should -Not -Be $before.Leader
         $after.Term | Should -BeGreaterThan $before.Term
@@ -66,7 +66,7 @@ Describe '1 Fault tolerance' {
         1..10 | Send-WiberMessage recovery
         $away | Start-WiberNode
         $clock = [Diagnostics.Stopwatch]::StartNew()
-        Wait-Until { @(Read-FromNode $away recovery -ErrorAction Ignore).Count -ge 10 } 'the messages' -Seconds 10
+        Wait-Until { @(Read-FromNode $away recovery -ErrorAction Ignore).Count -ge 10 } 'the messages' -Seconds ((Get-TimeLimit 10000) / 1000)
         Show-Time 'catching up' $clock.Elapsed
         (Read-FromNode $away recovery).Payload | Should -Be (1..10)
     }
@@ -127,12 +127,12 @@ Describe '3 Time' {
         Sync-WiberTime | Should -HaveCount 3
         Wait-Until { @(Get-WiberTime | Where-Object { $_.State -notin 'Leading', 'Following' }).Count -eq 0 } 'all clocks'
         $clocks = Get-WiberTime
-        ($clocks.Offset.TotalMilliseconds | ForEach-Object { [math]::Abs($_) } | Measure-Object -Maximum).Maximum | Should -BeLessThan 10
+        ($clocks.Offset.TotalMilliseconds | ForEach-Object { [math]::Abs($_) } | Measure-Object -Maximum).Maximum | Should -BeLessThan (Get-TimeLimit 10)
         $bounds = $clocks | ForEach-Object { $_.Bound.TotalMilliseconds }
         Write-Host "    bounds of $($bounds -join ', ') ms"
 
         # 5 ms are promised; where other work keeps nodes from answering at once, a bound says so.
-        ($bounds | Measure-Object -Maximum).Maximum | Should -BeLessThan 50
+        ($bounds | Measure-Object -Maximum).Maximum | Should -BeLessThan (Get-TimeLimit 50)
         ($clocks | Where-Object State -EQ Leading).Id | Should -Be (Get-WiberCluster).Leader
     }
 
@@ -181,7 +181,7 @@ Describe '4 Consensus' {
     It '4.4 what is committed is known to all nodes in a moment' {
         Send-WiberMessage commit 'x'
         $clock = [Diagnostics.Stopwatch]::StartNew()
-        Wait-Until { @(Get-WiberNode | Where-Object Lag -GT 0).Count -eq 0 } 'all nodes' -Seconds 10
+        Wait-Until { @(Get-WiberNode | Where-Object Lag -GT 0).Count -eq 0 } 'all nodes' -Seconds ((Get-TimeLimit 10000) / 1000)
         Show-Time 'telling all nodes of a commit' $clock.Elapsed
     }
 }

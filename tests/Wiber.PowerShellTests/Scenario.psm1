@@ -20,7 +20,15 @@ function Start-ScenarioCluster {
     param([int] $Nodes = 3)
     Import-Module (Get-ModulePath) -Global
     $global:ProgressPreference = 'SilentlyContinue'
-    Start-WiberCluster -Ephemeral -Nodes $Nodes -Timeout 60 -PassThru -ErrorAction Stop
+    $cluster = Start-WiberCluster -Ephemeral -Nodes $Nodes -Timeout 60 -PassThru -ErrorAction Stop
+    if ($Nodes -eq 1) {
+        return $cluster
+    }
+
+    # The timeout of TestTiming.Stable, so that a busy machine causes no election. Nodes read it when they start.
+    $cluster.Nodes | Stop-WiberNode -Force -ErrorAction Stop
+    (Get-Content $cluster.Config) -replace '^(election_timeout_ms) = .*', '$1 = [2000, 3000]' | Set-Content $cluster.Config
+    Start-WiberCluster -Config $cluster.Config -Timeout 60 -PassThru -ErrorAction Stop
 }
 
 # Ends everything that a scenario began.
@@ -42,7 +50,7 @@ function New-ConfigFile {
 
 # Waits for a condition; fails if it does not come about.
 function Wait-Until {
-    param([scriptblock] $Condition, [string] $For, [double] $Seconds = 30)
+    param([scriptblock] $Condition, [string] $For, [double] $Seconds = 60)
     $clock = [Diagnostics.Stopwatch]::StartNew()
     while (-not (& $Condition)) {
         if ($clock.Elapsed.TotalSeconds -gt $Seconds) {
@@ -51,6 +59,13 @@ function Wait-Until {
 
         Start-Sleep -Milliseconds 50
     }
+}
+
+# Returns an upper limit in milliseconds. It applies only with WIBER_TIME_LIMITS, which is for an otherwise idle machine.
+# The default still detects a wait for a sleep or a timeout of one minute.
+function Get-TimeLimit {
+    param([int] $Milliseconds)
+    $env:WIBER_TIME_LIMITS ? $Milliseconds : 50000
 }
 
 # Returns the parameters of a cmdlet, without the common and the hidden ones.

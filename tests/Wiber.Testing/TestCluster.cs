@@ -8,8 +8,8 @@ using Wiber.Client.Security;
 namespace Wiber.Testing;
 
 /// <summary>
-/// Node processes on free loopback ports and in a temporary folder, by default with <see cref="TestProfile.Production"/>.
-/// Whatever happens, none is left running.
+/// Node processes on free loopback ports and in a temporary folder, by default with <see cref="TestProfile.Production"/> and
+/// <see cref="TestTiming.Stable"/>. Whatever happens, none is left running.
 /// </summary>
 public sealed class TestCluster : IAsyncDisposable
 {
@@ -91,7 +91,9 @@ public sealed class TestCluster : IAsyncDisposable
             addresses = [.. addresses.Zip(FreePorts.Pick(nodes), (address, port) => address with { KafkaPort = port })];
         }
 
-        var config = new ClusterConfig(name, file, "data", raft ?? new RaftOptions(), addresses)
+        // A single node stays the leader anyway, and a longer timeout would only delay its restarts.
+        raft ??= (nodes == 1 ? TestTiming.Product : TestTiming.Default).Raft;
+        var config = new ClusterConfig(name, file, "data", raft, addresses)
         {
             Log = log ?? new LogOptions(),
             Compatibility = compatibility ?? new CompatibilityOptions(),
@@ -213,9 +215,10 @@ public sealed class TestCluster : IAsyncDisposable
         return leader!;
     }
 
-    /// <summary>Waits until every node knows a leader.</summary>
+    /// <summary>Waits until every node knows the same leader.</summary>
     public Task WaitForAllToFollowAsync() => WaitUntilAsync(
-        async () => (await GetStatusesAsync()).Count(status => status.Leader is not null) == Config.Nodes.Count,
+        async () => await GetStatusesAsync() is [{ Leader: { } leader }, ..] statuses
+            && statuses.Count(status => status.Leader == leader) == Config.Nodes.Count,
         "a leader that all nodes know",
         DescribeAsync);
 
@@ -226,7 +229,8 @@ public sealed class TestCluster : IAsyncDisposable
         {
             try
             {
-                return await Client.GetStatusAsync(node.ClientUri);
+                bool isSuspended = _processes.GetValueOrDefault(node.Id)?.GetState().State == NodeRunState.Suspended;
+                return isSuspended ? null : await Client.GetStatusAsync(node.ClientUri);
             }
             catch (WiberApiException)
             {
@@ -243,8 +247,10 @@ public sealed class TestCluster : IAsyncDisposable
         await WaitUntilAsync(
             async () =>
             {
+                // Until a leader has committed its log, restarted nodes can agree on a part of it.
                 NodeStatus[] statuses = await GetStatusesAsync();
                 if (statuses.Length < Config.Nodes.Count
+                    || !statuses.Any(status => status.Role == "leader" && status.CommitIndex == status.LastLogIndex)
                     || statuses.Any(status => status.AppliedIndex < statuses.Max(other => other.CommitIndex)))
                 {
                     return false;
@@ -301,7 +307,7 @@ public sealed class TestCluster : IAsyncDisposable
 
     /// <summary>Another client of all nodes, with the rights of <see cref="Client"/>.</summary>
     public WiberClient CreateClient(TimeSpan callTimeout) =>
-        new(Config, new WiberClientOptions { CallTimeout = callTimeout, Token = AdminToken });
+        new(Config, new WiberClientOptions { CallTimeout = callTimeout, StatusTimeout = TestTiming.Default.StatusTimeout, Token = AdminToken });
 
     /// <summary>An HTTP client that trusts the cluster's CA and sends the admin token.</summary>
     public HttpClient CreateHttpClient(bool followsRedirects = true)
@@ -321,6 +327,7 @@ public sealed class TestCluster : IAsyncDisposable
     public WiberClient ClientOf(string node, TimeSpan? callTimeout = null) => new([Address(node).ClientUri], new WiberClientOptions
     {
         CallTimeout = callTimeout ?? Patience,
+        StatusTimeout = TestTiming.Default.StatusTimeout,
         Token = AdminToken,
         CertificateAuthority = Config.Tls?.Authority,
     });
@@ -352,6 +359,13 @@ public sealed class TestCluster : IAsyncDisposable
             FileShare.ReadWrite | FileShare.Delete);
         using var reader = new StreamReader(file);
         return [.. reader.ReadToEnd().Split('\n').Where(line => line.Contains(text, StringComparison.Ordinal))];
+    }
+
+    /// <summary>Waits for such lines, which a node writes some time after it has responded, and returns them.</summary>
+    public async Task<IEnumerable<string>> WaitForLogAsync(string node, string text)
+    {
+        await WaitUntilAsync(() => Task.FromResult(LogLines(node, text).Any()), $"{node} to log: {text}");
+        return LogLines(node, text);
     }
 
     /// <summary>Waits for a condition with a deadline that only a broken system reaches.</summary>

@@ -1,3 +1,4 @@
+using Wiber.Testing;
 using Wiber.Trials;
 using Wiber.Trials.Corruptions;
 using Wiber.Trials.Endurance;
@@ -5,6 +6,8 @@ using Wiber.Trials.Endurance.Clients;
 using Wiber.Trials.Links;
 using Wiber.Trials.Transactions;
 using Wiber.Trials.Workers;
+
+TestTiming.Default = TestTiming.Product;
 
 return args switch
 {
@@ -51,6 +54,7 @@ return args switch
     ["idle", ("all" or "partitions" or "readers" or "groups" or "transactions") and var selection, .. var rest] =>
         await new IdleTrial(nodes: rest is [_, "1"] ? 1 : 3, messages: Number([.. rest.Take(1)], 3_000_000)).RunAsync(selection),
     ["job-cost", var before, var after, .. var rest] => await JobCostTrial.RunAsync(before, after, Number(rest, 1_000_000)),
+    ["latencies"] => await LatenciesTrial.RunAsync(),
     ["full-disk"] => await FullDiskTrial.RunAsync(),
     _ => Usage(),
 };
@@ -114,6 +118,8 @@ static int Usage()
                                  N (10,000) jobs of 1 ms to 30 s on eight workers of all three kinds, while workers are stopped,
                                  killed and added and leaders are killed: no job is lost or out of order (bash 5)
           delays [MESSAGES]      MESSAGES (1,000) that are due 20 ms apart, over a restart of all nodes: each within 100 ms
+          latencies              clocks agree within 5 ms, a stopped leader exits in 2 s, an isolated one steps down in 5 s, and a
+                                 rolling restart pauses publishers for at most 5 s
           test-clusters [TIMES]  clusters of Wiber.Client.Testing, TIMES (20) and one to begin with: each within a second
           starts FOLDER ...      builds of the programs, in turns: a cluster's start, its memory, and how long commands take
           upgrade OLD NEW        500 messages/s; the nodes, which run program OLD, are replaced by NEW one by one;

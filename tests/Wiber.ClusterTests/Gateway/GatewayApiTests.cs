@@ -86,7 +86,7 @@ public sealed class GatewayApiTests(GatewayFixture gateway) : IClassFixture<Gate
         Assert.Equal([leader], started.GetProperty("started").EnumerateArray().Select(each => each.GetString()));
         Assert.Equal(2, started.GetProperty("already_running").GetArrayLength());
         Assert.Equal("restarted", Text(await gateway.PostAsync($"/cluster/node/{leader}/restart"), "action"));
-        await gateway.Cluster.WaitForLeaderAsync();
+        await gateway.Cluster.WaitForCatchUpAsync();
     }
 
     [Theory]
@@ -101,7 +101,7 @@ public sealed class GatewayApiTests(GatewayFixture gateway) : IClassFixture<Gate
         using HttpResponseMessage answer = await gateway.Http.SendAsync(request);
         Assert.Equal("ok", Text(await GatewayFixture.ReadAsync(answer), "status"));
         await gateway.PostAsync("/cluster/start");
-        await gateway.Cluster.WaitForLeaderAsync();
+        await gateway.Cluster.WaitForCatchUpAsync();
     }
 
     [Fact]
@@ -187,7 +187,7 @@ public sealed class GatewayApiTests(GatewayFixture gateway) : IClassFixture<Gate
         using HttpResponseMessage cut = await gateway.Http.SendAsync(request);
         Assert.Equal("cut off from n2", Text(await GatewayFixture.ReadAsync(cut), "action"));
         Assert.Equal("healed", Text(await gateway.PostAsync("/cluster/node/n1/heal"), "action"));
-        await gateway.Cluster.WaitForLeaderAsync();
+        await gateway.Cluster.WaitForCatchUpAsync();
     }
 
     [Fact]

@@ -17,7 +17,7 @@ public sealed class GatewayFixture : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        Cluster = await TestCluster.StartAsync(raft: StableLeader.Raft, profile: TestProfile.Local);
+        Cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         _gateway = await GatewayHost.StartAsync(new GatewayOptions { Cluster = Cluster.Config, Port = FreePorts.Pick(1)[0] });
         Http = new HttpClient { BaseAddress = _gateway.Address };
     }

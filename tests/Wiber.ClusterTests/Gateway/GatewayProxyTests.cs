@@ -111,6 +111,7 @@ public sealed class GatewayProxyTests(GatewayFixture gateway) : IClassFixture<Ga
         await killing;
 
         await gateway.Cluster.Node(leader).StartAsync();
+        await gateway.Cluster.WaitForCatchUpAsync();
         FetchAnswer stored = await gateway.Cluster.Client.FetchAsync(
             "lasting", FetchStart.Last(count + 100), consistency: ReadConsistency.Linearizable);
         Assert.Equal(Enumerable.Range(0, count).Select(i => $"m{i}"), stored.Messages.Select(message => message.GetText()));
@@ -162,6 +163,7 @@ public sealed class GatewayProxyTests(GatewayFixture gateway) : IClassFixture<Ga
         finally
         {
             await gateway.Cluster.Node(node).StartAsync();
+            await gateway.Cluster.WaitForCatchUpAsync();
         }
     }
 

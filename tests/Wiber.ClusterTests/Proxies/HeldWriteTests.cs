@@ -1,6 +1,5 @@
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Configuration;
 using Wiber.Testing;
 using Wiber.Testing.Networks;
 
@@ -19,8 +18,7 @@ public sealed class HeldWriteTests
     [InlineData(false)]
     public async Task A_body_is_uploaded_once(bool isBeforeTheNode)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(
-            nodes: 2, raft: new RaftOptions { ElectionTimeoutMsMin = 2_000, ElectionTimeoutMsMax = 3_000 }, profile: TestProfile.Local);
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 2, profile: TestProfile.Local);
         await cluster.Client.PublishAsync("t", OutgoingMessage.Text("creates the topic"));
         string leader = await cluster.WaitForLeaderAsync();
         Uri follower = cluster.Address(cluster.NodeIds.First(id => id != leader)).ClientUri;

@@ -24,7 +24,6 @@ public sealed class NginxTests
     public async Task The_example_of_the_production_guide_serves_clients_and_the_dashboard()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
-            raft: new RaftOptions { ElectionTimeoutMsMin = 2_000, ElectionTimeoutMsMax = 3_000 },
             security: TestSecurity.OfNetwork(),
             prepare: GuideNginx.IssueCertificatesAsync,
             profile: TestProfile.Local);
@@ -73,7 +72,6 @@ public sealed class NginxTests
     public async Task A_cluster_stops_through_one_follower()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
-            raft: new RaftOptions { ElectionTimeoutMsMin = 2_000, ElectionTimeoutMsMax = 3_000 },
             security: TestSecurity.OfNetwork(),
             prepare: GuideNginx.IssueCertificatesAsync,
             profile: TestProfile.Local);

@@ -46,9 +46,6 @@ public sealed class ClusterTokenTests
             },
             $"{server} to reject the revoked token");
 
-        Task WaitForLogAsync(string node, string text) =>
-            TestCluster.WaitUntilAsync(() => Task.FromResult(cluster.LogLines(node, text).Any()), $"{node} to log: {text}");
-
         await cluster.WaitForAllToFollowAsync();
         string leader = await cluster.WaitForLeaderAsync();
         string[] followers = [.. cluster.NodeIds.Where(id => id != leader)];
@@ -78,7 +75,7 @@ public sealed class ClusterTokenTests
         Assert.Equal(
             (3, true), (revoke.ExitCode, revoke.Errors.Contains($"{absent} has not confirmed", StringComparison.Ordinal)));
         Assert.Equal([absent], (await follower.RevokeTokenAsync("ops")).Unconfirmed.Select(node => node.Node));
-        await WaitForLogAsync(followers[1], "revoked token ops by admin");
+        await cluster.WaitForLogAsync(followers[1], "revoked token ops by admin");
         Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync(cluster.Address(leader).ClientUri, writer));
         await WaitForRejectionAsync(gateway.Address, created.Token!, _ => { });
 
@@ -95,7 +92,7 @@ public sealed class ClusterTokenTests
         // A peer can report the revocation before a leader has confirmed the other tokens.
         await TestCluster.WaitUntilAsync(
             async () => await AskAsync(absentUri, security.Tokens[ApiRole.Read]) == HttpStatusCode.OK, "the node to load tokens");
-        await WaitForLogAsync(absent, "(http): token \"write\" was revoked");
+        await cluster.WaitForLogAsync(absent, "(http): token \"write\" was revoked");
         Assert.All(cluster.NodeIds, id => Assert.Empty(cluster.LogLines(id, created.Token!)));
     }
 }

@@ -132,7 +132,7 @@ public sealed class ForwardingTests(SecureClusterFixture fixture) : IClassFixtur
     [Fact]
     public async Task A_leader_that_leaves_is_removed_through_a_follower()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft, security: TestSecurity.OfSecrets());
+        await using TestCluster cluster = await TestCluster.StartAsync(security: TestSecurity.OfSecrets());
         string leader = await cluster.WaitForLeaderAsync();
         using var client = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false });
         client.BaseAddress = cluster.Address(cluster.NodeIds.First(node => node != leader)).ClientUri;

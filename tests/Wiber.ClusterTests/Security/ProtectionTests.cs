@@ -136,14 +136,14 @@ public sealed class ProtectionTests : IDisposable
         Assert.Equal(403, await PeerStranger.AskAsync(node, "n2", secret: security.PeerSecret + "x"));
         Assert.Equal(200, await PeerStranger.AskAsync(node, "n2", secret: security.PeerSecret));
         await cluster.Client.PublishAsync("t", OutgoingMessage.Text("x"));
-        Assert.NotEmpty(cluster.LogLines("n1", "the peer secret is missing or wrong"));
+        await cluster.WaitForLogAsync("n1", "the peer secret is missing or wrong");
         Assert.All(cluster.NodeIds, id => Assert.Empty(cluster.LogLines(id, security.PeerSecret!)));
     }
 
     [Fact]
     public async Task The_console_alone_protects_a_cluster_and_uses_it()
     {
-        new ClusterConfig("test", ConfigPath, "data", new RaftOptions(), FreePorts.PickNodes(3))
+        new ClusterConfig("test", ConfigPath, "data", TestTiming.Stable.Raft, FreePorts.PickNodes(3))
         {
             Security = new SecurityOptions { Tokens = "api-tokens" },
         }.Save();

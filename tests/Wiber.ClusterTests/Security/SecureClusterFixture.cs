@@ -17,7 +17,7 @@ public sealed class SecureClusterFixture : IAsyncLifetime
 
     public async Task InitializeAsync() =>
         Cluster = await TestCluster.StartAsync(
-            raft: StableLeader.Raft, hasLinePorts: true, hasChatPorts: true, security: Security, profile: TestProfile.Local);
+            hasLinePorts: true, hasChatPorts: true, security: Security, profile: TestProfile.Local);
 
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 }

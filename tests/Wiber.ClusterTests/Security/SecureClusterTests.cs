@@ -20,7 +20,7 @@ namespace Wiber.ClusterTests.Security;
 /// </summary>
 public sealed class SecureClusterTests(SecureClusterFixture fixture) : IClassFixture<SecureClusterFixture>
 {
-    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(60);
 
     private readonly TestCluster _cluster = fixture.Cluster;
     private readonly TestSecurity _security = fixture.Security;
