@@ -1,5 +1,5 @@
 namespace Wiber.UnitTests;
 
-/// <summary>Tests of what a client does in time, which say nothing while all others have the processors.</summary>
+/// <summary>Tests that change the whole process, or whose subject is a real timeout. They run after all others, one at a time.</summary>
 [CollectionDefinition(nameof(Alone), DisableParallelization = true)]
 public sealed class Alone;

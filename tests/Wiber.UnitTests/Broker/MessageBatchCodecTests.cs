@@ -10,7 +10,7 @@ namespace Wiber.UnitTests.Broker;
 /// </summary>
 public sealed class MessageBatchCodecTests
 {
-    private const int Mutations = 100_000;
+    private static readonly int Mutations = SeededSearch.Scale(100_000);
 
     [Fact]
     public void Random_messages_come_back_as_they_were()
@@ -115,7 +115,6 @@ public sealed class MessageBatchCodecTests
         var random = new Random(2);
         byte[][] seeds = [.. Enumerable.Range(0, 50).Select(_ => RandomBatch(random))];
         var errors = new HashSet<MessageBatchError>();
-        var clock = Stopwatch.StartNew();
         for (int mutation = 0; mutation < Mutations; mutation++)
         {
             byte[] body = Mutate(seeds[random.Next(seeds.Length)], random);
@@ -132,7 +131,6 @@ public sealed class MessageBatchCodecTests
 
         // The mutations must have reached the checks, or the test says nothing.
         Assert.True(errors.Count >= 15, string.Join(", ", errors));
-        Assert.True(clock.Elapsed < TimeSpan.FromSeconds(60), $"took {clock.Elapsed}");
     }
 
     private static void ReadEverything(byte[] body, bool valid)

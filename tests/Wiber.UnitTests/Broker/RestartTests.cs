@@ -24,7 +24,7 @@ public sealed class RestartTests
         MessageBroker reference = TestBroker.Open(new MemoryBrokerStore(), log);
         string[] expected = [.. reference.ApplyAll(log).Select(outcome => outcome.Describe())];
         string expectedState = reference.Describe();
-        for (int stop = 0; stop <= log.Count; stop++)
+        for (int stop = 0; stop <= log.Count; stop += SeededSearch.Stride)
         {
             var store = new MemoryBrokerStore();
             MessageBroker stopped = TestBroker.Open(store, log);

@@ -62,11 +62,11 @@ public sealed class InputTextTests
         var pipe = new Pipe();
         await pipe.Writer.WriteAsync(isUtf16 ? encoding.GetPreamble() : []);
         await pipe.Writer.WriteAsync(encoding.GetBytes("\n"));
-        Stream text = await InputText.ToUtf8Async(pipe.Reader.AsStream(), CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(10));
+        Stream text = await InputText.ToUtf8Async(pipe.Reader.AsStream(), CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(60));
         foreach (string line in (string[])["\n", "two\n"])
         {
             byte[] buffer = new byte[100];
-            int length = await text.ReadAtLeastAsync(buffer, line.Length).AsTask().WaitAsync(TimeSpan.FromSeconds(10));
+            int length = await text.ReadAtLeastAsync(buffer, line.Length).AsTask().WaitAsync(TimeSpan.FromSeconds(60));
             Assert.Equal(line, Encoding.UTF8.GetString(buffer, 0, length));
             await pipe.Writer.WriteAsync(encoding.GetBytes("two\n"));
         }

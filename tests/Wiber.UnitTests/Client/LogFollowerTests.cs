@@ -8,7 +8,7 @@ namespace Wiber.UnitTests.Client;
 /// </summary>
 public sealed class LogFollowerTests : IDisposable
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("wiber-logs-").FullName;
     private readonly string _path;

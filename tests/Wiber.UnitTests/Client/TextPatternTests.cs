@@ -13,7 +13,7 @@ public sealed class TextPatternTests
     public void It_finds_what_the_framework_finds()
     {
         var random = new Random(1);
-        for (int round = 0; round < 200_000; round++)
+        for (int round = 0; round < SeededSearch.Scale(200_000); round++)
         {
             string text = Random(random, random.Next(30));
             string wanted = Random(random, random.Next(1, 6));

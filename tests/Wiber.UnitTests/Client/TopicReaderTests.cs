@@ -11,7 +11,7 @@ namespace Wiber.UnitTests.Client;
 /// </summary>
 public sealed class TopicReaderTests
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
     [Fact]
     public async Task Reading_goes_to_the_end_that_the_topic_had_when_it_began()

@@ -10,20 +10,20 @@ namespace Wiber.UnitTests.Clock;
 /// </summary>
 public sealed class ClockScheduleTests
 {
-    private const int Schedules = 10_000;
+    private static readonly int Schedules = SeededSearch.Scale(10_000);
 
     [Fact]
-    public void The_bound_holds_and_no_clock_runs_backwards_in_ten_thousand_random_schedules()
+    public void The_bound_holds_and_no_clock_runs_backwards_in_random_schedules()
     {
         int checks = 0;
         int followerChecks = 0;
-        Parallel.For(1, Schedules + 1, seed =>
+        for (int seed = 1; seed <= Schedules; seed++)
         {
             var schedule = new ClockSchedule(seed);
             schedule.Run();
-            Interlocked.Add(ref checks, schedule.Checks);
-            Interlocked.Add(ref followerChecks, schedule.FollowerChecks);
-        });
+            checks += schedule.Checks;
+            followerChecks += schedule.FollowerChecks;
+        }
 
         // Schedules in which no clock gets synchronized would prove nothing.
         Assert.True(followerChecks > 15 * Schedules, $"only {followerChecks} of {checks} checks were of followers");

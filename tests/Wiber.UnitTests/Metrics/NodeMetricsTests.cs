@@ -13,6 +13,8 @@ namespace Wiber.UnitTests.Metrics;
 /// The figures of a real node within this process: its page is one that Prometheus takes, the figures say what was done, and
 /// whoever listens to the meter or to activities gets the same.
 /// </summary>
+/// <remarks>An activity listener is global, and turns off the publish fast path of every node in the process.</remarks>
+[Collection(nameof(Alone))]
 public sealed partial class NodeMetricsTests(SingleNode node) : IClassFixture<SingleNode>
 {
     [Fact]

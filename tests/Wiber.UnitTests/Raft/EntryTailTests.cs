@@ -15,7 +15,7 @@ public sealed class EntryTailTests
     [InlineData(5)]
     public void Behaves_like_a_list(int before)
     {
-        for (int seed = 1; seed <= 50; seed++)
+        for (int seed = 1; seed <= SeededSearch.Scale(50); seed++)
         {
             var random = new Random(seed);
             List<LogEntry> log = TestLog.OfTerms([.. Enumerable.Repeat(1ul, before)]);

@@ -13,7 +13,7 @@ public sealed class RaftLogTests
     [Fact]
     public void Behaves_like_a_list()
     {
-        for (int seed = 1; seed <= 60; seed++)
+        for (int seed = 1; seed <= SeededSearch.Scale(60); seed++)
         {
             var random = new Random(seed);
             ulong term = 1;

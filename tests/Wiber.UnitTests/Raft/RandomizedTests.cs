@@ -11,9 +11,9 @@ namespace Wiber.UnitTests.Raft;
 public sealed class RandomizedTests
 {
     private const string SeedVariable = "WIBER_RAFT_SEED";
-    private const int Seeds = 300;
     private const int Steps = 3_000;
     private const int TraceLines = 60;
+    private static readonly int Seeds = SeededSearch.Scale(300);
 
     [Theory]
     [InlineData(3)]

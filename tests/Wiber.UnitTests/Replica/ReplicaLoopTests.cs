@@ -11,7 +11,7 @@ namespace Wiber.UnitTests.Replica;
 /// The loop that has no thread of its own: however many threads bring events, rounds follow each other and none is missed. A
 /// group of one member; its disk is done when the test says so, or at once.
 /// </summary>
-public sealed class ReplicaLoopTests : IAsyncDisposable
+public sealed class ReplicaLoopTests : IAsyncLifetime
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(10);
@@ -20,6 +20,7 @@ public sealed class ReplicaLoopTests : IAsyncDisposable
     private readonly ConcurrentQueue<Exception> _fatal = new();
     private readonly ReplicaLoop _loop;
 
+    private Task? _stopped;
     private int _roundsAtOnce;
     private int _roundsAtOnceMax;
 
@@ -48,7 +49,9 @@ public sealed class ReplicaLoopTests : IAsyncDisposable
         _loop.Start();
     }
 
-    public ValueTask DisposeAsync() => _loop.DisposeAsync();
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _stopped ??= _loop.DisposeAsync().AsTask().WaitAsync(Patience);
 
     [Fact]
     public async Task Rounds_never_overlap_and_no_event_is_missed_however_many_threads_bring_them()
@@ -128,7 +131,7 @@ public sealed class ReplicaLoopTests : IAsyncDisposable
         _disk.IsQuick = false;
         Task<ProposalResult> waiting = ProposeAsync();
 
-        await _loop.DisposeAsync().AsTask().WaitAsync(Patience);
+        await DisposeAsync();
 
         Assert.Equal(ProposalStatus.OutcomeUnknown, (await waiting.WaitAsync(Patience)).Status);
         Assert.False(_loop.TryPropose(new PendingProposal(Proposal.Of(EntryKind.NoOp, []))));

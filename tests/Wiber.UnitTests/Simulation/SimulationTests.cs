@@ -16,7 +16,7 @@ public sealed class SimulationTests
     [InlineData(5, 31, 30)]
     public void Fixed_seeds_find_nothing(int nodes, int firstSeed, int seeds)
     {
-        for (int seed = firstSeed; seed < firstSeed + seeds; seed++)
+        for (int seed = firstSeed; seed < firstSeed + SeededSearch.Scale(seeds); seed++)
         {
             SimulationResult result = SimulationRun.Run(new SimulationOptions(seed, Ticks, nodes));
             Assert.True(
@@ -50,7 +50,7 @@ public sealed class SimulationTests
     }
 
     /// <summary>The search starts at a seed that finds the bug, and continues if a change has altered that seed.</summary>
-    [Theory]
+    [FullSearchTheory]
     [InlineData(Mutant.ArchiveFileNotSynced, 6)]
     [InlineData(Mutant.ManifestNotDurable, 8)]
     [InlineData(Mutant.CheckpointNotSynced, 25)]
@@ -69,7 +69,7 @@ public sealed class SimulationTests
         seed => SimulationRun.Run(new SimulationOptions(seed, Ticks, Nodes: 3, mutant)).Failure is not null);
 
     /// <summary>Every tenth seed has small disks.</summary>
-    [Theory]
+    [FullSearchTheory]
     [InlineData(Mutant.LogIgnoresReserve, 9, "exhausted its own disk")]
     [InlineData(Mutant.FreedSpaceIgnored, 9, "publishing resumes")]
     public void A_bug_in_the_use_of_disk_space_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
@@ -78,7 +78,7 @@ public sealed class SimulationTests
             .Contains(failure, StringComparison.Ordinal) == true);
 
     /// <summary>Every fifth seed has reverts.</summary>
-    [Theory]
+    [FullSearchTheory]
     [InlineData(Mutant.IgnoresRevert, 15, "at rest")]
     [InlineData(Mutant.TrustsLateRejection, 7, "which has lost nothing")]
     public void A_bug_in_the_detection_of_reverts_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
@@ -87,7 +87,7 @@ public sealed class SimulationTests
             .Contains(failure, StringComparison.Ordinal) == true);
 
     /// <summary>Every fourth seed ends with a disk drill, which needs no long run before it.</summary>
-    [Theory]
+    [FullSearchTheory]
     [InlineData(Mutant.LeaderIgnoresItsDisk, "still leads with a hanging disk")]
     [InlineData(Mutant.LeaderIgnoresItsDisk, "still leads with a slow disk")]
     [InlineData(Mutant.LeaderIgnoresOtherDisks, "although all disks hang")]
@@ -97,7 +97,7 @@ public sealed class SimulationTests
             .Contains(failure, StringComparison.Ordinal) == true);
 
     /// <summary>Every fourth seed ends with a digest drill, which needs only a few messages.</summary>
-    [Theory]
+    [FullSearchTheory]
     [InlineData(Mutant.DigestsIgnored, "runs retention on its altered state")]
     [InlineData(Mutant.RetentionNotConfirmed, "runs retention on its altered state")]
     [InlineData(Mutant.DivergedLeaderStays, "the altered nodes rebuild")]
@@ -107,7 +107,7 @@ public sealed class SimulationTests
             .Contains(failure, StringComparison.Ordinal) == true);
 
     /// <summary>Every seventh seed has conditional writers if it has a compacted topic.</summary>
-    [Theory]
+    [FullSearchTheory]
     [InlineData(Mutant.ConditionCheckedBeforeLog, 56, "lost update")]
     [InlineData(Mutant.ConditionalRetryNotRecognized, 56, "received a conflict")]
     public void A_bug_in_conditional_publishing_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
@@ -115,7 +115,7 @@ public sealed class SimulationTests
         i => SimulationRun.Run(new SimulationOptions(firstSeed + (7 * i), Ticks: 1_000, Nodes: 3, mutant)).Failure?
             .Contains(failure, StringComparison.Ordinal) == true);
 
-    [Theory]
+    [FullSearchTheory]
     [InlineData(Mutant.FolderSwapUnnoticed, 3, "has changed a folder that is not its own")]
     [InlineData(Mutant.CorruptTakenForAbsent, 7, "Leader Completeness")]
     [InlineData(Mutant.CutWriteForgotten, 11, "Leader Completeness")]
@@ -125,7 +125,7 @@ public sealed class SimulationTests
         Enumerable.Range(0, 40).Select(i => SimulationRun.Run(new SimulationOptions(firstSeed + (20 * i), 1_000, 3, mutant))),
         result => result.Failure?.Contains(failure, StringComparison.Ordinal) == true);
 
-    [Theory]
+    [FullSearchTheory]
     [InlineData(Mutant.RemovalNotReported, 13, "every former member retires")]
     [InlineData(Mutant.RetirementNeverEnds, 17, ", retired")]
     public void A_bug_in_retirement_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
@@ -134,7 +134,7 @@ public sealed class SimulationTests
             .Contains(failure, StringComparison.Ordinal) == true);
 
     /// <summary>Every third seed has transactions.</summary>
-    [Theory]
+    [FullSearchTheory]
     [InlineData(Mutant.AbortsNotStored, 1)]
     [InlineData(Mutant.HeldKeysNotStored, 25)]
     [InlineData(Mutant.TransactionsNotStored, 4)]
@@ -146,7 +146,7 @@ public sealed class SimulationTests
         i => SimulationRun.Run(new SimulationOptions(firstSeed + (3 * i), Ticks, Nodes: 3, mutant)).Failure is not null);
 
     /// <summary>Every third seed has a queue, and another third has delayed messages.</summary>
-    [Theory]
+    [FullSearchTheory]
     [InlineData(Mutant.ScanSkipsJob, 3, "is lost")]
     [InlineData(Mutant.ScanOmitsKeys, 3, "of its key is unfinished")]
     [InlineData(Mutant.LostLeaseNotRepeated, 3, "never received it")]

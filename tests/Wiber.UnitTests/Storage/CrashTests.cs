@@ -23,8 +23,8 @@ public sealed class CrashTests
     {
         int operations = CountOperations();
         Assert.InRange(operations, 100, 1000);
-        int seeds = kind is "torn" or "sectors" ? 4 : 1;
-        for (int operation = 1; operation <= operations; operation++)
+        int seeds = kind is "torn" or "sectors" ? SeededSearch.Scale(4) : 1;
+        for (int operation = 1; operation <= operations; operation += SeededSearch.Stride)
         {
             for (int seed = 0; seed < seeds; seed++)
             {
@@ -42,7 +42,7 @@ public sealed class CrashTests
     public void Whenever_the_process_is_killed_what_the_next_one_finds_is_durable()
     {
         int operations = CountOperations();
-        for (int operation = 1; operation <= operations; operation++)
+        for (int operation = 1; operation <= operations; operation += SeededSearch.Stride)
         {
             var disk = new SimulatedDisk();
             Outcome outcome = RunUntilPowerLoss(disk, operation);

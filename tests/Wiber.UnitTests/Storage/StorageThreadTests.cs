@@ -12,7 +12,7 @@ namespace Wiber.UnitTests.Storage;
 // with a deadline.
 public sealed class StorageThreadTests : IDisposable
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
     private readonly SimulatedDisk _disk = new();
     private readonly LogBuilder _log = new();

@@ -88,12 +88,12 @@ public sealed class UnreadSegmentTests
     public void Random_logs_are_known_as_well_as_if_all_of_them_had_been_read()
     {
         int unread = 0;
-        for (int seed = 0; seed < 300; seed++)
+        for (int seed = 0; seed < SeededSearch.Scale(300); seed++)
         {
             unread += CheckRandomLog(seed);
         }
 
-        Assert.InRange(unread, 300, int.MaxValue);
+        Assert.InRange(unread, SeededSearch.Scale(300), int.MaxValue);
     }
 
     private static int CheckRandomLog(int seed)

@@ -10,7 +10,7 @@ namespace Wiber.UnitTests.Testing;
 /// </summary>
 public sealed class CheckerAgreementTests(ITestOutputHelper output)
 {
-    private const int Histories = 10_000;
+    private static readonly int Histories = SeededSearch.Scale(10_000);
 
     [Fact]
     public void Histories_of_a_correct_log_are_linearizable_to_both_checkers()

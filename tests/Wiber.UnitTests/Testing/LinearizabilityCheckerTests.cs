@@ -43,8 +43,8 @@ public sealed class LinearizabilityCheckerTests
     public void The_search_agrees_with_trying_every_order()
     {
         int linearizable = 0;
-        const int Histories = 5_000;
-        for (int seed = 0; seed < Histories; seed++)
+        int histories = SeededSearch.Scale(5_000);
+        for (int seed = 0; seed < histories; seed++)
         {
             RegisterOperation[] history = MakeRandom(new Random(seed));
             bool expected = CanOrder(history, "0");
@@ -54,7 +54,7 @@ public sealed class LinearizabilityCheckerTests
                 $"seed {seed}, expected {expected}\n{string.Join<RegisterOperation>('\n', history)}");
         }
 
-        Assert.InRange(linearizable, Histories / 5, Histories * 4 / 5);
+        Assert.InRange(linearizable, histories / 5, histories * 4 / 5);
     }
 
     [Fact]

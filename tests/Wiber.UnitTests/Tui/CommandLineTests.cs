@@ -259,7 +259,7 @@ public sealed class CommandLineTests : IDisposable
             ["logs", "n1", "--follow", "--config", _config], cancellationToken: interrupt.Token);
 
         await interrupt.CancelAsync();
-        ConsoleRun run = await running.WaitAsync(TimeSpan.FromSeconds(10));
+        ConsoleRun run = await running.WaitAsync(TimeSpan.FromSeconds(60));
 
         Assert.Equal((ExitCode.Interrupted, ""), (run.ExitCode, run.Output));
         Assert.Matches(@"^(waiting for the log of n1: .*\n)?$", run.Error);

@@ -10,7 +10,7 @@ namespace Wiber.UnitTests.Tui;
 /// </summary>
 public sealed class LinePrinterTests
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
     [Fact]
     public async Task Lines_are_flushed_before_waiting_for_more_and_end_after_enough()

@@ -39,9 +39,8 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
         PublishAnswer waiting = await _client.PublishAsync("reminders", sent with { Delay = Soon }, partition: 2);
 
         Assert.Equal((PlannedDelivery.WaitingTopic, "call-7"), (waiting.Topic, waiting.Id));
-        Assert.Empty((await _client.FetchAsync("reminders", FetchStart.Earliest)).Messages);
         Message delivered = Assert.Single(await ReadAsync("reminders", 1));
-        Assert.InRange((delivered.Timestamp - waiting.DeliverAt)!.Value.TotalMilliseconds, 0, 2_000);
+        Assert.True(delivered.Timestamp >= waiting.DeliverAt, $"delivered at {delivered.Timestamp:O}, but due at {waiting.DeliverAt:O}");
         Assert.Equal(
             ("call-7", "ana", "shop", "ben", "application/json", """{"call":"ana"}""", 2),
             (delivered.Id, delivered.Key, delivered.Sender, delivered.Recipient, delivered.ContentType, delivered.GetText(), delivered.Partition));

@@ -182,7 +182,7 @@ public sealed class MessageJsonReaderTests
         var random = new Random(20_261_121);
         byte[] original = Encoding.UTF8.GetBytes(
             """[{"payload":"é","id":"a","headers":{"h":"1"}},{"payload":{"deep":[[[1]]]},"timestamp":"2026-01-31T12:00:00Z"}]""");
-        for (int round = 0; round < 20_000; round++)
+        for (int round = 0; round < SeededSearch.Scale(20_000); round++)
         {
             byte[] body = [.. original];
             for (int change = random.Next(1, 4); change > 0; change--)

@@ -22,8 +22,8 @@ namespace Wiber.UnitTests.Api.Publishing;
 /// </summary>
 public sealed class PlainPostDifferentialTests
 {
-    private const int Requests = 60_000;
     private const string EndOfEcho = "<end>";
+    private static readonly int Requests = SeededSearch.Scale(60_000);
 
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 

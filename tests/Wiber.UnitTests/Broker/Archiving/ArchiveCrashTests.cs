@@ -158,7 +158,7 @@ public sealed class ArchiveCrashTests
         (int operations, ArchiveView view) = (node.Disk.Operations, node.Archive.View);
         script.Run(node);
         Assert.NotEqual(view.ToManifest().Files, node.Archive.View.ToManifest().Files);
-        return Enumerable.Range(1, node.Disk.Operations - operations);
+        return Enumerable.Range(1, node.Disk.Operations - operations).Where((_, i) => i % SeededSearch.Stride == 0);
     }
 
     private static ArchivingNode Crash(ArchiveScript script, int operation)

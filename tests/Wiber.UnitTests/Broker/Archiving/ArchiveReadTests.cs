@@ -18,8 +18,8 @@ public sealed class ArchiveReadTests
 
     [Theory]
     [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
+    [FullSearchData(2)]
+    [FullSearchData(3)]
     public void Every_read_returns_what_it_does_on_a_node_that_keeps_its_whole_log(int seed)
     {
         var random = new Random(seed);

@@ -17,7 +17,7 @@ public sealed class MarkFinderTests
     public void It_says_of_each_part_whether_it_has_the_bytes(string mark)
     {
         var random = new Random(mark.Length);
-        for (int round = 0; round < 2_000; round++)
+        for (int round = 0; round < SeededSearch.Scale(2_000); round++)
         {
             string text = string.Concat(Enumerable.Range(0, random.Next(1, 40)).Select(_ => "abc"[random.Next(3)]));
             var finder = new MarkFinder(Encoding.ASCII.GetBytes(text), Encoding.ASCII.GetBytes(mark));

@@ -27,14 +27,14 @@ public sealed class GroupDeterminismTests : IDisposable
 
     [Theory]
     [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
+    [FullSearchData(2)]
+    [FullSearchData(3)]
     [InlineData(4, ClusterVersion.Kafka)]
     public void Restarts_and_snapshots_make_no_difference(int seed, int version = ClusterVersion.Newest)
     {
         UseVersion(version);
         Fill(seed);
-        for (int run = 0; run < 3; run++)
+        for (int run = 0; run < SeededSearch.Scale(3); run++)
         {
             var random = new Random((seed * 1000) + run);
             var store = new MemoryBrokerStore();
@@ -69,8 +69,8 @@ public sealed class GroupDeterminismTests : IDisposable
 
     [Theory]
     [InlineData(21)]
-    [InlineData(22)]
-    [InlineData(23, ClusterVersion.Kafka)]
+    [FullSearchData(22)]
+    [FullSearchData(23, ClusterVersion.Kafka)]
     public void A_store_on_disk_holds_the_same_as_one_in_memory(int seed, int version = ClusterVersion.Newest)
     {
         UseVersion(version);

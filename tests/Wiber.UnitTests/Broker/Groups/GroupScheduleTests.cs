@@ -26,7 +26,7 @@ public sealed class GroupScheduleTests
 
     public GroupScheduleTests() => _sessions = new GroupSessions(_bench.Groups, () => _nowMs, pauseMsMax: 1_000);
 
-    public static TheoryData<int> Seeds => new(Enumerable.Range(1, 20));
+    public static TheoryData<int> Seeds => new(Enumerable.Range(1, SeededSearch.Scale(20)));
 
     [Theory]
     [MemberData(nameof(Seeds))]

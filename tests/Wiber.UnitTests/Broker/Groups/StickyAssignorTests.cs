@@ -20,7 +20,7 @@ public sealed class StickyAssignorTests
     {
         var random = new Random(seed);
         int casesWithMoves = 0;
-        for (int run = 0; run < 1_000; run++)
+        for (int run = 0; run < SeededSearch.Scale(1_000); run++)
         {
             var group = AssignorCase.Draw(random, isSameSubscription);
             Dictionary<TopicPartition, string> assigned = group.Assign();
@@ -37,14 +37,14 @@ public sealed class StickyAssignorTests
             }
         }
 
-        Assert.InRange(casesWithMoves, 100, 999);
+        Assert.InRange(casesWithMoves, SeededSearch.Scale(100), SeededSearch.Scale(1_000) - 1);
     }
 
     [Fact]
     public void The_order_of_members_and_topics_makes_no_difference()
     {
         var random = new Random(10);
-        for (int run = 0; run < 2_000; run++)
+        for (int run = 0; run < SeededSearch.Scale(2_000); run++)
         {
             var group = AssignorCase.Draw(random, isSameSubscription: false);
             var shuffled = group.Shuffle(random);
@@ -57,7 +57,7 @@ public sealed class StickyAssignorTests
     public void Computed_again_nothing_moves()
     {
         var random = new Random(11);
-        for (int run = 0; run < 2_000; run++)
+        for (int run = 0; run < SeededSearch.Scale(2_000); run++)
         {
             var group = AssignorCase.Draw(random, isSameSubscription: false);
             Dictionary<TopicPartition, string> assigned = group.Assign();

@@ -38,7 +38,7 @@ public sealed class StateChecksumTests : IDisposable
     [Fact]
     public void Seeded_corruptions_are_repaired_from_the_log_and_never_returned()
     {
-        int seeds = int.TryParse(Environment.GetEnvironmentVariable("WIBER_CORRUPTIONS"), out int count) ? count : 40;
+        int seeds = SeededSearch.Scale(40);
         byte[] intact = File.ReadAllBytes(FilePath);
         for (int seed = 0; seed < seeds; seed++)
         {

@@ -37,7 +37,7 @@ public sealed class FilteredReadTests
     public void Random_filters_give_what_a_look_at_every_message_gives()
     {
         int matches = 0;
-        for (int round = 0; round < 300; round++)
+        for (int round = 0; round < SeededSearch.Scale(300); round++)
         {
             ModelFilter filter = _model.NextFilter();
             string[] expected = Expect(filter);
@@ -47,7 +47,7 @@ public sealed class FilteredReadTests
             Assert.Equal(expected, _broker.ReadAllBack(filter.ToFilter(), _random.Next(1, 400), partition: 0));
         }
 
-        Assert.True(matches > 10_000);
+        Assert.True(matches > SeededSearch.Scale(10_000));
     }
 
     [Fact]

@@ -39,7 +39,7 @@ public sealed class TopicReadTests
     public void Random_filters_give_what_a_look_at_every_message_gives_in_the_order_of_the_log()
     {
         Publish(12_000);
-        for (int round = 0; round < 100; round++)
+        for (int round = 0; round < SeededSearch.Scale(100); round++)
         {
             ModelFilter filter = round < 5 ? new ModelFilter() : _model.NextFilter();
             int page = _random.Next(50, 1000);
@@ -308,7 +308,7 @@ public sealed class TopicReadTests
 
     private void AssertAllReads()
     {
-        for (int round = 0; round < 30; round++)
+        for (int round = 0; round < SeededSearch.Scale(30); round++)
         {
             ModelFilter filter = round == 0 ? new ModelFilter() : _model.NextFilter();
 

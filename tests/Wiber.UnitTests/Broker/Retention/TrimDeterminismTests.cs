@@ -18,11 +18,11 @@ public sealed class TrimDeterminismTests : IDisposable
 
     [Theory]
     [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
+    [FullSearchData(2)]
+    [FullSearchData(3)]
     [InlineData(4, ClusterVersion.Kafka)]
-    [InlineData(5, ClusterVersion.Kafka)]
-    [InlineData(6, ClusterVersion.Kafka)]
+    [FullSearchData(5, ClusterVersion.Kafka)]
+    [FullSearchData(6, ClusterVersion.Kafka)]
     public void Restarts_and_snapshots_make_no_difference(int seed, int version = ClusterVersion.Newest)
     {
         var log = new TestLog { InitialVersion = version };
@@ -31,7 +31,7 @@ public sealed class TrimDeterminismTests : IDisposable
         MessageBroker reference = TestBroker.Open(referenceStore, log);
         string[] expected = [.. reference.ApplyAll(log).Select(outcome => outcome.Describe())];
         Assert.Contains(reference.ListTopics(), topic => topic.Partitions[0].FirstOffset > 0);
-        for (int run = 0; run < 6; run++)
+        for (int run = 0; run < SeededSearch.Scale(6); run++)
         {
             var random = new Random((seed * 1000) + run);
             var store = new MemoryBrokerStore();
@@ -66,7 +66,7 @@ public sealed class TrimDeterminismTests : IDisposable
 
     [Theory]
     [InlineData(7)]
-    [InlineData(8, ClusterVersion.Kafka)]
+    [FullSearchData(8, ClusterVersion.Kafka)]
     public void A_store_on_disk_makes_no_difference(int seed, int version = ClusterVersion.Newest)
     {
         var log = new TestLog { InitialVersion = version };

@@ -27,12 +27,12 @@ public sealed class TopicDeterminismTests : IDisposable
 
     [Theory]
     [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    [InlineData(4)]
-    [InlineData(5)]
+    [FullSearchData(2)]
+    [FullSearchData(3)]
+    [FullSearchData(4)]
+    [FullSearchData(5)]
     [InlineData(6, ClusterVersion.Kafka)]
-    [InlineData(7, ClusterVersion.Kafka)]
+    [FullSearchData(7, ClusterVersion.Kafka)]
     [InlineData(8, ClusterVersion.First)]
     public void Topics_hold_what_a_plain_model_says(int seed, int version = ClusterVersion.Newest)
     {
@@ -65,16 +65,16 @@ public sealed class TopicDeterminismTests : IDisposable
 
     [Theory]
     [InlineData(11)]
-    [InlineData(12)]
-    [InlineData(13)]
-    [InlineData(14)]
+    [FullSearchData(12)]
+    [FullSearchData(13)]
+    [FullSearchData(14)]
     [InlineData(15, ClusterVersion.Kafka)]
     [InlineData(16, ClusterVersion.First)]
     public void Restarts_and_snapshots_make_no_difference(int seed, int version = ClusterVersion.Newest)
     {
         UseVersion(version);
         Fill(seed);
-        for (int run = 0; run < 5; run++)
+        for (int run = 0; run < SeededSearch.Scale(5); run++)
         {
             var random = new Random((seed * 1000) + run);
             var store = new MemoryBrokerStore();
@@ -109,8 +109,8 @@ public sealed class TopicDeterminismTests : IDisposable
 
     [Theory]
     [InlineData(21)]
-    [InlineData(22)]
-    [InlineData(23, ClusterVersion.Kafka)]
+    [FullSearchData(22)]
+    [FullSearchData(23, ClusterVersion.Kafka)]
     public void A_store_on_disk_holds_the_same_as_one_in_memory(int seed, int version = ClusterVersion.Newest)
     {
         UseVersion(version);

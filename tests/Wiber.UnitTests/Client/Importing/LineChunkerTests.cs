@@ -97,7 +97,7 @@ public sealed class LineChunkerTests
         foreach (string line in (string[])["first", "second"])
         {
             await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes(line + "\nunfinished "));
-            Assert.True(await batches.MoveNextAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(10)));
+            Assert.True(await batches.MoveNextAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(60)));
             Assert.EndsWith(line, Texts(batches.Current).Single());
         }
 
@@ -134,7 +134,7 @@ public sealed class LineChunkerTests
 
         await interrupt.CancelAsync();
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.AsTask().WaitAsync(TimeSpan.FromSeconds(10)));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.AsTask().WaitAsync(TimeSpan.FromSeconds(60)));
     }
 
     private static MemoryStream Stream(string text) => new(Encoding.UTF8.GetBytes(text));

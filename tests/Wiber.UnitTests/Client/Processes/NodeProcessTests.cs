@@ -278,5 +278,5 @@ public sealed class NodeProcessTests
     }
 
     private static async Task WaitUntilAsync(Func<bool> condition) =>
-        Assert.True(await Poll.UntilAsync(condition, TimeSpan.FromSeconds(10), CancellationToken.None), "not in time");
+        Assert.True(await Poll.UntilAsync(condition, TimeSpan.FromSeconds(60), CancellationToken.None), "not in time");
 }

@@ -9,8 +9,8 @@ namespace Wiber.UnitTests.Broker.Reading.Ordering;
 /// </summary>
 public sealed class ReorderBufferTests
 {
-    private const int Schedules = 2_000;
     private const long WindowUs = 1_000;
+    private static readonly int Schedules = SeededSearch.Scale(2_000);
 
     [Fact]
     public void Everything_comes_once_and_in_order_but_for_what_is_marked_late()
