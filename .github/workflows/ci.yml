@@ -58,3 +58,9 @@ jobs:
           dotnet-version: 10.0.x
       # As root, the script installs the programs that the tests need, and the tests can create network namespaces.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: test-results
+          path: out/ci/**/*.trx
+          retention-days: 7
