@@ -6,7 +6,7 @@ using Wiber.Client.Processes;
 namespace Wiber.Client.Lifecycle;
 
 /// <summary>
-/// Waits until started nodes return 200 on <c>/readyz</c>. A node that does not is only a warning, because starting it can be the first
+/// Waits until started nodes return 200 on <c>/readyz</c>. A node that does not keeps running, because starting it can be the first
 /// step of the remedy, for example without a majority or on a full disk.
 /// </summary>
 /// <param name="config">The cluster configuration.</param>
@@ -43,6 +43,34 @@ internal sealed class ReadinessWait(ClusterConfig config, WiberClient client, Ac
         }
     }
 
+    /// <summary>
+    /// Returns the local nodes that are still not ready after a time, including those that were already running. A node does not count
+    /// if it is not a member, or if no node is ready while another host has yet to start its own.
+    /// </summary>
+    public async Task<string[]> FindUnreadyAsync(
+        IReadOnlyList<StartedNode> local, ClusterStatus status, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        long start = Stopwatch.GetTimestamp();
+        NodeConfig[] remote = [.. config.Nodes.ExceptBy(local.Select(each => each.Node.Id), node => node.Id)];
+        NodeConfig[] required = [.. config.Nodes.Except(remote).Where(node => !status.Nodes.Any(each => each.Id == node.Id && each.Member == false))];
+        while (true)
+        {
+            WiberApiException?[] errors = await CheckAsync(required, cancellationToken).ConfigureAwait(false);
+            string[] unready = [.. required.Zip(errors, (node, error) => error is null ? null : $"{node.Id}: {error.Detail}").OfType<string>()];
+            if (unready.Length == 0 || (unready.Length == required.Length && await AwaitsHostAsync(remote, cancellationToken).ConfigureAwait(false)))
+            {
+                return [];
+            }
+
+            if (Stopwatch.GetElapsedTime(start) >= timeout)
+            {
+                return unready;
+            }
+
+            await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Whether the node can become ready without an operator.</summary>
     private static bool CanBecomeReady(ClusterStatus status, string id)
     {
@@ -75,8 +103,16 @@ internal sealed class ReadinessWait(ClusterConfig config, WiberClient client, Ac
             _isStatusDenied = true;
         }
 
-        WiberApiException?[] errors =
-            await Task.WhenAll(config.Nodes.Select(each => client.CheckReadyAsync(each, cancellationToken))).ConfigureAwait(false);
+        WiberApiException?[] errors = await CheckAsync(config.Nodes, cancellationToken).ConfigureAwait(false);
         return errors.Count(error => error is null or { Code: NotReady }) > errors.Length / 2;
     }
+
+    private async Task<bool> AwaitsHostAsync(NodeConfig[] remote, CancellationToken cancellationToken)
+    {
+        WiberApiException?[] errors = await CheckAsync(remote, cancellationToken).ConfigureAwait(false);
+        return errors.All(error => error is not null) && errors.Any(error => error is { Code: not NotReady });
+    }
+
+    private Task<WiberApiException?[]> CheckAsync(IEnumerable<NodeConfig> nodes, CancellationToken cancellationToken) =>
+        Task.WhenAll(nodes.Select(node => client.CheckReadyAsync(node, cancellationToken)));
 }

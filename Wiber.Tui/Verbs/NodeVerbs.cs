@@ -15,7 +15,7 @@ internal static class NodeVerbs
         """;
 
     public static Verb CreateStart(CommandRunner runner) => Create(runner, "start", "Start a node.", $"""
-        Does nothing if the node is already running. Works only on the node's host. Waits for /readyz like `wiber up`.
+        Does nothing if the node is already running. Works only on the node's host. Waits up to 15 s for /readyz.
         {JsonNote}
 
         Examples:

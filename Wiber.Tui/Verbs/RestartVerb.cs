@@ -15,7 +15,7 @@ internal static class RestartVerb
         var verb = new Verb("restart", "Restart a node, or perform a rolling restart while the cluster stays available.", """
             Without --rolling, stops one node if it is running, and starts it again. A node on another host is restarted over the
             API, which requires an admin token. It then rereads cluster.toml and its certificates, but keeps its process and
-            program. A service stays with its service manager, and also keeps its program. Waits for /readyz like `wiber up`.
+            program. A service stays with its service manager, and also keeps its program. Waits up to 15 s for /readyz.
 
             With --rolling, restarts the specified nodes, or all nodes, one at a time. Each restart waits until all members are up
             and have applied the entries committed so far. The leader is restarted last, after it transfers leadership. If a node

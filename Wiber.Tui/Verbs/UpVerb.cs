@@ -20,11 +20,10 @@ internal static class UpVerb
         var verb = new Verb("up", "Start the nodes of this machine, and wait until they are ready.", """
             Running nodes are not affected, so the command is safe to run twice. The nodes keep running after the command exits;
             stop them with `wiber down`. --monitor then runs `wiber monitor`, and --web runs `wiber gateway`. With --json, prints
-            the cluster status, like `wiber status --json`. If some nodes are on other hosts, the command succeeds when the local
-            nodes run, even without a leader.
+            the cluster status, like `wiber status --json`.
 
-            The command waits up to 15 seconds until /readyz succeeds on each node that it started. It prints a warning for a node
-            that takes longer, or that cannot become ready because a majority is down or its disk is full.
+            The command waits up to 15 seconds until /readyz succeeds on each local member, and otherwise exits with 3; the nodes keep
+            running. It only warns if no node is ready while a node on another host is down, so that you can start the hosts in turn.
 
             Examples:
               wiber up
@@ -47,7 +46,7 @@ internal static class UpVerb
 
             if (!context.Arguments.GetValue(monitor))
             {
-                return await RunAsync(context);
+                return await RunAsync(context, requiresReadiness: true);
             }
 
             // Said before anything is started.
@@ -72,7 +71,8 @@ internal static class UpVerb
         return await GatewayVerb.RunAsync(context, place);
     }
 
-    private static async Task<int> RunAsync(CommandContext context)
+    /// <summary>The monitor and the dashboard do not require readiness, because they show what is wrong.</summary>
+    private static async Task<int> RunAsync(CommandContext context, bool requiresReadiness = false)
     {
         ClusterConfig config = context.LoadConfig();
         var control = new ClusterControl(config);
@@ -87,21 +87,25 @@ internal static class UpVerb
         }
 
         long start = Stopwatch.GetTimestamp();
-        await new ReadinessWait(config, client, context.Error.WriteLine).RunAsync(nodes, context.CancellationToken);
-        TimeSpan remaining = LeaderTimeout - Stopwatch.GetElapsedTime(start);
-        if (others.Length > 0 || control.IsHostWithoutToken(client))
-        {
-            Print(context, await control.WaitOnHostAsync(client, remaining, context.CancellationToken));
-            ThrowFailure(context, control.LookAgain(nodes));
-            return ExitCode.Done;
-        }
-
+        TimeSpan Remaining() => LeaderTimeout - Stopwatch.GetElapsedTime(start);
+        var readiness = new ReadinessWait(config, client, context.Error.WriteLine);
+        await readiness.RunAsync(nodes, context.CancellationToken);
+        bool isHost = others.Length > 0 || control.IsHostWithoutToken(client);
         bool hasMajority = nodes.Count(node => node.Error is null) > config.Nodes.Count / 2;
-        ClusterStatus status = await ClusterControl.WaitForLeaderAsync(
-            client, hasMajority ? remaining : TimeSpan.Zero, context.CancellationToken);
+        ClusterStatus status = isHost
+            ? await control.WaitOnHostAsync(client, Remaining(), context.CancellationToken)
+            : await ClusterControl.WaitForLeaderAsync(client, hasMajority ? Remaining() : TimeSpan.Zero, context.CancellationToken);
         Print(context, status);
         ThrowFailure(context, control.LookAgain(nodes));
-        return status.Leader is null ? throw NoLeader(config) : ExitCode.Done;
+        if (!isHost && status.Leader is null)
+        {
+            throw NoLeader(config);
+        }
+
+        string[] unready = requiresReadiness ? await readiness.FindUnreadyAsync(nodes, status, Remaining(), context.CancellationToken) : [];
+        return unready.Length == 0 ? ExitCode.Done : throw new CommandException(
+            ExitCode.NoLeader,
+            string.Join(Environment.NewLine, [$"these nodes are running, but are not ready after {LeaderTimeout.TotalSeconds:0} s:", .. unready]));
     }
 
     /// <summary>The first failure ends the verb and is told by that.</summary>

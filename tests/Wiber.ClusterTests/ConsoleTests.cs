@@ -89,6 +89,21 @@ public sealed class ConsoleTests : IAsyncLifetime
         await RequireReadyAsync(nodes[0]);
     }
 
+    [Fact]
+    public async Task Up_fails_while_a_member_is_not_ready_although_the_cluster_has_a_leader()
+    {
+        await SucceedAsync(null, "up");
+        await SucceedAsync(null, "send", "t", "lost");
+        await SucceedAsync(null, "reclaim");
+        await SucceedAsync(null, "down");
+        Array.ForEach(Directory.GetFiles(_folder, "*.archive", SearchOption.AllDirectories), File.Delete);
+
+        (int exitCode, _, string errors) = await RunAsync(null, "up");
+
+        Assert.Equal(3, exitCode);
+        Assert.Contains("lacks archived messages", errors, StringComparison.Ordinal);
+    }
+
     [UnixFact("uses env")]
     public async Task Nodes_with_markers_rejoin_and_restore_but_bootstrap_no_empty_cluster()
     {
