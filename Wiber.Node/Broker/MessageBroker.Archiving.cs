@@ -30,6 +30,14 @@ internal sealed partial class MessageBroker
     public long CountLiveBytes(LogIndex after, LogIndex through) =>
         _state.Topics.ToArray().SelectMany(topic => topic.Partitions).Sum(partition => partition.CountBytes(after, through));
 
+    /// <summary>Whether the entries of a range that the archive lacks are proven to have no live message.</summary>
+    public bool IsDead(LogIndex after, LogIndex through)
+    {
+        AppliedState state = _state;
+        var range = new MissingRange(_log, after, through);
+        return state.Applied.Index >= through && state.Topics.ToArray().SelectMany(topic => topic.Partitions).All(range.IsDeadIn);
+    }
+
     /// <summary>The offsets that would be lost with a block; null if all its messages are removed.</summary>
     public LostOffsets? FindLive(ArchiveBlock block) =>
         _state.Topics.Find(block.Partition.Topic)?.FindPartition(block.Partition.Partition) is { } partition

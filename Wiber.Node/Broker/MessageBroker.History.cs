@@ -1,5 +1,6 @@
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage;
 
 namespace Wiber.Node.Broker;
 
@@ -10,8 +11,14 @@ internal sealed partial class MessageBroker
 
     public ClusterHistory History => _state.Horizon.History;
 
-    /// <summary>The id of the cluster's history; null until every node is known to accept it in a request.</summary>
-    public ulong? HistoryId => Supports(ClusterFeature.Histories) ? _state.Horizon.RaisedId : null;
+    /// <summary>Null if the broker is not part of a running node.</summary>
+    public LogOrigin? Origin { private get; init; }
+
+    /// <summary>
+    /// The id of the cluster's history; null until every node is known to accept it in a request, and while the state may still be
+    /// that of a backup.
+    /// </summary>
+    public ulong? HistoryId => Origin is not { HasJoined: false } && Supports(ClusterFeature.Histories) ? _state.Horizon.RaisedId : null;
 
     /// <summary>
     /// The offset of the first message that a partition has received since the cluster was restored, or its end. A reader of the

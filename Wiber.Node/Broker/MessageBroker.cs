@@ -65,8 +65,12 @@ internal sealed partial class MessageBroker
     /// </summary>
     public int ClusterVersion => _state.Horizon.RaisedAt > RestoredTo ? _state.ClusterVersion : Broker.ClusterVersion.First;
 
-    /// <summary>The last entry of the backup that this node was restored from, if it was.</summary>
-    public LogIndex RestoredTo { get; init; }
+    /// <summary>The last entry of the backup that this node's cluster was restored from, if it was.</summary>
+    public LogIndex RestoredTo
+    {
+        get => LogIndex.Max(field, Origin?.RestoredTo ?? LogIndex.Zero);
+        init;
+    }
 
     /// <summary>How many topics there are.</summary>
     public int TopicCount => _state.Topics.Count;

@@ -34,14 +34,15 @@ internal sealed class NodeData<TStore> : IDisposable
             Archive = ArchiveStore.Open(disk, options.Space, Log.PreviousIndex);
             Store = openState(Log);
             Reader = new StoreLogReader(Log, Archive);
-            Broker = new MessageBroker(Store, Reader) { RestoredTo = RestoredMark.Read(disk), DigestRowsPerSlice = digestRowsPerSlice };
+            LogIndex restoredTo = RestoredMark.Read(disk);
+            Broker = new MessageBroker(Store, Reader) { RestoredTo = restoredTo, Origin = Log.Origin, DigestRowsPerSlice = digestRowsPerSlice };
             Checkpoint = new StateCheckpoint(disk);
             if (Checkpoint.TryRestore(Broker, Log))
             {
                 logger.LogWarning("restored the state store from the checkpoint at entry {Index}", Broker.AppliedIndex);
             }
 
-            State = Recovery.TakeState(Log, Broker, Broker.RestoredTo);
+            State = Recovery.TakeState(Log, Broker, restoredTo);
             Uncertain = UncertainEnd.Read(disk);
         }
         catch

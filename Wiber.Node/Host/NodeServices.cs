@@ -80,7 +80,7 @@ internal sealed class NodeServices : IAsyncDisposable
         CancellationToken stopping)
     {
         (LogStore log, ArchiveStore archive, SqliteBrokerStore store) = (data.Log, data.Archive, data.Store);
-        (MessageBroker broker, StateCheckpoint checkpoint, PersistentState state) = (data.Broker, data.Checkpoint, data.State);
+        (MessageBroker broker, PersistentState state) = (data.Broker, data.State);
         var addresses = new NodeAddresses(cluster, () => settings.Nodes);
         var self = new NodeId(node.Id, log.Recovered.Disk);
         var member = new Member(self, MemberRole.Voter, node.Host, node.Port, node.PeerPort);
@@ -94,12 +94,6 @@ internal sealed class NodeServices : IAsyncDisposable
         _brokerStore = store;
         _brokerStore.Space = space;
         _brokerStore.OnCorruption = onFatal;
-        var repairs = new RepairHistory(disk, () => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-        if (store.IsNew && log.LastIndex > LogIndex.Zero)
-        {
-            repairs.Record();
-        }
-
         _checkpointer = new BrokerCheckpointer(broker, _brokerStore, onDiskFull: room.Note);
         _snapshots = new SnapshotSource(data.Reader, _brokerStore, () => unchecked((ulong)Random.Shared.NextInt64()));
         var installer = new SnapshotInstaller(log, broker, room.Note, _logger, stopping);
@@ -113,7 +107,16 @@ internal sealed class NodeServices : IAsyncDisposable
             Claim = () => _founder!.Claim,
         };
         PeerClient = new PeerClient(self, address, isolation, Peers.Connector, security.PeerSecret) { Claim = Peers.Claim };
-        var retirement = new Retirement(disk);
+        _jobs = new JobRunner(proposals => Loop!.TryPropose(proposals), _logger, onFatal);
+        var recovery = new RecoveryServices<SqliteBrokerStore>(
+            new RecoveryPorts(disk, new LogPeers(addresses, PeerClient, _jobs.Stopping).Ask, () => settings.Nodes, ReadCalendarMs, _logger),
+            data,
+            cluster.Raft.ElectionTimeoutMsMax);
+        if (store.IsNew && log.LastIndex > LogIndex.Zero)
+        {
+            recovery.Repairs.Record();
+        }
+
         var output = new NodeOutput(log, _snapshots, Applier, Peers, _roles, _logger, onFatal);
         var synchronized = new SynchronizedClock(clockSource, new DriftLimit(cluster.Clock.DriftPpmMax));
         HybridClock clock = Recovery.CreateClock(log, synchronized.Read);
@@ -129,17 +132,13 @@ internal sealed class NodeServices : IAsyncDisposable
             RebuildAllowedAtMs = rebuildAllowedAtMs,
         };
         var digests = new DigestJob(digestParts, _logger);
-        var votes = new VoteGuard(state, data.Uncertain, cluster.Raft.ElectionTimeoutMsMax);
         var replica = new Node.Replica.Replica(
-            CreateCore(cluster, self, state, clock, through => _archiving!.TryCover(through), () => votes.GetLimit(Loop!.Status.KnowsCommitIndex)),
+            CreateCore(cluster, self, state, clock, through => _archiving!.TryCover(through), () => recovery.LimitVotes(Loop!.Status)),
             output,
             clock,
-            CreateReplicaOptions(cluster.Raft) with
+            recovery.WithHealth(CreateReplicaOptions(cluster.Raft), digests) with
             {
                 IsDiskFull = () => room.IsFull,
-                IsRetired = () => retirement.IsRetired,
-                IsDiverged = () => digests.IsDiverged,
-                IsDisputed = () => digests.IsDisputed,
                 OnHandover = _roles.WriteHandover,
             },
             change =>
@@ -152,9 +151,8 @@ internal sealed class NodeServices : IAsyncDisposable
         Loop = new ReplicaLoop(replica, TimeSpan.FromMilliseconds(TickMs), EndRound, GoOn, onFatal);
         _storage = new StorageThread(log, WriteOptions, Loop.ReportDurable, onFatal, room.Note, Loop.ReportPrefixRemoved);
         output.Attach(Loop, _storage);
-        _jobs = new JobRunner(Loop.TryPropose, _logger, onFatal);
         _archiving = new ArchiveJob(
-            new ArchiverParts(broker, _brokerStore, log, archive, checkpoint, _logger) { OnRepaired = repairs.Record },
+            recovery.CreateArchiverParts(),
             Loop,
             new ArchivePeers(self, Loop, Peers, addresses, PeerClient, _logger),
             _jobs.Stopping);
@@ -182,12 +180,7 @@ internal sealed class NodeServices : IAsyncDisposable
         var tokenPeers = new TokenPeers(self, Loop, addresses, PeerClient);
         var tokenLoader = new TokenLoader(broker, Loop, new ReadGate(Loop, leadership, Applier, stopping), tokenPeers, settings);
         var versionSignal = new JobSignal();
-        var recovery = new RecoveryJob(
-            new RecoveryParts(disk, data.Options, new LogPeers(addresses, PeerClient, _jobs.Stopping).Ask, repairs, _logger)
-            {
-                Contacts = () => Recovery.ContactsOf(settings.Nodes),
-            },
-            new ServingParts(self, log, broker, votes, _archiving.Archiver, digests, () => Loop.Status));
+        RecoveryJob recoveryJob = recovery.AddJobs(AddBlockingJob, () => Loop.Status, _archiving.Archiver, digests, store.Scrub);
         var marker = new MarkerJob(MemberMarker.FromEnvironment(node.DataDirectory), self, () => Loop.Status, _logger);
         _jobs.Add([marker]);
         Context = new NodeContext(
@@ -215,16 +208,16 @@ internal sealed class NodeServices : IAsyncDisposable
             IsDataMissing = marker.IsDataMissing,
             Disk = diskWatch,
             Folder = disk,
-            Repairs = repairs,
+            Repairs = recovery.Repairs,
             Archiver = _archiving.Archiver,
             Usage = usage,
             Stall = stall,
-            Retirement = retirement,
+            Retirement = recovery.Retirement,
             VersionGate = new VersionGate(() => VersionGate.IsRaising(broker, Loop, Peers), versionSignal),
             RetiredPeers = new RetiredPeers(_logger),
             Digests = digests,
-            Recovery = recovery,
-            RecoveryWait = () => recovery.Wait?.Reason,
+            Recovery = recoveryJob,
+            RecoveryWait = () => recoveryJob.Wait?.Reason,
             Jobs = _jobs,
             DiskDelay = _storage.Delay,
             FastestWriteMs = () => _storage.FastestWriteMs,
@@ -273,10 +266,6 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add([new KeyIndexJob(retention)]);
         _jobs.AddOnDedicatedThread(_archiving, _archiving.Signal);
         _jobs.AddOnDedicatedThread(new StateShrinkJob(_brokerStore), new JobSignal());
-        var suspectSignal = new JobSignal();
-        log.OnSuspect = suspectSignal.Set;
-        _jobs.AddOnDedicatedThread(recovery, suspectSignal);
-        _jobs.AddOnDedicatedThread(new ScrubJob(disk, log, archive, store.Scrub, repairs, _logger), new JobSignal());
         var memoryTrim = new MemoryTrimJob(archive.View.Cache, TrimNativeMemory, MemoryTrimJob.CollectInBackground);
         _jobs.AddOnDedicatedThread(memoryTrim, new JobSignal());
         _jobs.Add([new PacedJob(Context.Usage, () => broker.PartitionCount)]);
@@ -294,7 +283,7 @@ internal sealed class NodeServices : IAsyncDisposable
             schedule => admission.Quotas.IsFull(schedule.Topic) || ScheduleOwner.HasLostAccess(Context, schedule));
         _jobs.Add([deliveryJob], delaySignal);
         _founderPoller = new PeerPoller(PeerClient, addresses, _jobs.Stopping);
-        var founderParts = new FounderParts(cluster, self, addresses, retirement)
+        var founderParts = new FounderParts(cluster, self, addresses, recovery.Retirement)
         {
             Status = () => Loop.Status,
             TryBring = Loop.TryBring,
@@ -304,8 +293,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Identify = _founderPoller.Identify,
             Join = _founderPoller.Join,
         };
-        var founding = new FoundingRule(cluster, self, isRestored: state.RestoredTo > LogIndex.Zero) { IsDataMissing = marker.IsDataMissing };
-        _founder = new Founder(founderParts, founding, _logger);
+        _founder = recovery.CreateFounder(founderParts, marker.IsDataMissing);
         _jobs.Add([_founder], _founderPoller.Responded);
         _jobs.Add([Clocks], Clocks.Signal);
     }
@@ -367,6 +355,8 @@ internal sealed class NodeServices : IAsyncDisposable
             MeasureNeighbors = () => FindNeighbors(node, settings.Nodes).Select(Volume.Measure),
         };
 
+    public static long ReadCalendarMs() => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+
     public void Start()
     {
         _logger.LogInformation(
@@ -403,6 +393,13 @@ internal sealed class NodeServices : IAsyncDisposable
         _snapshots.Dispose();
         _data.Log.Finish();
         _data.Dispose();
+    }
+
+    private Action AddBlockingJob(IJob job)
+    {
+        var signal = new JobSignal();
+        _jobs.AddOnDedicatedThread(job, signal);
+        return signal.Set;
     }
 
     /// <summary>Messages go first: while they are on their way, this node's disk works.</summary>

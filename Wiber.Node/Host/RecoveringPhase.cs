@@ -61,15 +61,15 @@ internal sealed class RecoveringPhase(NodeSession session, ClusterConfig current
         }
     }
 
-    private RecoveryParts CreateParts(LogPeers peers) => new(
-        session.Disk,
-        Recovery.LogOptionsOf(Cluster, Node, newDisk: 0) with { Space = NodeServices.CreateLedger(Node, session.Settings, session.Disk) },
-        peers.Ask,
-        new RepairHistory(session.Disk, () => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()),
-        session.Logger)
+    private RecoveryParts CreateParts(LogPeers peers)
     {
-        Contacts = () => session.LastMembers.Members.Concat(Recovery.ContactsOf(current.Nodes)),
-    };
+        var ports = new RecoveryPorts(session.Disk, peers.Ask, () => current.Nodes, NodeServices.ReadCalendarMs, session.Logger)
+        {
+            LastMembers = session.LastMembers,
+        };
+        return ports.CreateParts(
+            Recovery.LogOptionsOf(Cluster, Node, newDisk: 0) with { Space = NodeServices.CreateLedger(Node, session.Settings, session.Disk) });
+    }
 
     private LogIndex ReadApplied()
     {

@@ -25,10 +25,6 @@ internal static class Recovery
         StartsSegment = Reclaim.IsIn,
     };
 
-    /// <summary>The nodes of cluster.toml, whose disks and roles it does not specify.</summary>
-    public static IEnumerable<Member> ContactsOf(IEnumerable<NodeConfig> nodes) =>
-        nodes.Select(each => new Member(new NodeId(each.Id), MemberRole.Voter, each.Host, each.Port, each.PeerPort));
-
     /// <summary>
     /// The state to start from. A crash between taking a snapshot over and removing it leaves it behind, and members that a
     /// restored log names are those of another cluster.

@@ -72,4 +72,7 @@ internal enum PeerTraits
 
     /// <summary>Its files are closed, so it neither votes nor serves its archive.</summary>
     Recovering = 32,
+
+    /// <summary>Its state machine can continue only from a snapshot.</summary>
+    AwaitsState = 64,
 }

@@ -11,7 +11,7 @@ internal enum HealthVerdict
     /// <summary>A majority agrees on another state digest.</summary>
     Diverged,
 
-    /// <summary>The recovery of the log waits for other nodes, or for an operator to accept a loss.</summary>
+    /// <summary>The recovery of the log or the state waits for other nodes, or for an operator to accept a loss.</summary>
     Repairing,
 
     /// <summary>The log or the state store waits for free space.</summary>
@@ -63,7 +63,7 @@ internal static class HealthRules
         HealthVerdict.Ok => ("ok", "is healthy"),
         HealthVerdict.Retired => ("retired", "was removed from the cluster or replaced"),
         HealthVerdict.Diverged => ("diverged", "has a state that differs from that of the majority"),
-        HealthVerdict.Repairing => ("repairing", "is waiting to repair its log"),
+        HealthVerdict.Repairing => ("repairing", "is waiting to repair its data"),
         HealthVerdict.DiskFull => ("disk_full", "cannot write because its disk is full"),
         HealthVerdict.DiskStalled => ("disk_stalled", "cannot write because its disk makes no progress"),
         HealthVerdict.AwaitsSnapshot => ("rebuilding", "is installing a snapshot from the leader"),

@@ -146,6 +146,15 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
     private void Write(IDiskFile file, LogLink last, bool isFinal)
     {
         Encode(_buffer, last, diskNumber, isFinal);
-        file.Write([_buffer], 0);
+        try
+        {
+            file.Write([_buffer], 0);
+        }
+        catch (StorageException exception) when (exception is not (DiskFullException or FileAccessException))
+        {
+            // The system reads a sector before it changes a part of it. Truncation releases a bad one.
+            file.Shrink(0);
+            file.Write([_buffer], 0);
+        }
     }
 }

@@ -8,7 +8,7 @@ namespace Wiber.Node.Storage;
 /// leave behind is put in order, anything else is damage and refused. The rules, and why they are right, are in
 /// docs/internals/storage-format.md.
 /// </summary>
-internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, StoreFiles files, LogIndex synced)
+internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, StoreFiles files, ulong diskNumber)
 {
     private const ulong FirstWrite = 1;
 
@@ -247,10 +247,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, StoreFile
         var found = new SegmentFindings();
         var window = new FileWindow(segment.File);
         walk = new SegmentWalk(segment.Header, window, segment.Positions);
-        while (found.Step(walk))
-        {
-        }
-
+        WalkOwn(segment, walk, found);
         if (walk.IsForeign)
         {
             throw Damage(segment, walk, "");
@@ -265,6 +262,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, StoreFile
             throw Damage(segment, walk, $"; this is not a torn write, because a record of a later write follows at byte {later}");
         }
 
+        LogIndex synced = CommitMark.Read(disk, diskNumber);
         if (walk.Last.Index < synced)
         {
             throw Damage(segment, walk, $"; this is not a torn write, because entry {synced} was synced");
@@ -275,6 +273,27 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, StoreFile
         NextWrite = walk.EndsInsideWrite ? walk.Write + 1 : walk.Write;
         found.Span = new SegmentSpan(segment, walk.Last.Index, walk.Position);
         return found;
+    }
+
+    /// <summary>No other segment vouches for the only one, so the commit mark must.</summary>
+    private void WalkOwn(Segment segment, SegmentWalk walk, SegmentFindings found)
+    {
+        LogLink? mark = CommitMark.ReadLink(disk, diskNumber);
+        LogLink? other = null;
+        while (found.Step(walk))
+        {
+            other = walk.Last.Index == mark?.Index && walk.Last != mark ? walk.Last : other;
+        }
+
+        // An older copy of the mark can name an entry that a later leader has replaced.
+        bool isStranger = segment.Header.Previous == LogLink.Start && found.Memberships.Count > 0
+            && !found.Memberships.Any(each => each.Membership.Members.Any(member => member.Id.Disk == diskNumber));
+        if (other is { } link && (isStranger || link.Term == mark?.Term))
+        {
+            throw new ForeignFolderException(
+                $"{segment.FullName} is intact, but is not this node's: it has another entry {link.Index} than the node has written. "
+                + "The node leaves the file unchanged; move it away, then start the node");
+        }
     }
 
     /// <summary>

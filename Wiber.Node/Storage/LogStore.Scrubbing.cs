@@ -126,6 +126,7 @@ internal sealed partial class LogStore
             }
 
             using IDisposable reservation = _options.Space.Reserve(SpacePurpose.Replicate, segment.Capacity);
+            ForeignFiles.Keep(_disk, segment);
             Rewrite(() => segment.Restore(_disk));
             return true;
         }

@@ -51,6 +51,7 @@ internal sealed partial class LogStore : IDisposable
             Snapshot = files.Snapshot.State,
         };
         _memberships = new MembershipHistory(state.Memberships);
+        Origin = new LogOrigin(number, state);
         Recovered = new RecoveredLog(number, state, recovery.LatestHybridTime);
     }
 
@@ -61,6 +62,8 @@ internal sealed partial class LogStore : IDisposable
     public long TornBytes { get; }
 
     public StorageCounters Counters { get; }
+
+    public LogOrigin Origin { get; }
 
     /// <summary>The error that ended the last <see cref="RemovePrefix"/> early; null if there was none. For any thread.</summary>
     public FileAccessException? RemovalFailure => _removalFailure;
@@ -104,7 +107,7 @@ internal sealed partial class LogStore : IDisposable
         LogStore? store = null;
         try
         {
-            var recovery = new LogRecovery(metered, options, files, CommitMark.Read(metered, identity.Disk));
+            var recovery = new LogRecovery(metered, options, files, identity.Disk);
             recovery.Run(isNew);
             store = new LogStore(metered, options, counters, identity.Disk, files, recovery);
             store.CheckRecovered(isNew);
@@ -508,6 +511,7 @@ internal sealed partial class LogStore : IDisposable
         if (plan.Reset is { } reset)
         {
             _memberships.Reset(reset.Membership);
+            Origin.Note(reset.Membership, startsTerm: false);
             RaiseFloor(reset.Link.Index);
         }
         else if (change.Kind == LogChangeKind.Truncate)
@@ -515,12 +519,16 @@ internal sealed partial class LogStore : IDisposable
             _memberships.TruncateFrom(change.Last.Index.Next);
         }
 
+        Term term = change.Last.Term;
         foreach (LogEntry entry in plan.Entries)
         {
             if (entry.Kind == EntryKind.Membership)
             {
                 _memberships.Append(new PlacedMembership(entry.Index, Membership.Of(entry)));
+                Origin.Note(_memberships.Current, startsTerm: entry.Term > term);
             }
+
+            term = entry.Term;
         }
     }
 }

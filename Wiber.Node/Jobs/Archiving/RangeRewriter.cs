@@ -24,7 +24,8 @@ internal sealed class RangeRewriter(ArchiverParts parts)
     /// <param name="purpose">Decides which space the new file can use.</param>
     /// <param name="isMissing">Whether this node lacks the whole range, and not just single blocks.</param>
     public bool TryRewrite(LogIndex after, LogIndex through, SpacePurpose purpose, bool isMissing = false) =>
-        TryReplace(after, through, purpose, (request, writer) => TryCopy(request, writer, isMissing));
+        TryReplace(after, through, purpose, (request, writer) => TryCopy(request, writer, isMissing))
+        || (isMissing && parts.Broker.IsDead(after, through) && TryReplace(after, through, purpose, (_, _) => true));
 
     /// <summary>Replaces a range with another node's copy, which omits the messages that this node does not know to be dead.</summary>
     public bool TryRefetch(LogIndex after, LogIndex through) =>

@@ -16,7 +16,11 @@ internal abstract record Fault(string Cause)
     public sealed record Entries(LogGap Gap, LogIndex Committed) : Fault(Gap.Cause);
 
     /// <summary>The link or the membership at the entry before the log is lost, or the whole log is.</summary>
-    public sealed record LogStart(LogIndex Previous, LogLink? Link, string Cause) : Fault(Cause);
+    public sealed record LogStart(LogIndex Previous, LogLink? Link, string Cause) : Fault(Cause)
+    {
+        /// <summary>The entry of the lost membership; 0 if that is lost too.</summary>
+        public LogIndex MembershipIndex { get; init; }
+    }
 
     /// <summary>The list of the archive's files is lost.</summary>
     public sealed record Manifest(string Cause) : Fault(Cause);

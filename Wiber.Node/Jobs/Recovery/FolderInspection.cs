@@ -32,7 +32,8 @@ internal sealed class FolderInspection
             Fault ??= Unusable($"{disk.Root}/{StorageLayout.Vote}: corrupt: the stored Raft vote is older than the log");
         }
 
-        PlacedMembership? first = Read(() => ReadMembers(log), cause => new Fault.LogStart(log.PreviousIndex, log.Previous, cause));
+        PlacedMembership? first = Read(
+            () => ReadMembers(log), cause => new Fault.LogStart(log.PreviousIndex, log.Previous, cause) { MembershipIndex = log.FirstMembership });
         InspectLog(log, applied, LogIndex.Max(applied, CommitMark.Read(disk, number)));
         Read(ReadSnapshot, cause => new Fault.Dispensable(StorageLayout.ReceivedSnapshot, cause));
         LogIndex archived = Read(ReadManifest, cause => new Fault.Manifest(cause));

@@ -83,6 +83,11 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
     private RecoveryAction Apply(RecoveryAction action, RecoveryFacts facts)
     {
         IDisk disk = parts.Disk;
+        if (action is RecoveryAction.Rebase or RecoveryAction.Cut or RecoveryAction.Rebuild)
+        {
+            ForeignFiles.KeepUnlinked(disk, parts.LogOptions.Group, facts.Survey.Self.Id.Disk);
+        }
+
         switch (action)
         {
             case RecoveryAction.Patch patch:
@@ -98,8 +103,10 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
                 _surgery.Cut(cut.Gap);
                 break;
             case RecoveryAction.SetAside { Path: var path }:
-                List<string> files = disk.Exists(path) ? [path] : [.. disk.List(path).Order(StringComparer.Ordinal).Select(name => $"{path}/{name}")];
-                files.ForEach(file => ReplacedFolder.Move(disk, file));
+                ReplacedFolder.Move(disk, path);
+                break;
+            case RecoveryAction.Relist relist:
+                ArchiveListing.Create(disk, relist.OmittedAt).Save(disk);
                 break;
             case RecoveryAction.Rebuild:
                 CorruptFolder.SetAside(disk);

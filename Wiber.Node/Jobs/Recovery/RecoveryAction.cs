@@ -23,8 +23,11 @@ internal abstract record RecoveryAction
     /// <summary>Remove the gap and all later entries, and vote only for logs that reach an end.</summary>
     public sealed record Cut(LogGap Gap, LogEnd Required) : RecoveryAction;
 
-    /// <summary>Set a file or the files of a folder aside. The node then fetches what it needs again.</summary>
+    /// <summary>Set a file aside. The node then fetches what it needs again.</summary>
     public sealed record SetAside(string Path) : RecoveryAction;
+
+    /// <summary>Write a new manifest for the archive's files, which omit only messages that are dead at an entry.</summary>
+    public sealed record Relist(LogIndex OmittedAt) : RecoveryAction;
 
     /// <summary>Set all data aside, and rejoin like a node with a lost disk.</summary>
     public sealed record Rebuild : RecoveryAction;

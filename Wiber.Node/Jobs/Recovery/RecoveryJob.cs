@@ -44,7 +44,7 @@ internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IJob
         }
 
         RecoveryAction action = Repair(nowMs);
-        _progress.NoteAction(action is RecoveryAction.Serve ? voteWait ?? action : action, nowMs);
+        _progress.NoteAction(action is RecoveryAction.Serve ? voteWait ?? AwaitState() ?? action : action, nowMs);
         if (_mayHaveReplaced && !_isUncertaintyStored && Describe(node.Status()).Is(PeerTraits.Complete | PeerTraits.Healthy))
         {
             ReplacedFolder.Empty(parts.Disk);
@@ -95,6 +95,10 @@ internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IJob
         return null;
     }
 
+    private RecoveryAction.Wait? AwaitState() => Describe(node.Status()) is var self && self.Is(PeerTraits.AwaitsState)
+        ? RecoveryRule.AwaitState(_finder.Survey(self, LogIndex.Zero))
+        : null;
+
     private RecoveryAction Repair(long nowMs)
     {
         LogGap? gap = node.Log.FindGap();
@@ -133,6 +137,7 @@ internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IJob
         {
             Traits = (status.Role == Role.Leader ? PeerTraits.Leader : 0)
                 | (status.MayCampaign ? PeerTraits.Electable : 0)
+                | (status.AwaitsSnapshot ? PeerTraits.AwaitsState : 0)
                 | (isComplete ? PeerTraits.Complete : 0)
                 | (isHealthy ? PeerTraits.Healthy : 0),
             Term = status.Term,

@@ -62,7 +62,8 @@ internal sealed class RecoveryProgress(RecoveryParts parts)
         RecoveryAction.Patch { Gap: var gap } => $"replaced log entries {gap.After.Index.Next} to {gap.Through} with intact copies",
         RecoveryAction.Rebase rebase => $"the log now starts after entry {rebase.Start.Link.Index}",
         RecoveryAction.Cut cut => $"removed the log entries after {cut.Gap.After.Index}",
-        RecoveryAction.SetAside files => $"set {files.Path} aside",
+        RecoveryAction.Relist => "rebuilt the manifest from the archive's files",
+        RecoveryAction.SetAside file => $"set {file.Path} aside",
         RecoveryAction.Rebuild => $"moved the data to {Path.Combine(parts.Disk.Root, CorruptFolder.Name)} to rebuild it from the other "
             + "nodes; check the disk, and delete that folder when this node has caught up",
         _ => null,

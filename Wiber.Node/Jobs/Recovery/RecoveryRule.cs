@@ -1,6 +1,5 @@
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
-using Wiber.Node.Storage;
 using Wiber.Node.Storage.Repair;
 using static Wiber.Node.Jobs.Recovery.RecoveryAction;
 
@@ -26,7 +25,7 @@ internal static class RecoveryRule
             Fault.Entries entries => RepairEntries(facts, entries),
             Fault.LogStart start => RepairStart(facts, start),
             Fault.Dispensable file => new SetAside(file.Path),
-            Fault.Manifest when HasArchiveSource(facts.Survey) => new SetAside(StorageLayout.ArchiveFolder),
+            Fault.Manifest => RepairManifest(facts),
             Fault.Conflict { Mark.Agreed: var agreed } => ResolveConflict(facts, agreed),
             _ => RebuildIfSafe(facts),
         };
@@ -51,6 +50,12 @@ internal static class RecoveryRule
 
     /// <summary>The same after an operator has accepted the loss, which covers no entry that a reachable log still has.</summary>
     public static LogEnd LimitVotesAfterLoss(LogEnd possible, Survey survey) => LogEnd.Min(possible, survey.Longest.End);
+
+    /// <summary>For a node that needs a snapshot, returns a wait if all members have responded, and none could lead and send one.</summary>
+    public static Wait? AwaitState(Survey survey) => survey.Missing.Any() || survey.Peers.Any(each =>
+        each.Is(PeerTraits.Electable) && !each.Is(PeerTraits.AwaitsState) && each.End.Index >= survey.Self.Start?.Link.Index)
+            ? null
+            : RecoveryText.NoState;
 
     private static RecoveryAction RepairEntries(RecoveryFacts facts, Fault.Entries fault)
     {
@@ -91,8 +96,13 @@ internal static class RecoveryRule
             : RecoveryText.NoCopy(survey, gap, loss);
     }
 
-    private static bool HasArchiveSource(Survey survey) =>
-        survey.Peers.Any(each => each.Is(PeerTraits.Complete) && each.End.Index >= survey.Self.Committed.Index);
+    /// <summary>The files stay in use, because a peer may have yet to find its own corruption. Another log bounds what they omit.</summary>
+    private static RecoveryAction RepairManifest(RecoveryFacts facts)
+    {
+        Survey survey = facts.Survey;
+        bool hasSource = survey.Peers.Any(each => each.Is(PeerTraits.Complete) && each.End.Index >= survey.Self.Committed.Index);
+        return (survey.FindWitness() ?? (hasSource ? survey.Longest : null)) is { } bound ? new Relist(bound.End.Index) : RebuildIfSafe(facts);
+    }
 
     /// <summary>Older releases supply no entries, so these cases end as they did before the upgrade.</summary>
     private static RecoveryAction? RepairAmongOlderReleases(Survey survey, LogGap gap)
@@ -114,6 +124,13 @@ internal static class RecoveryRule
     private static RecoveryAction RepairStart(RecoveryFacts facts, Fault.LogStart fault)
     {
         (Survey survey, LogIndex previous) = (facts.Survey, fault.Previous);
+
+        // The membership at the start of any log is committed, so its index identifies it. The node then keeps all its segments.
+        if (fault is { Link: { } link, MembershipIndex.Value: > 0 }
+            && survey.Peers.FirstOrDefault(each => each.Start?.Membership.Index == fault.MembershipIndex) is { Start: { } same })
+        {
+            return new Rebase(new LogReset(link, same.Membership));
+        }
 
         // Without a leader, a restarted peer can have the entry without knowing that it is committed.
         bool IsCommittedOn(PeerLog peer) => peer.Committed.Index >= previous

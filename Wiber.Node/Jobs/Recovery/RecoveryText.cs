@@ -11,6 +11,10 @@ internal static class RecoveryText
         "its disk returns I/O errors, and it keeps reading the data again. Check the disk. If the errors persist on all nodes, "
         + Salvage);
 
+    public static readonly Wait NoState = new(
+        "it has lost its state store and its checkpoint, and no voter can supply the state, so all topics, groups and offsets are at "
+        + "stake. Put the file broker.db or checkpoint of any voter back, or restore a backup");
+
     private const string Salvage = "stop the cluster, run `wiber backup FILE --salvage --offline --node ID`, and restore that backup";
 
     public static Wait NoCopy(Survey survey, LogGap gap, LogIndex? loss) => new(

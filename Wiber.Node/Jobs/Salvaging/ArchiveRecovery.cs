@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-using System.Globalization;
 using Wiber.Client;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
@@ -24,7 +22,7 @@ internal static class ArchiveRecovery
         int listedCount = files.Count;
         foreach (string name in disk.List(StorageLayout.ArchiveFolder).OrderDescending(StringComparer.Ordinal))
         {
-            if (ReadFooter(disk, name) is { } file && !files.Exists(other => other.After < file.Through && file.After < other.Through))
+            if (ArchiveFile.ReadFooter(disk, $"{StorageLayout.ArchiveFolder}/{name}") is { } file && !files.Exists(file.Overlaps))
             {
                 files.Add(file);
             }
@@ -103,23 +101,5 @@ internal static class ArchiveRecovery
         {
             return ArchiveManifest.Empty;
         }
-    }
-
-    private static ListedFile? ReadFooter(IDisk disk, string name)
-    {
-        if (Path.GetExtension(name) != ListedFile.Suffix
-            || !ulong.TryParse(Path.GetFileNameWithoutExtension(name), CultureInfo.InvariantCulture, out ulong id))
-        {
-            return null;
-        }
-
-        using IDiskFile file = disk.Open($"{StorageLayout.ArchiveFolder}/{name}");
-        Span<byte> footer = new byte[ArchiveFile.FooterBytes];
-        file.Read(footer, Math.Max(0, file.Length - footer.Length));
-        var after = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(footer[16..]));
-        var through = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(footer[24..]));
-        Span<byte> expected = new byte[ArchiveFile.FooterBytes];
-        ArchiveFile.WriteFooter(expected, BinaryPrimitives.ReadInt32LittleEndian(footer[12..]), after, through);
-        return footer.SequenceEqual(expected) ? new ListedFile(id, after, through, file.Length) : null;
     }
 }

@@ -78,6 +78,25 @@ internal sealed class ArchiveFile : IDisposable
         return error is null ? Lost(disk, listed, "the index is corrupt") : new ArchiveFile(disk, listed, null, []) { _readError = error };
     }
 
+    /// <summary>Describes a file without the manifest; null if it is not an archive file, or its footer is corrupt or unreadable.</summary>
+    public static ListedFile? ReadFooter(IDisk disk, string path)
+    {
+        ListedFile named = default(ListedFile) with { Id = ListedFile.IdOf(path) };
+        if (named.Path != path)
+        {
+            return null;
+        }
+
+        using IDiskFile file = disk.Open(path);
+        Span<byte> footer = stackalloc byte[FooterBytes];
+        bool isRead = TryFill(file, footer, Math.Max(0, file.Length - FooterBytes), out _);
+        var after = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(footer[16..]));
+        var through = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(footer[24..]));
+        Span<byte> expected = stackalloc byte[FooterBytes];
+        WriteFooter(expected, BinaryPrimitives.ReadInt32LittleEndian(footer[12..]), after, through);
+        return isRead && footer.SequenceEqual(expected) ? new ListedFile(named.Id, after, through, file.Length) : null;
+    }
+
     /// <summary>The size of everything after the blocks.</summary>
     public static long IndexBytes(int blockCount) => ((long)blockCount * ArchiveBlock.Bytes) + FooterBytes;
 

@@ -162,6 +162,8 @@ internal readonly record struct ListedFile(ulong Id, LogIndex After, LogIndex Th
 
     public string Path => string.Create(CultureInfo.InvariantCulture, $"{StorageLayout.ArchiveFolder}/{Id:D12}{Suffix}");
 
+    public bool Overlaps(ListedFile other) => other.After < Through && After < other.Through;
+
     /// <summary>The number in a file's name; 0 if it has none.</summary>
     public static ulong IdOf(string path) =>
         ulong.TryParse(System.IO.Path.GetFileNameWithoutExtension(path), CultureInfo.InvariantCulture, out ulong id) ? id : 0;

@@ -1,4 +1,5 @@
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Repair;
 using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Storage.Archive;
@@ -277,7 +278,7 @@ internal sealed class ArchiveStore : IDisposable
     private void Delete(ArchiveFile file)
     {
         file.Dispose();
-        if (_disk.Exists(file.Listed.Path))
+        if (_disk.Exists(file.Listed.Path) && !ForeignFiles.TryKeep(_disk, file.Listed))
         {
             _disk.Delete(file.Listed.Path);
         }

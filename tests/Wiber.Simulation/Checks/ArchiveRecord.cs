@@ -18,6 +18,9 @@ internal sealed class ArchiveRecord(string node)
     /// <summary>The file with a flipped bit; null if there is none, or it was replaced.</summary>
     public string? CorruptFile { get; set; }
 
+    /// <summary>Whether listed files may be missing, because they or the manifest were lost.</summary>
+    public bool MayLackFiles { private get; set; }
+
     public ArchiveRecord Copy() => (ArchiveRecord)MemberwiseClone();
 
     /// <summary>Checks the archive that a new process found.</summary>
@@ -35,7 +38,8 @@ internal sealed class ArchiveRecord(string node)
         _through = view.Through;
         foreach (ArchiveFile file in view.Files)
         {
-            Check.That(file.Corruption is null || file.Listed.Path == CorruptFile, $"{node}: {file.Corruption}");
+            bool isMissing = MayLackFiles && !disk.Exists(file.Listed.Path);
+            Check.That(file.Corruption is null || isMissing || file.Listed.Path == CorruptFile, $"{node}: {file.Corruption}");
         }
 
         string[] listed = [.. view.Files.Select(file => file.Listed.Path)];

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
@@ -52,6 +51,8 @@ internal sealed partial class SimulatedNode
 
     private void OpenArchiver(StateCheckpoint checkpoint)
     {
+        _archiveRecord.MayLackFiles = _mayLackArchiveFiles;
+
         // A corrupt checkpoint is given up as on a full disk.
         _archiveRecord.Recover(_archive!.View, _disk, _store!.PreviousIndex);
         _archiveRecord.NoteDisk(_isDamaged);
@@ -59,7 +60,7 @@ internal sealed partial class SimulatedNode
 
         int life = Life;
         _reclaimedAt = LogIndex.Zero;
-        _archiver = new Archiver(new ArchiverParts(_broker!, _brokerStore, _store!, _archive, checkpoint, NullLogger.Instance)
+        _archiver = new Archiver(_services!.CreateArchiverParts() with
         {
             Fetch = request => Fetch(request, life),
             Pace = () => Interleave(life),
@@ -167,7 +168,8 @@ internal sealed partial class SimulatedNode
         catch (ArchiveCorruptException exception)
         {
             Check.That(
-                HasCorruptArchive || (_isDamaged && _store!.HasSuspects) || _archive!.View.Through < _refetchesThrough,
+                HasCorruptArchive || (_mayLackArchiveFiles && _archiver!.Status.LacksRange)
+                    || (_isDamaged && _store!.HasSuspects) || _archive!.View.Through < _refetchesThrough,
                 $"{Name} cannot read its archive: {exception.Message}");
             _world.Tally.Add("reads that found a corrupt archive");
             return false;

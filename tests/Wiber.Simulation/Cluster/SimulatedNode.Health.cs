@@ -11,15 +11,13 @@ internal sealed partial class SimulatedNode
 
     public int HandoverOffers { get; private set; }
 
-    private ReplicaOptions WithHealth(ReplicaOptions options) => options with
+    private ReplicaOptions WithFaults(ReplicaOptions options) => options with
     {
         HandoverTicks = _world.Mutant == Mutant.LeaderIgnoresItsDisk ? 1_000_000 : options.HandoverTicks,
         IsDiskFull = () => IsWaitingForSpace
             || _brokerStore.IsFull
             || (_world.Mutant == Mutant.LeaderIgnoresOtherDisks && _world.Events.NowUs < _hungUntilUs),
-        IsRetired = () => IsRetired,
-        IsDiverged = () => _world.Mutant != Mutant.DivergedLeaderStays && Digests.IsDiverged,
-        IsDisputed = () => Digests.IsDisputed,
+        IsDiverged = _world.Mutant == Mutant.DivergedLeaderStays ? () => false : options.IsDiverged,
         OnHandover = (target, reason) =>
         {
             HandoverOffers++;

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Jobs;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -11,7 +10,6 @@ namespace Wiber.Simulation.Cluster;
 // The requests of bootstrap, rejoin and retirement.
 internal sealed partial class SimulatedNode
 {
-    private Retirement? _retirement;
     private Founder? _founder;
     private SimulatedLane? _founderTimer;
     private NodeAddresses? _addresses;
@@ -23,7 +21,7 @@ internal sealed partial class SimulatedNode
 
     public PeerCalls Calls { private get; set; } = null!;
 
-    public bool IsRetired => _retirement!.IsRetired;
+    public bool IsRetired => _services!.Retirement.IsRetired;
 
     /// <summary>Whether the node has been a member, and knows the address of one of these nodes.</summary>
     public bool CanLearnRemovalFrom(IEnumerable<SimulatedNode> members) => !Membership.IsUnknown
@@ -32,7 +30,7 @@ internal sealed partial class SimulatedNode
     private void StartFounder()
     {
         (_addresses, _tickStatus, _isFenced) = (new NodeAddresses(Config!), ReadStatus(), false);
-        var parts = new FounderParts(Config!, Id, _addresses, _retirement!)
+        var parts = new FounderParts(Config!, Id, _addresses, _services!.Retirement)
         {
             Status = () => _tickStatus,
             TryBring = Offer,
@@ -43,7 +41,7 @@ internal sealed partial class SimulatedNode
                 this, ClusterFile.NumberOf(address), peer => peer.DescribeIdentity(), ExpectResponse(onEnd, null)),
             Join = (leader, _, onEnd) => Join(ClusterFile.NumberOf(leader), ExpectResponse(onEnd, new JoinResult(Failure: "failed"))),
         };
-        _founder = new Founder(parts, new FoundingRule(Config!, Id), NullLogger.Instance);
+        _founder = _services.CreateFounder(parts, isDataMissing: () => false);
         _founderTimer = StartLane(_founder);
     }
 

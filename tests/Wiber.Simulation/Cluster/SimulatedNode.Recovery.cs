@@ -22,7 +22,7 @@ internal sealed partial class SimulatedNode
     private OwnedDisk? _owned;
     private FolderRecovery? _recovery;
     private RecoveryJob? _recoveryJob;
-    private VoteGuard? _votes;
+    private RecoveryServices<MemoryBrokerStore>? _services;
     private LogIndex _refetchesThrough;
 
     public CopyCensus Census { private get; set; } = null!;
@@ -78,7 +78,7 @@ internal sealed partial class SimulatedNode
 
     private void Recover()
     {
-        _recovery = new FolderRecovery(CreateRecoveryParts(CreateLogOptions()), StoredIndex, _lifecycle.Unusable);
+        _recovery = new FolderRecovery(CreatePorts().CreateParts(CreateLogOptions()), StoredIndex, _lifecycle.Unusable);
         After((_lifecycle.DelayMs * 1_000L) + DiskDelayUs(), StepRecovery);
     }
 
@@ -180,7 +180,7 @@ internal sealed partial class SimulatedNode
     private void FollowRepair()
     {
         IReadOnlyList<string> paths = _disk.Paths;
-        if (!paths.Contains(StorageLayout.Identity))
+        if (!paths.Contains(StorageLayout.Identity) && !paths.Contains(StorageLayout.Vote))
         {
             ForgetData();
         }
@@ -188,36 +188,38 @@ internal sealed partial class SimulatedNode
         {
             (Record.MayDiffer, _isDamaged, _refetchesThrough) = (true, true, _checker.Committed);
             Record.AwaitsState |= _recovery.Fault is Fault.Dispensable;
-            _archiveRecord = _recovery.Fault is Fault.Manifest ? new ArchiveRecord(Name) : _archiveRecord;
+            _mayLackArchiveFiles |= _recovery.Fault is Fault.Manifest;
+            _archiveRecord = _recovery.Fault is Fault.Manifest
+                ? new ArchiveRecord(Name) { CorruptFile = _archiveRecord.CorruptFile }
+                : _archiveRecord;
         }
     }
 
-    private void OpenVoteGuard(NodeData<MemoryBrokerStore> data) => _votes = new VoteGuard(
-        data.State,
-        _world.Mutant == Mutant.CutWriteForgotten ? default : data.Uncertain,
-        _profile.ElectionTimeoutTicksMax * World.TickUs / 1_000);
-
-    private VoteLimit GetVoteLimit() => _votes!.GetLimit(_tickStatus!.KnowsCommitIndex || _world.Mutant == Mutant.VotesBeforeAskingPeers);
-
-    private void StartRecoveryJobs(LogStoreOptions options)
+    private void OpenRecoveryServices(NodeData<MemoryBrokerStore> data)
     {
-        RecoveryParts parts = CreateRecoveryParts(options);
-        _recoveryJob = new RecoveryJob(parts, new ServingParts(Id, _store!, Broker, _votes!, _archiver!, Digests, ReadStatus));
-        SimulatedLane lane = StartLane(_recoveryJob);
-        _store!.OnSuspect = () =>
+        _services = new RecoveryServices<MemoryBrokerStore>(CreatePorts(), data, _profile.ElectionTimeoutTicksMax * World.TickUs / 1_000);
+        if (_world.Mutant == Mutant.CutWriteForgotten)
+        {
+            _services.Votes.LowerUncertain(default);
+        }
+    }
+
+    private VoteLimit GetVoteLimit() =>
+        _services!.LimitVotes(_world.Mutant == Mutant.VotesBeforeAskingPeers ? _tickStatus! with { KnowsCommitIndex = true } : _tickStatus!);
+
+    /// <summary>Only a suspect segment wakes one of these jobs.</summary>
+    private Action AddRecoveryJob(IJob job)
+    {
+        SimulatedLane lane = StartLane(job);
+        return () =>
         {
             Check.That(_isDamaged, $"{Name} suspects an intact log");
             _world.Tally.Add("corrupt segments found while serving");
             lane.Wake();
         };
-        StartLane(new ScrubJob(_owned!, _store, _archive!, _ => { }, parts.Repairs, NullLogger.Instance));
     }
 
-    private RecoveryParts CreateRecoveryParts(LogStoreOptions options) =>
-        new(_owned!, options, AskPeers, new RepairHistory(_owned!, () => NowMs), NullLogger.Instance)
-        {
-            Contacts = () => Recovery.ContactsOf(Config!.Nodes),
-        };
+    private RecoveryPorts CreatePorts() => new(_owned!, AskPeers, () => Config!.Nodes, () => NowMs, NullLogger.Instance);
 
     private List<PeerLog> AskPeers(IReadOnlyList<Member> members, PeerLogRequest request) =>
         [.. members.Select(member => Calls.Connect(this, member.Id.Value)?.Respond(PeerLogCodec.Encode(request))).OfType<PeerLog>()];

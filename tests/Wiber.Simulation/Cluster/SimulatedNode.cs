@@ -6,7 +6,6 @@ using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Clock;
 using Wiber.Node.Host;
-using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
@@ -227,12 +226,11 @@ internal sealed partial class SimulatedNode
         Record.Recover(recovered, entries);
         Identify(recovered.Disk);
         recovered = StorageMutants.Change(_world.Mutant, recovered, entries);
+        OpenRecoveryServices(data);
         OpenArchiver(data.Checkpoint);
-        OpenVoteGuard(data);
         _checker.Restored(Id, _broker);
         CheckDigest();
         OpenDigests();
-        _retirement = new Retirement(_owned!);
         Check.That(
             _broker.AppliedIndex >= _store.PreviousIndex || Record.AwaitsState,
             $"{Name}: its log begins behind {_store.PreviousIndex}, but its broker's state is that of {_broker.AppliedIndex}");
@@ -246,7 +244,7 @@ internal sealed partial class SimulatedNode
         var clock = new HybridClock(() => new ClockReading(Clock.NowUs, null));
         clock.Observe(recovered.LatestHybridTime);
         _core = new RaftCore(_profile.Raft(Id, clock.NextTime, HasMessagesThrough) with { VoteLimit = GetVoteLimit }, recovered.State);
-        _replica = new Replica(_core, this, clock, WithHealth(_profile.Replica(_world.Random)), NoteRole);
+        _replica = new Replica(_core, this, clock, WithFaults(_services!.WithHealth(_profile.Replica(_world.Random), Digests)), NoteRole);
         Membership = _core.Membership;
         _commitBefore = _core.CommitIndex;
         IsUp = true;
@@ -258,7 +256,7 @@ internal sealed partial class SimulatedNode
         After(_world.Random.Next(World.TickUs), Tick);
         After(_profile.CheckpointUs, Freeze);
         StartJobs(clock);
-        StartRecoveryJobs(data.Options);
+        _recoveryJob = _services!.AddJobs(AddRecoveryJob, ReadStatus, _archiver!, Digests, scrubState: _ => { });
         StartFounder();
     }
 

@@ -2,6 +2,7 @@ using Wiber.Node;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Cluster;
+using Wiber.Simulation.Faults;
 
 namespace Wiber.Simulation.Runs;
 
@@ -38,6 +39,24 @@ public sealed partial class SimulationRun
             _world.Tally.Add("runs that end with two histories");
             _world.Trace.Line("", $"forked: {exception.Message}");
             CheckFork();
+        }
+    }
+
+    /// <summary>It is last, because the cluster may not survive it. Small disks have no space for a second copy.</summary>
+    private void DrillLosses(List<SimulatedNode> stopped)
+    {
+        // A mutant must be found by the check that it is for.
+        if (_world.Mutant != Mutant.None || _world.Load.FillsDisks || stopped[0].Core.Membership.Voters.Count < 3)
+        {
+            return;
+        }
+
+        stopped.ForEach(node => node.Kill());
+        if (new LossDrill(_world, stopped, _faults, _model.Topics).Run())
+        {
+            List<SimulatedNode>? members = null;
+            WaitFor(() => (members = FindMembersAtRest()) is not null, "all members at rest after the loss drill");
+            CheckEqual(members!);
         }
     }
 

@@ -267,6 +267,7 @@ public sealed partial class SimulationRun
         _world.Tally.Add("trims", _model.Offsets.Trims);
         _world.Tally.Add("scheduled runs", _model.Schedule.Runs);
         _world.Tally.Add("topics", _model.Topics.All.Count);
+        DrillLosses(members!);
     }
 
     private void Tick()

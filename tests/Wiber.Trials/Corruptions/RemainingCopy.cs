@@ -39,10 +39,10 @@ internal sealed record RemainingCopy(LogSurvey Before, LogSurvey After, Corrupti
         return null;
     }
 
-    /// <summary>A corrupt archive file or manifest counts as lost completely.</summary>
+    /// <summary>A corrupt archive file counts as lost completely, and so do the files that an older manifest does not list.</summary>
     private bool Has(long index) => index >= Before.First ? After.Records.Any(record => record.Index == index) : Corruption switch
     {
-        { Kind: Corruptor.Manifest } => false,
+        { Kind: Corruptor.Manifest, Damage: Damage.OlderCopy } => false,
         { Kind: Corruptor.Archive, Original: { Length: >= RangeBytesFromEnd } file } =>
             index <= BinaryPrimitives.ReadInt64LittleEndian(file.AsSpan(^RangeBytesFromEnd))
             || index > BinaryPrimitives.ReadInt64LittleEndian(file.AsSpan(^(RangeBytesFromEnd - sizeof(long)))),

@@ -65,6 +65,23 @@ public sealed class ScrubJobTests : IDisposable
     }
 
     [UnixFact("Windows locks open files")]
+    public void The_segment_of_another_cluster_is_kept_when_the_own_one_is_restored()
+    {
+        Segment segment = _log.Spans.First().Segment;
+        byte[] own = File.ReadAllBytes(segment.FullName);
+        byte[] foreign = [.. segment.Header.ToBytes(), .. new LogBuilder().Append(50).Record.Span];
+        foreach (byte[] replacement in (byte[][])[own[..500], foreign])
+        {
+            File.Delete(segment.FullName);
+            File.WriteAllBytes(segment.FullName, replacement);
+            _job.Run(0);
+            Assert.Equal(own, File.ReadAllBytes(segment.FullName));
+        }
+
+        Assert.Equal(foreign, File.ReadAllBytes(Assert.Single(Directory.GetFiles(Path.Combine(_disk.Root, ForeignFiles.Folder)))));
+    }
+
+    [UnixFact("Windows locks open files")]
     public void A_deleted_commit_mark_is_rewritten_and_receives_the_later_writes()
     {
         _log.Persist([Batch(_entries.AppendMembership(1, "n1", "n2", "n3"))]);

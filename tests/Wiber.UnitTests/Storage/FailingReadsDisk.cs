@@ -5,6 +5,9 @@ namespace Wiber.UnitTests.Storage;
 /// <summary>A disk on which the reads of selected files fail with an I/O error.</summary>
 internal sealed class FailingReadsDisk(IDisk disk, Func<string, bool> fails) : IDisk
 {
+    /// <summary>Whether a write over existing bytes fails too, as it does if it covers only a part of a bad sector.</summary>
+    public bool ReadsBeforeWrites { get; init; }
+
     public string Root => disk.Root;
 
     public IReadOnlyList<string> List(string folder) => disk.List(folder);
@@ -15,7 +18,7 @@ internal sealed class FailingReadsDisk(IDisk disk, Func<string, bool> fails) : I
 
     public IDiskFile Create(string path, long bytes) => disk.Create(path, bytes);
 
-    public IDiskFile Open(string path) => new FailingFile(disk.Open(path), () => fails(path));
+    public IDiskFile Open(string path) => new FailingFile(disk.Open(path), () => fails(path), ReadsBeforeWrites);
 
     public void Rename(string from, string to) => disk.Rename(from, to);
 
@@ -23,7 +26,7 @@ internal sealed class FailingReadsDisk(IDisk disk, Func<string, bool> fails) : I
 
     public void SyncFolder(string folder) => disk.SyncFolder(folder);
 
-    private sealed class FailingFile(IDiskFile file, Func<bool> fails) : IDiskFile
+    private sealed class FailingFile(IDiskFile file, Func<bool> fails, bool readsBeforeWrites) : IDiskFile
     {
         public long Length => file.Length;
 
@@ -31,7 +34,15 @@ internal sealed class FailingReadsDisk(IDisk disk, Func<string, bool> fails) : I
 
         public void Reserve(long position, long bytes) => file.Reserve(position, bytes);
 
-        public void Write(IReadOnlyList<ReadOnlyMemory<byte>> buffers, long position) => file.Write(buffers, position);
+        public void Write(IReadOnlyList<ReadOnlyMemory<byte>> buffers, long position)
+        {
+            if (readsBeforeWrites && position < Length && fails())
+            {
+                throw new StorageException("EIO");
+            }
+
+            file.Write(buffers, position);
+        }
 
         public void Shrink(long bytes) => file.Shrink(bytes);
 

@@ -6,6 +6,7 @@ using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Repair;
 
 namespace Wiber.UnitTests.Broker.Archiving;
 
@@ -61,6 +62,51 @@ public sealed class ArchiveRepairTests
         Assert.True(_node.Archiver.Status.IsComplete);
         Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
         Assert.Equal(_node.Archive.View.Files.Length + 1, _node.Disk.List(StorageLayout.ArchiveFolder).Count);
+    }
+
+    [Fact]
+    public void A_valid_file_that_is_not_the_listed_one_survives_the_repair()
+    {
+        byte[] foreign = _node.Disk.ReadAll(FirstFile.Path);
+        ArchiveFile.WriteFooter(foreign.AsSpan(^ArchiveFile.FooterBytes), _node.Archive.View.Files[0].Blocks.Length, default, new LogIndex(999));
+        _node.Disk.WriteAll(FirstFile.Path, foreign);
+        _node.Restart();
+        _node.Peers.Add(_peer);
+
+        _node.Settle();
+
+        Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
+        Assert.Equal(foreign, _node.Disk.ReadAll($"{ForeignFiles.Folder}/{Assert.Single(_node.Disk.List(ForeignFiles.Folder))}"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_rebuilt_manifest_distinguishes_a_range_without_messages_from_a_lost_file(bool losesFile)
+    {
+        var node = new ArchivingNode(options: new ArchiveOptions { StepBytes = 1, MergeFilesMin = 99 });
+        for (int entry = 0; entry < 1_500; entry++)
+        {
+            _ = entry % 700 == 699 ? _log.AppendMessages("t", new TestMessage("late")) : _log.AppendNoOp();
+            node.Follow(_log);
+            if (entry % 100 == 0)
+            {
+                node.Settle();
+            }
+        }
+
+        List<string> expected = EveryRead.Of(node.Broker, 0);
+        node.Disk.Delete(losesFile
+            ? node.Archive.View.Files.Last(file => file.Listed.Through <= node.Log.PreviousIndex).Listed.Path
+            : ArchiveManifest.Path);
+        ArchiveListing.Create(node.Disk, node.Log.LastIndex).Save(node.Disk);
+        node.Restart();
+        Assert.True(node.Archiver.Status.LacksRange);
+
+        node.Settle();
+
+        Assert.Equal(losesFile, node.Archiver.Status.LacksRange);
+        Assert.True(losesFile || expected.SequenceEqual(EveryRead.Of(node.Broker, 0)));
     }
 
     [Fact]

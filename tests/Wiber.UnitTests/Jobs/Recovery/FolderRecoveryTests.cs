@@ -3,6 +3,7 @@ using Wiber.Node.Jobs.Recovery;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Repair;
 using Wiber.Simulation.Storage;
 using Wiber.UnitTests.Storage;
@@ -228,6 +229,87 @@ public sealed class FolderRecoveryTests : IDisposable
 
         Assert.IsType<RecoveryAction.Wait>(Recover(disk));
         Assert.Equal(Segments.Select(_intact.ReadAll), Segments.Select(disk.ReadAll));
+    }
+
+    [Fact]
+    public void A_lost_manifest_is_rebuilt_without_a_leader()
+    {
+        _intact.WriteAll(ArchiveManifest.Path, [1]);
+
+        Assert.IsType<RecoveryAction.Relist>(Start(_intact, default).Step(0));
+        Assert.Equal(_entries.Last, ArchiveManifest.Read(_intact).Marks.OmittedAt);
+    }
+
+    [Fact]
+    public void A_lost_members_file_costs_no_segment_even_if_the_peers_have_a_shorter_log()
+    {
+        using (LogStore log = LogStore.Open(_intact, Own))
+        {
+            log.RemovePrefix(log.Segments[0].Last);
+        }
+
+        _peer.RemovePrefix(_peer.Segments[2].Last);
+        string[] before = Segments;
+        _intact.Delete(StorageLayout.Members);
+
+        Assert.IsType<RecoveryAction.Serve>(Recover(_intact));
+        Assert.Equal(before, Segments);
+        AssertRepaired(_intact);
+    }
+
+    [Fact]
+    public void A_repair_keeps_the_segment_of_another_cluster_for_good()
+    {
+        byte[] foreign = CreateForeignSegment(term: 1);
+        _intact.WriteAll(Segments[0], foreign);
+        _peer.RemovePrefix(new LogIndex(12));
+
+        Assert.IsType<RecoveryAction.Serve>(Recover(_intact));
+        ReplacedFolder.Empty(_intact);
+
+        AssertRepaired(_intact);
+        byte[] kept = _intact.ReadAll($"{ForeignFiles.Folder}/{Assert.Single(_intact.List(ForeignFiles.Folder))}");
+        Assert.Equal(foreign, kept.Concat(new byte[foreign.Length - kept.Length]));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_node_whose_only_segment_is_that_of_another_cluster_stops(ulong term)
+    {
+        var disk = new SimulatedDisk();
+        using (LogStore log = LogStore.Open(disk, Own))
+        {
+            log.Persist([InTerm(2, _entries[1])]);
+        }
+
+        byte[] foreign = CreateForeignSegment(term);
+        disk.WriteAll(Segments[0], foreign);
+
+        Assert.Throws<ForeignFolderException>(() => LogStore.Open(disk, Own));
+        Assert.Equal(foreign, disk.ReadAll(Segments[0]));
+    }
+
+    [Fact]
+    public void A_bad_sector_in_the_commit_mark_is_replaced_at_startup()
+    {
+        SimulatedDisk disk = _intact.Copy();
+        disk.Flip(StorageLayout.CommitMark, 0, 1);
+
+        LogStore.Open(new FailingReadsDisk(disk, path => path == StorageLayout.CommitMark) { ReadsBeforeWrites = true }, Own).Dispose();
+
+        disk.RestartMachine(Survival.Nothing);
+        Assert.Equal(_entries.Last, CommitMark.Read(disk, null));
+    }
+
+    private static byte[] CreateForeignSegment(ulong term)
+    {
+        var disk = new SimulatedDisk();
+        var members = new Membership([new Member(new NodeId("n1", 5), MemberRole.Voter, "host", 1, 2)]);
+        var first = new LogIndex(1);
+        using LogStore log = LogStore.Open(disk, Own with { NewDisk = 5 });
+        log.Persist([InTerm(term, LogEntry.Seal(Proposal.Of(EntryKind.Membership, members.Encode()), first, new Term(term), Own.Group, 0))]);
+        return disk.ReadAll(StorageLayout.SegmentPath(first));
     }
 
     private IEnumerable<SimulatedDisk> DamagedCopies(int step)

@@ -1,0 +1,120 @@
+using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
+
+namespace Wiber.Node.Storage.Repair;
+
+/// <summary>
+/// Keeps a valid segment or archive file that is in the way of a repair, and does not fit the node's data. Such a file names no node, so
+/// it may be another cluster's last copy. The node never reads or empties the subfolder.
+/// </summary>
+internal static class ForeignFiles
+{
+    public const string Folder = "foreign";
+
+    /// <summary>Moves the file at a listed path away if it has a valid footer, but another range or size. Returns whether it did.</summary>
+    public static bool TryKeep(IDisk disk, ListedFile listed)
+    {
+        if (listed.Bytes == 0 || ArchiveFile.ReadFooter(disk, listed.Path) is not { } found || found == listed)
+        {
+            return false;
+        }
+
+        Move(disk, listed.Path);
+        return true;
+    }
+
+    /// <summary>Moves the file at the path of an open segment away if it starts with another entry.</summary>
+    public static void Keep(IDisk disk, Segment open)
+    {
+        if (!disk.Exists(open.Path))
+        {
+            return;
+        }
+
+        var segment = new SegmentFile(open.Path, open.First, open.First);
+        LogLink? first;
+        using (TolerantFile file = segment.Open(disk))
+        {
+            first = segment.Scan(file, open.Header.Group).FirstOrDefault()?.Link;
+        }
+
+        if (first is not null && first != segment.Scan(open.File, open.Header.Group).FirstOrDefault()?.Link)
+        {
+            Move(disk, open.Path);
+        }
+    }
+
+    /// <summary>
+    /// Copies each intact segment of a closed log that neither lists the node, nor shares a checksum with another segment or the commit
+    /// mark. The original stays for the repair, because it may be the node's own after all.
+    /// </summary>
+    public static void KeepUnlinked(IDisk disk, uint group, ulong diskNumber)
+    {
+        LogLink? mark = CommitMark.ReadLink(disk, diskNumber);
+        List<SegmentFile> segments = SegmentFile.List(disk, StorageLayout.LogFolder);
+        List<uint?> starts = segments.ConvertAll(segment => segment.ReadHeader(disk)?.Previous.Checksum);
+        bool continuesPrevious = false;
+        foreach ((int i, SegmentFile segment) in segments.Index())
+        {
+            using TolerantFile file = segment.Open(disk);
+            bool isOwn = continuesPrevious;
+            continuesPrevious = false;
+            foreach (ScannedRecord record in segment.Scan(file, group))
+            {
+                continuesPrevious |= record.Link.Checksum == starts.ElementAtOrDefault(i + 1);
+                isOwn |= continuesPrevious || record.Link == mark || Lists(record, diskNumber);
+            }
+
+            if (!isOwn && segment.ReadHeader(disk) is { } header && WalkIntact(file, header) is { } walk)
+            {
+                Copy(disk, file, walk.Position, $"{Folder}/{Path.GetFileName(segment.Path)}.{walk.Last.Checksum:x8}");
+            }
+        }
+    }
+
+    private static bool Lists(ScannedRecord record, ulong diskNumber) => record.Header.Kind == EntryKind.Membership
+        && record.Read() is { } entry && Membership.Of(entry).Members.Any(member => member.Id.Disk == diskNumber);
+
+    private static SegmentWalk? WalkIntact(IDiskFile file, SegmentHeader header)
+    {
+        var window = new FileWindow(file);
+        var walk = new SegmentWalk(header, window);
+        while (walk.Next())
+        {
+        }
+
+        return walk.Last != header.Previous && window.HasOnlyZerosFrom(walk.Position) ? walk : null;
+    }
+
+    private static void Copy(IDisk disk, IDiskFile source, long bytes, string path)
+    {
+        if (disk.Exists(path))
+        {
+            return;
+        }
+
+        disk.CreateFolder(Folder);
+        disk.SyncFolder("");
+        using (IDiskFile copy = disk.Create(path + StorageLayout.TemporarySuffix, bytes))
+        {
+            var window = new FileWindow(source);
+            for (long at = 0; at < bytes && window.At(at, 1) is { IsEmpty: false } chunk; at += chunk.Length)
+            {
+                copy.Write([chunk[..(int)Math.Min(chunk.Length, bytes - at)]], at);
+            }
+
+            copy.Sync();
+        }
+
+        disk.Rename(path + StorageLayout.TemporarySuffix, path);
+        disk.SyncFolder(Folder);
+    }
+
+    private static void Move(IDisk disk, string path)
+    {
+        disk.CreateFolder(Folder);
+        disk.SyncFolder("");
+        disk.Rename(path, Enumerable.InfiniteSequence(1, 1).Select(i => $"{Folder}/{Path.GetFileName(path)}.{i}").First(name => !disk.Exists(name)));
+        disk.SyncFolder(Folder);
+    }
+}

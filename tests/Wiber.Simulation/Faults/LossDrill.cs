@@ -1,0 +1,110 @@
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+using Wiber.Simulation.Checks;
+using Wiber.Simulation.Checks.Models;
+using Wiber.Simulation.Cluster;
+
+namespace Wiber.Simulation.Faults;
+
+/// <summary>
+/// Takes disks, votes, state stores and archives from any number of members at once, without a <see cref="Members.LossBudget"/>. The
+/// remaining copies decide whether the cluster must recover by itself, or must wait, report that, and keep them.
+/// </summary>
+internal sealed class LossDrill(World world, List<SimulatedNode> members, FaultInjector faults, ModelTopics topics)
+{
+    /// <summary>Covers the restarts, several elections, and the time after which a wait is reported.</summary>
+    private const int WaitTicks = 1_500;
+
+    private readonly List<SimulatedNode> _voters = members.FindAll(node => node.Core.Membership.IsVoter(node.Id));
+    private readonly Dictionary<SimulatedNode, RemainingCopy> _copies = [];
+
+    private IEnumerable<SimulatedNode> Keepers => members.Where(node => _copies[node].HasVote);
+
+    /// <summary>Returns true if the cluster must now recover, and false after it has waited correctly.</summary>
+    public bool Run()
+    {
+        members.ForEach(node => faults.Hold(node));
+        ArchivedMessage[] archived = [.. ListArchived(members)];
+        Inflict();
+        LogIndex logStart = Keepers.Select(node => _copies[node].LogStart).DefaultIfEmpty().Min();
+        ArchivedMessage[] lost = [.. archived.Where(message => message.Entry <= logStart).Except(ListArchived(Keepers))];
+        members.ForEach(node => world.Events.After(world.Random.Next(1_000_000), () => faults.Release(node)));
+        if (_voters.Intersect(Keepers).Count() < Quorum.Size(_voters.Count))
+        {
+            Wait("no majority of votes", () => !members.Exists(node => node is { IsUp: true, Core.Role: Role.Leader })
+                && members.Except(Keepers).All(node => node.IsUp ? !node.IsHealthy : node.Wait is not null));
+        }
+        else if (!_copies.Values.Any(copy => copy.HasMembers))
+        {
+            Wait("no membership", () => Keepers.All(node => !node.IsUp && node.Wait is not null));
+        }
+        else if (!_voters.Intersect(Keepers).Any(node => _copies[node].HasState))
+        {
+            Wait("no state", () => _voters.Intersect(Keepers).All(node => node.Wait is not null));
+        }
+        else if (lost.Length > 0)
+        {
+            Wait("no copy of a message", () => !lost.Any(IsLive) || Keepers.All(node => node.KnowsOfArchiveLoss || node.Wait is not null));
+        }
+        else
+        {
+            world.Tally.Add("loss drills that must recover");
+            return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>Independent choices would rarely hit all copies of one thing. Only empty disks everywhere are a new cluster.</summary>
+    private void Inflict()
+    {
+        Loss[] kinds = world.Random.GetItems(Enum.GetValues<Loss>(), world.Random.Next(1, 5));
+        SimulatedNode survivor = _voters[world.Random.Next(_voters.Count)];
+        foreach (SimulatedNode node in members)
+        {
+            Loss loss = world.Random.Next(6) == 0 ? Loss.None : kinds[world.Random.Next(kinds.Length)];
+            _copies[node] = node.Lose(loss == Loss.Disk && node == survivor ? Loss.None : loss);
+        }
+    }
+
+    private bool IsLive(ArchivedMessage message) => message.IsLive(topics);
+
+    private IEnumerable<ArchivedMessage> ListArchived(IEnumerable<SimulatedNode> nodes, string folder = StorageLayout.ArchiveFolder) =>
+        nodes.SelectMany(node => node.ScanArchive(folder)).Where(IsLive);
+
+    /// <summary>Every start and repair also checks that it keeps the log's entries, and that a rebuild has a complete majority.</summary>
+    private void Wait(string reason, Func<bool> isReported)
+    {
+        world.Tally.Add($"loss drills that must wait: {reason}");
+        ArchivedMessage[] messages = [.. ListArchived(members)];
+        LogIndex stored = members.Max(node => node.StoredIndex);
+        for (int tick = 0; tick < WaitTicks; tick++)
+        {
+            world.RunTick();
+        }
+
+        Check.That(isReported(), $"the cluster has {reason}, but does not wait and report that");
+        Check.That(members.Max(node => node.StoredIndex) >= stored, $"the waiting cluster gave up its newest state");
+        Check.That(
+            !messages.Except(ListArchived(members, folder: "")).Any(IsLive),
+            $"the waiting cluster gave up the last copy of an archived message");
+    }
+}
+
+/// <summary>What a node loses in a <see cref="LossDrill"/>.</summary>
+internal enum Loss
+{
+    None,
+    Disk,
+    Identity,
+    Vote,
+    Members,
+    State,
+    StateAndCheckpoint,
+    Manifest,
+    ArchiveFiles,
+    Archive,
+}
+
+/// <summary>What a node's folder has after a <see cref="Loss"/>, apart from its archive files.</summary>
+internal sealed record RemainingCopy(bool HasVote, bool HasMembers, bool HasState, LogIndex LogStart);
