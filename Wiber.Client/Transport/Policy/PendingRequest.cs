@@ -86,6 +86,7 @@ internal sealed class PendingRequest
     public long NoteSample(ByteCounts? counts)
     {
         NextSample = _time.Now + Timing.StepMs;
+        long movedBefore = _lastMoved;
         if (counts is { } bytes)
         {
             NoteBytes(bytes);
@@ -102,8 +103,10 @@ internal sealed class PendingRequest
         long last = Math.Max(transferred, UsesReports ? Node.Progress.FindHeld(quietSince, Request.Body.Length) : Timing.Never);
         if (last > Start)
         {
-            Expiry = Math.Max(Expiry, last + _timeoutMs - WaitMs);
-            Budget?.NoteTransfer(last);
+            // Even a timeout that is shorter than two samples does not end a transfer before the next one.
+            long earliest = _lastMoved > movedBefore ? NextSample : Timing.Never;
+            Expiry = Math.Max(Expiry, Math.Max(last + _timeoutMs - WaitMs, earliest));
+            Budget?.NoteTransfer(Math.Max(last, earliest - Request.Timeout.ToMs()));
         }
 
         return last;

@@ -81,6 +81,14 @@ public sealed class CallTests
     }
 
     [Fact]
+    public void A_timeout_shorter_than_two_samples_does_not_end_a_transfer()
+    {
+        var bench = new PolicyBench(new WiberClientOptions { AttemptTimeout = TimeSpan.FromMilliseconds(300) });
+
+        Assert.Single(bench.Finish(bench.Read(downloadMs: 20_000)).Attempts);
+    }
+
+    [Fact]
     public void A_transfer_that_keeps_breaking_times_out()
     {
         var bench = new PolicyBench(hosts: 1);

@@ -198,7 +198,7 @@ public sealed class NodeLinkTests
 
     /// <summary>The cluster simulator's clients make one call at a time, and these make many.</summary>
     [Fact]
-    public void Concurrent_calls_pass_the_simulator_checks_under_random_faults() => Assert.All(Enumerable.Range(0, 100), seed =>
+    public void Concurrent_calls_pass_the_simulator_checks_under_random_faults() => Assert.All(Enumerable.Range(0, SeededSearch.Scale(200)), seed =>
     {
         var random = new Random(seed);
         var bench = new PolicyBench(seed % 2 == 0 ? PolicyBench.NoTimeouts : new WiberClientOptions(), hosts: 3, seed);
