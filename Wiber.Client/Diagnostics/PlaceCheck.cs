@@ -76,7 +76,8 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, ICluster
             ];
         }
 
-        ClusterFinding content = FindConflict() ?? FindCorruptData() ?? ClusterFinding.Ok("Folder", node.Id, $"{folder} is writable");
+        ClusterFinding content = FindConflict() ?? FindCorruptData() ?? FindForeignData()
+            ?? ClusterFinding.Ok("Folder", node.Id, $"{folder} is writable");
         return [content, CheckSpace(free), CheckSync(latency)];
     }
 
@@ -108,6 +109,15 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, ICluster
         bool hasData = Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder, "*", new EnumerationOptions())
             .Any(entry => Path.GetFileNameWithoutExtension(entry) != "repairs");
         return hasData ? ClusterFinding.Warning("Folder", node.Id, "the node has set corrupt data aside", remedy) : null;
+    }
+
+    private ClusterFinding? FindForeignData()
+    {
+        string folder = Path.Combine(node.DataDirectory, "foreign");
+        string remedy = $"Retention and `wiber reclaim` do not apply to {folder}. Delete it once no cluster lacks messages.";
+        return Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder, "*", new EnumerationOptions()).Any()
+            ? ClusterFinding.Warning("Folder", node.Id, "the node has kept files that did not fit its data", remedy)
+            : null;
     }
 
     private ClusterFinding CheckSpace(long free)

@@ -44,15 +44,17 @@ internal sealed class ReadinessWait(ClusterConfig config, WiberClient client, Ac
     }
 
     /// <summary>
-    /// Returns the local nodes that are still not ready after a time, including those that were already running. A node does not count
-    /// if it is not a member, or if no node is ready while another host has yet to start its own.
+    /// Returns the local members that are still not ready at a deadline, including those that were already running. It returns none if
+    /// the cluster is usable without them, or if the caller's next step is the remedy: starting another host, or freeing disk space.
     /// </summary>
     public async Task<string[]> FindUnreadyAsync(
-        IReadOnlyList<StartedNode> local, ClusterStatus status, TimeSpan timeout, CancellationToken cancellationToken)
+        IReadOnlyList<StartedNode> local, ClusterStatus status, StartDeadline deadline, CancellationToken cancellationToken)
     {
-        long start = Stopwatch.GetTimestamp();
         NodeConfig[] remote = [.. config.Nodes.ExceptBy(local.Select(each => each.Node.Id), node => node.Id)];
-        NodeConfig[] required = [.. config.Nodes.Except(remote).Where(node => !status.Nodes.Any(each => each.Id == node.Id && each.Member == false))];
+
+        // Without a token, both the membership and the progress are unknown.
+        string?[] members = [.. status.Nodes.Where(each => each.Member == true).Select(each => each.Id)];
+        NodeConfig[] required = [.. config.Nodes.Except(remote).Where(node => members.Contains(node.Id))];
         while (true)
         {
             WiberApiException?[] errors = await CheckAsync(required, cancellationToken).ConfigureAwait(false);
@@ -62,11 +64,21 @@ internal sealed class ReadinessWait(ClusterConfig config, WiberClient client, Ac
                 return [];
             }
 
-            if (Stopwatch.GetElapsedTime(start) >= timeout)
+            deadline.Extend(status);
+            bool isFull = status.Nodes.Any(node => node.Health == "disk_full");
+            if (isFull || deadline.Remaining <= TimeSpan.Zero)
             {
-                return unready;
+                errors = await CheckAsync(config.Nodes, cancellationToken).ConfigureAwait(false);
+                if (!isFull && errors.Count(error => error is null) <= Math.Max(members.Length, errors.Length) / 2)
+                {
+                    return unready;
+                }
+
+                Array.ForEach(unready, reason => warn($"continuing without {reason}"));
+                return [];
             }
 
+            status = await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
         }
     }

@@ -143,6 +143,19 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
         BinaryPrimitives.WriteUInt32LittleEndian(target[32..], isFinal ? ~second : second);
     }
 
+    private static bool IsReadable(IDiskFile file)
+    {
+        try
+        {
+            file.Read(stackalloc byte[Bytes], 0);
+            return true;
+        }
+        catch (StorageException exception) when (exception.IsUnreadable)
+        {
+            return false;
+        }
+    }
+
     private void Write(IDiskFile file, LogLink last, bool isFinal)
     {
         Encode(_buffer, last, diskNumber, isFinal);
@@ -152,6 +165,11 @@ internal sealed class CommitMark(IDisk disk, ulong diskNumber) : IDisposable
         }
         catch (StorageException exception) when (exception is not (DiskFullException or FileAccessException))
         {
+            if (IsReadable(file))
+            {
+                throw;
+            }
+
             // The system reads a sector before it changes a part of it. Truncation releases a bad one.
             file.Shrink(0);
             file.Write([_buffer], 0);

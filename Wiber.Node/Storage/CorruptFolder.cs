@@ -20,7 +20,9 @@ internal static class CorruptFolder
     /// Moves the data there, and replaces that of an earlier corruption. The vote goes first and the identity last: after a crash
     /// in between, the data folder is still corrupt, and the next call continues.
     /// </summary>
-    public static void SetAside(IDisk disk)
+    /// <param name="disk">The data folder.</param>
+    /// <param name="foreign">The files that go to <see cref="ForeignFiles"/> instead.</param>
+    public static void SetAside(IDisk disk, params string[] foreign)
     {
         disk.CreateFolder(Name);
         if (disk.Exists($"{Name}/{StorageLayout.Identity}"))
@@ -36,6 +38,7 @@ internal static class CorruptFolder
         }
 
         Move(disk, "", name => name == StorageLayout.Vote);
+        Array.ForEach(foreign, path => ForeignFiles.Move(disk, path));
         foreach (string folder in Folders)
         {
             Move(disk, folder, _ => true);

@@ -146,6 +146,8 @@ internal sealed class CommandContext(
     /// <summary>How long a request may take with all its retries.</summary>
     public TimeSpan Timeout => TimeSpan.FromSeconds(Arguments.GetValue(options.Timeout));
 
+    public bool HasTimeout => Arguments.GetResult(options.Timeout) is { Implicit: false };
+
     public Palette Palette => new(Streams.UsesColor && !IsJson);
 
     /// <summary>The configuration that the command has read, or null.</summary>
@@ -184,7 +186,7 @@ internal sealed class CommandContext(
                 Token = Arguments.GetValue(options.TokenFile) is { } path ? ApiToken.ReadFile(path) : null,
                 TokenPath = Arguments.GetValue(options.TokenFile),
             };
-            return Arguments.GetResult(options.Timeout) is { Implicit: false } ? client with { CallTimeout = Timeout } : client;
+            return HasTimeout ? client with { CallTimeout = Timeout } : client;
         }
     }
 

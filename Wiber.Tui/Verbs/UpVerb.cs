@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Diagnostics;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
@@ -22,8 +21,9 @@ internal static class UpVerb
             stop them with `wiber down`. --monitor then runs `wiber monitor`, and --web runs `wiber gateway`. With --json, prints
             the cluster status, like `wiber status --json`.
 
-            The command waits up to 15 seconds until /readyz succeeds on each local member, and otherwise exits with 3; the nodes keep
-            running. It only warns if no node is ready while a node on another host is down, so that you can start the hosts in turn.
+            The command waits until /readyz succeeds on each local member. It gives up after 15 seconds without progress, or
+            after --timeout (at least 15), and exits with 3; the nodes keep running. It only warns about a member if a majority
+            is ready, a disk is full, this host has no token, or no node is ready while a node on another host is down.
 
             Examples:
               wiber up
@@ -86,26 +86,33 @@ internal static class UpVerb
             context.Error.WriteLine($"on other hosts: {string.Join(", ", others)}");
         }
 
-        long start = Stopwatch.GetTimestamp();
-        TimeSpan Remaining() => LeaderTimeout - Stopwatch.GetElapsedTime(start);
+        // Scripts pass a short --timeout for requests, which must not cut an election short.
+        TimeSpan timeout = context.HasTimeout && context.Timeout > LeaderTimeout ? context.Timeout : LeaderTimeout;
+        var deadline = new StartDeadline(timeout, isFixed: context.HasTimeout || !requiresReadiness, TimeProvider.System);
         var readiness = new ReadinessWait(config, client, context.Error.WriteLine);
         await readiness.RunAsync(nodes, context.CancellationToken);
         bool isHost = others.Length > 0 || control.IsHostWithoutToken(client);
         bool hasMajority = nodes.Count(node => node.Error is null) > config.Nodes.Count / 2;
-        ClusterStatus status = isHost
-            ? await control.WaitOnHostAsync(client, Remaining(), context.CancellationToken)
-            : await ClusterControl.WaitForLeaderAsync(client, hasMajority ? Remaining() : TimeSpan.Zero, context.CancellationToken);
+        ClusterStatus status;
+        do
+        {
+            status = isHost
+                ? await control.WaitOnHostAsync(client, deadline.Remaining, context.CancellationToken)
+                : await ClusterControl.WaitForLeaderAsync(client, hasMajority ? deadline.Remaining : TimeSpan.Zero, context.CancellationToken);
+        }
+        while (status.Leader is null && deadline.Extend(status));
+
         Print(context, status);
         ThrowFailure(context, control.LookAgain(nodes));
         if (!isHost && status.Leader is null)
         {
-            throw NoLeader(config);
+            throw NoLeader(config, timeout);
         }
 
-        string[] unready = requiresReadiness ? await readiness.FindUnreadyAsync(nodes, status, Remaining(), context.CancellationToken) : [];
+        string[] unready = requiresReadiness ? await readiness.FindUnreadyAsync(nodes, status, deadline, context.CancellationToken) : [];
         return unready.Length == 0 ? ExitCode.Done : throw new CommandException(
             ExitCode.NoLeader,
-            string.Join(Environment.NewLine, [$"these nodes are running, but are not ready after {LeaderTimeout.TotalSeconds:0} s:", .. unready]));
+            string.Join(Environment.NewLine, ["these nodes are running, but did not become ready in time:", .. unready]));
     }
 
     /// <summary>The first failure ends the verb and is told by that.</summary>
@@ -158,8 +165,8 @@ internal static class UpVerb
         }
     }
 
-    private static CommandException NoLeader(ClusterConfig config) => new(
+    private static CommandException NoLeader(ClusterConfig config, TimeSpan timeout) => new(
         ExitCode.NoLeader,
-        $"no leader was elected within {LeaderTimeout.TotalSeconds:0} s; see the node logs: "
+        $"no leader was elected within {timeout.TotalSeconds:0} s; see the node logs: "
         + string.Join(", ", config.Nodes.Select(node => NodeFiles.ConsoleLog(node.DataDirectory))));
 }

@@ -40,6 +40,8 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
     {
         FolderInspection inspection = Inspect(nowMs);
         Fault = inspection.Fault ?? (unusable is null ? null : new Fault.Unusable(unusable));
+        ArchiveListing? listing = Fault is Fault.Manifest ? new ArchiveListing(parts.Disk) : null;
+        Fault = listing is { IsUnreadable: true } ? Fault! with { IsUnreadable = true } : Fault;
         _progress.NoteFault(Fault);
         (RecoveryAction action, RecoveryFacts facts) = _finder.Decide(Fault, inspection.Report, nowMs);
         if (action is RecoveryAction.Wait)
@@ -55,7 +57,7 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
         else
         {
             (_inspection, _report) = (null, Hopeful(inspection.Report));
-            parts.Space.WriteMetadata(action, each => Apply(each, facts));
+            parts.Space.WriteMetadata(action, each => Apply(each, facts, listing));
         }
 
         _progress.NoteAction(action, nowMs, Fault is Fault.Entries && inspection.Report.IsOnlyTorn);
@@ -80,12 +82,12 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
         return _inspection;
     }
 
-    private RecoveryAction Apply(RecoveryAction action, RecoveryFacts facts)
+    private RecoveryAction Apply(RecoveryAction action, RecoveryFacts facts, ArchiveListing? listing)
     {
         IDisk disk = parts.Disk;
-        if (action is RecoveryAction.Rebase or RecoveryAction.Cut or RecoveryAction.Rebuild)
+        if (action is RecoveryAction.Rebase or RecoveryAction.Cut)
         {
-            ForeignFiles.KeepUnlinked(disk, parts.LogOptions.Group, facts.Survey.Self.Id.Disk);
+            ForeignFiles.CopyUnlinked(disk, parts.Space, parts.LogOptions.Group, facts.Survey.Self.Id.Disk);
         }
 
         switch (action)
@@ -106,10 +108,10 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
                 ReplacedFolder.Move(disk, path);
                 break;
             case RecoveryAction.Relist relist:
-                ArchiveListing.Create(disk, relist.OmittedAt).Save(disk);
+                listing!.Save(relist.OmittedAt);
                 break;
             case RecoveryAction.Rebuild:
-                CorruptFolder.SetAside(disk);
+                CorruptFolder.SetAside(disk, ForeignFiles.ListUnlinked(disk, parts.LogOptions.Group, facts.Survey.Self.Id.Disk));
                 break;
             case RecoveryAction.Stop stop:
                 throw new RecoveryStoppedException(

@@ -55,7 +55,7 @@ internal static class RecoveryRule
     public static Wait? AwaitState(Survey survey) => survey.Missing.Any() || survey.Peers.Any(each =>
         each.Is(PeerTraits.Electable) && !each.Is(PeerTraits.AwaitsState) && each.End.Index >= survey.Self.Start?.Link.Index)
             ? null
-            : RecoveryText.NoState;
+            : RecoveryText.NoState(survey);
 
     private static RecoveryAction RepairEntries(RecoveryFacts facts, Fault.Entries fault)
     {

@@ -1,3 +1,4 @@
+using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Repair;
 using static Wiber.Node.Jobs.Recovery.RecoveryAction;
@@ -11,11 +12,16 @@ internal static class RecoveryText
         "its disk returns I/O errors, and it keeps reading the data again. Check the disk. If the errors persist on all nodes, "
         + Salvage);
 
-    public static readonly Wait NoState = new(
-        "it has lost its state store and its checkpoint, and no voter can supply the state, so all topics, groups and offsets are at "
-        + "stake. Put the file broker.db or checkpoint of any voter back, or restore a backup");
-
     private const string Salvage = "stop the cluster, run `wiber backup FILE --salvage --offline --node ID`, and restore that backup";
+
+    /// <summary>A node that cannot lead may still have the state. A salvage of any other node would fail.</summary>
+    public static Wait NoState(Survey survey) => new(
+        "it has lost its state store and its checkpoint, and no voter can supply the state, so all topics, groups and offsets are at "
+        + "stake. Put a voter's own broker.db or checkpoint back into its folder, never another node's. "
+        + (survey.Peers.Where(each => !each.Is(PeerTraits.AwaitsState) && each.End.Index > LogIndex.Zero)
+            .OrderByDescending(each => each.End.Index).Select(each => each.Id.Value).ToArray() is { Length: > 0 } sources
+            ? $"Otherwise salvage {string.Join(" or ", sources)}, which may still have the state: {Salvage}"
+            : "Otherwise restore a backup. Without one, stop the cluster, and move all data folders away to start an empty one"));
 
     public static Wait NoCopy(Survey survey, LogGap gap, LogIndex? loss) => new(
         (gap.Through > gap.After.Index.Next ? $"log entries {gap.After.Index.Next} to {gap.Through} are" : $"log entry {gap.Through} is")

@@ -22,7 +22,8 @@ internal static class ArchiveRecovery
         int listedCount = files.Count;
         foreach (string name in disk.List(StorageLayout.ArchiveFolder).OrderDescending(StringComparer.Ordinal))
         {
-            if (ArchiveFile.ReadFooter(disk, $"{StorageLayout.ArchiveFolder}/{name}") is { } file && !files.Exists(file.Overlaps))
+            string path = $"{StorageLayout.ArchiveFolder}/{name}";
+            if (!files.Exists(listed => listed.Path == path) && ArchiveFile.ReadFooter(disk, path) is { } file && !files.Exists(file.Overlaps))
             {
                 files.Add(file);
             }

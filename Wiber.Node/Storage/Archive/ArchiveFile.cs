@@ -78,7 +78,8 @@ internal sealed class ArchiveFile : IDisposable
         return error is null ? Lost(disk, listed, "the index is corrupt") : new ArchiveFile(disk, listed, null, []) { _readError = error };
     }
 
-    /// <summary>Describes a file without the manifest; null if it is not an archive file, or its footer is corrupt or unreadable.</summary>
+    /// <summary>Describes a file without the manifest; null if it is not an archive file, or its footer is corrupt.</summary>
+    /// <exception cref="StorageException">The read failed.</exception>
     public static ListedFile? ReadFooter(IDisk disk, string path)
     {
         ListedFile named = default(ListedFile) with { Id = ListedFile.IdOf(path) };
@@ -89,7 +90,7 @@ internal sealed class ArchiveFile : IDisposable
 
         using IDiskFile file = disk.Open(path);
         Span<byte> footer = stackalloc byte[FooterBytes];
-        bool isRead = TryFill(file, footer, Math.Max(0, file.Length - FooterBytes), out _);
+        bool isRead = file.Read(footer, Math.Max(0, file.Length - FooterBytes)) == FooterBytes;
         var after = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(footer[16..]));
         var through = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(footer[24..]));
         Span<byte> expected = stackalloc byte[FooterBytes];

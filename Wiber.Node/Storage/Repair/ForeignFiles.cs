@@ -1,5 +1,6 @@
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Storage.Repair;
 
@@ -14,8 +15,16 @@ internal static class ForeignFiles
     /// <summary>Moves the file at a listed path away if it has a valid footer, but another range or size. Returns whether it did.</summary>
     public static bool TryKeep(IDisk disk, ListedFile listed)
     {
-        if (listed.Bytes == 0 || ArchiveFile.ReadFooter(disk, listed.Path) is not { } found || found == listed)
+        try
         {
+            if (listed.Bytes == 0 || ArchiveFile.ReadFooter(disk, listed.Path) is not { } found || found == listed)
+            {
+                return false;
+            }
+        }
+        catch (StorageException exception) when (exception.IsUnreadable)
+        {
+            // A file that was replaced because of a bad sector could otherwise never be deleted.
             return false;
         }
 
@@ -44,11 +53,31 @@ internal static class ForeignFiles
         }
     }
 
+    /// <summary>Copies the unlinked segments. Each original stays for the repair, because it may be the node's own after all.</summary>
+    public static void CopyUnlinked(IDisk disk, SpaceLedger space, uint group, ulong diskNumber)
+    {
+        foreach ((string path, IDiskFile file, SegmentWalk walk) in OpenUnlinked(disk, group, diskNumber))
+        {
+            Copy(disk, space, file, walk.Position, $"{Folder}/{Path.GetFileName(path)}.{walk.Last.Checksum:x8}");
+        }
+    }
+
+    public static string[] ListUnlinked(IDisk disk, uint group, ulong diskNumber) =>
+        [.. OpenUnlinked(disk, group, diskNumber).Select(segment => segment.Path)];
+
+    public static void Move(IDisk disk, string path)
+    {
+        disk.CreateFolder(Folder);
+        disk.SyncFolder("");
+        disk.Rename(path, Enumerable.InfiniteSequence(1, 1).Select(i => $"{Folder}/{Path.GetFileName(path)}.{i}").First(name => !disk.Exists(name)));
+        disk.SyncFolder(Folder);
+    }
+
     /// <summary>
-    /// Copies each intact segment of a closed log that neither lists the node, nor shares a checksum with another segment or the commit
-    /// mark. The original stays for the repair, because it may be the node's own after all.
+    /// Opens, in turn, each intact segment of a closed log that neither lists the node, nor shares a checksum with another segment or the
+    /// commit mark.
     /// </summary>
-    public static void KeepUnlinked(IDisk disk, uint group, ulong diskNumber)
+    private static IEnumerable<(string Path, IDiskFile File, SegmentWalk Walk)> OpenUnlinked(IDisk disk, uint group, ulong diskNumber)
     {
         LogLink? mark = CommitMark.ReadLink(disk, diskNumber);
         List<SegmentFile> segments = SegmentFile.List(disk, StorageLayout.LogFolder);
@@ -67,7 +96,7 @@ internal static class ForeignFiles
 
             if (!isOwn && segment.ReadHeader(disk) is { } header && WalkIntact(file, header) is { } walk)
             {
-                Copy(disk, file, walk.Position, $"{Folder}/{Path.GetFileName(segment.Path)}.{walk.Last.Checksum:x8}");
+                yield return (segment.Path, file, walk);
             }
         }
     }
@@ -86,13 +115,14 @@ internal static class ForeignFiles
         return walk.Last != header.Previous && window.HasOnlyZerosFrom(walk.Position) ? walk : null;
     }
 
-    private static void Copy(IDisk disk, IDiskFile source, long bytes, string path)
+    private static void Copy(IDisk disk, SpaceLedger space, IDiskFile source, long bytes, string path)
     {
         if (disk.Exists(path))
         {
             return;
         }
 
+        using IDisposable reservation = space.Reserve(SpacePurpose.Reclaim, bytes);
         disk.CreateFolder(Folder);
         disk.SyncFolder("");
         using (IDiskFile copy = disk.Create(path + StorageLayout.TemporarySuffix, bytes))
@@ -107,14 +137,6 @@ internal static class ForeignFiles
         }
 
         disk.Rename(path + StorageLayout.TemporarySuffix, path);
-        disk.SyncFolder(Folder);
-    }
-
-    private static void Move(IDisk disk, string path)
-    {
-        disk.CreateFolder(Folder);
-        disk.SyncFolder("");
-        disk.Rename(path, Enumerable.InfiniteSequence(1, 1).Select(i => $"{Folder}/{Path.GetFileName(path)}.{i}").First(name => !disk.Exists(name)));
         disk.SyncFolder(Folder);
     }
 }

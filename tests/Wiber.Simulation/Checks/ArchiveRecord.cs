@@ -18,8 +18,8 @@ internal sealed class ArchiveRecord(string node)
     /// <summary>The file with a flipped bit; null if there is none, or it was replaced.</summary>
     public string? CorruptFile { get; set; }
 
-    /// <summary>Whether listed files may be missing, because they or the manifest were lost.</summary>
-    public bool MayLackFiles { private get; set; }
+    /// <summary>Whether listed files may be missing, because they or the manifest were lost. It ends with the repair.</summary>
+    public bool MayLackFiles { get; set; }
 
     public ArchiveRecord Copy() => (ArchiveRecord)MemberwiseClone();
 
@@ -52,6 +52,7 @@ internal sealed class ArchiveRecord(string node)
         // An incomplete archive keeps its unlisted files, because its manifest could be an older copy.
         bool isIncomplete = view.Through < _logStart || view.Files.Any(file => file.Corruption is not null);
         Check.That(leaked is null || isIncomplete, $"{node} leaked the file {leaked}");
+        MayLackFiles &= isIncomplete;
 
         bool isReplaced = CorruptFile is not null && !listed.Contains(CorruptFile);
         CorruptFile = isReplaced ? null : CorruptFile;

@@ -51,8 +51,6 @@ internal sealed partial class SimulatedNode
 
     private void OpenArchiver(StateCheckpoint checkpoint)
     {
-        _archiveRecord.MayLackFiles = _mayLackArchiveFiles;
-
         // A corrupt checkpoint is given up as on a full disk.
         _archiveRecord.Recover(_archive!.View, _disk, _store!.PreviousIndex);
         _archiveRecord.NoteDisk(_isDamaged);
@@ -168,7 +166,7 @@ internal sealed partial class SimulatedNode
         catch (ArchiveCorruptException exception)
         {
             Check.That(
-                HasCorruptArchive || (_mayLackArchiveFiles && _archiver!.Status.LacksRange)
+                HasCorruptArchive || (_archiveRecord.MayLackFiles && _archiver!.Status.LacksRange)
                     || (_isDamaged && _store!.HasSuspects) || _archive!.View.Through < _refetchesThrough,
                 $"{Name} cannot read its archive: {exception.Message}");
             _world.Tally.Add("reads that found a corrupt archive");

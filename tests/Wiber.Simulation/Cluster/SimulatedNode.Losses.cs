@@ -10,8 +10,6 @@ namespace Wiber.Simulation.Cluster;
 // Whole files that disappear.
 internal sealed partial class SimulatedNode
 {
-    private bool _mayLackArchiveFiles;
-
     public IEnumerable<ArchivedMessage> ScanArchive(string folder) => ArchivedMessage.Scan(_disk, folder);
 
     /// <summary>Deletes files of a stopped node, and returns what its folder still has.</summary>
@@ -30,8 +28,9 @@ internal sealed partial class SimulatedNode
             _ => null,
         };
         lost.Select(file => file.Path).Append(path).OfType<string>().Where(_disk.Exists).ToList().ForEach(_disk.Delete);
-        (_isDamaged, _mayLackArchiveFiles) = (path is not null || _isDamaged, loss is Loss.Manifest or Loss.ArchiveFiles or Loss.Archive);
+        _isDamaged |= path is not null;
         _archiveRecord = path == ArchiveManifest.Path ? new ArchiveRecord(Name) : _archiveRecord;
+        _archiveRecord.MayLackFiles = loss is Loss.Manifest or Loss.ArchiveFiles or Loss.Archive;
 
         LogIndex start = Record.Previous.Index;
         bool keepsState = loss is not (Loss.State or Loss.StateAndCheckpoint);

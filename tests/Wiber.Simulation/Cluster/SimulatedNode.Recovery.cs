@@ -188,9 +188,8 @@ internal sealed partial class SimulatedNode
         {
             (Record.MayDiffer, _isDamaged, _refetchesThrough) = (true, true, _checker.Committed);
             Record.AwaitsState |= _recovery.Fault is Fault.Dispensable;
-            _mayLackArchiveFiles |= _recovery.Fault is Fault.Manifest;
             _archiveRecord = _recovery.Fault is Fault.Manifest
-                ? new ArchiveRecord(Name) { CorruptFile = _archiveRecord.CorruptFile }
+                ? new ArchiveRecord(Name) { CorruptFile = _archiveRecord.CorruptFile, MayLackFiles = true }
                 : _archiveRecord;
         }
     }

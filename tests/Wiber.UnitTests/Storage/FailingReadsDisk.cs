@@ -8,6 +8,9 @@ internal sealed class FailingReadsDisk(IDisk disk, Func<string, bool> fails) : I
     /// <summary>Whether a write over existing bytes fails too, as it does if it covers only a part of a bad sector.</summary>
     public bool ReadsBeforeWrites { get; init; }
 
+    /// <summary>Whether all writes to opened files fail, even to readable ones.</summary>
+    public bool FailsWrites { get; init; }
+
     public string Root => disk.Root;
 
     public IReadOnlyList<string> List(string folder) => disk.List(folder);
@@ -18,7 +21,7 @@ internal sealed class FailingReadsDisk(IDisk disk, Func<string, bool> fails) : I
 
     public IDiskFile Create(string path, long bytes) => disk.Create(path, bytes);
 
-    public IDiskFile Open(string path) => new FailingFile(disk.Open(path), () => fails(path), ReadsBeforeWrites);
+    public IDiskFile Open(string path) => new FailingFile(disk.Open(path), () => fails(path), ReadsBeforeWrites, FailsWrites);
 
     public void Rename(string from, string to) => disk.Rename(from, to);
 
@@ -26,7 +29,7 @@ internal sealed class FailingReadsDisk(IDisk disk, Func<string, bool> fails) : I
 
     public void SyncFolder(string folder) => disk.SyncFolder(folder);
 
-    private sealed class FailingFile(IDiskFile file, Func<bool> fails, bool readsBeforeWrites) : IDiskFile
+    private sealed class FailingFile(IDiskFile file, Func<bool> fails, bool readsBeforeWrites, bool failsWrites) : IDiskFile
     {
         public long Length => file.Length;
 
@@ -36,7 +39,7 @@ internal sealed class FailingReadsDisk(IDisk disk, Func<string, bool> fails) : I
 
         public void Write(IReadOnlyList<ReadOnlyMemory<byte>> buffers, long position)
         {
-            if (readsBeforeWrites && position < Length && fails())
+            if (failsWrites || (readsBeforeWrites && position < Length && fails()))
             {
                 throw new StorageException("EIO");
             }

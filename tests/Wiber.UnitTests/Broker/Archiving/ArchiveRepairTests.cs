@@ -65,6 +65,18 @@ public sealed class ArchiveRepairTests
     }
 
     [Fact]
+    public void A_rebuilt_manifest_keeps_the_file_that_a_newer_one_displaces()
+    {
+        byte[] own = _node.Disk.ReadAll(FirstFile.Path);
+        _node.Disk.WriteAll((FirstFile with { Id = 999 }).Path, own);
+
+        new ArchiveListing(_node.Disk).Save(_node.Log.LastIndex);
+        _node.Restart();
+
+        Assert.Equal(own, _node.Disk.ReadAll($"{ForeignFiles.Folder}/{Assert.Single(_node.Disk.List(ForeignFiles.Folder))}"));
+    }
+
+    [Fact]
     public void A_valid_file_that_is_not_the_listed_one_survives_the_repair()
     {
         byte[] foreign = _node.Disk.ReadAll(FirstFile.Path);
@@ -99,7 +111,7 @@ public sealed class ArchiveRepairTests
         node.Disk.Delete(losesFile
             ? node.Archive.View.Files.Last(file => file.Listed.Through <= node.Log.PreviousIndex).Listed.Path
             : ArchiveManifest.Path);
-        ArchiveListing.Create(node.Disk, node.Log.LastIndex).Save(node.Disk);
+        new ArchiveListing(node.Disk).Save(node.Log.LastIndex);
         node.Restart();
         Assert.True(node.Archiver.Status.LacksRange);
 

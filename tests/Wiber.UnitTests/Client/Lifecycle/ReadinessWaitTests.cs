@@ -17,7 +17,10 @@ public sealed class ReadinessWaitTests
     [InlineData("unready down down", true, false)]
     [InlineData("unready unready down", null, false)]
     [InlineData("unready ready ready", false, false)]
-    public async Task A_member_must_be_ready_unless_the_cluster_awaits_another_host(string states, bool? isMember, bool fails)
+    [InlineData("unready ready ready", true, false)]
+    [InlineData("unready unready unready", null, false)]
+    [InlineData("unready unready unready", true, false, "disk_full")]
+    public async Task A_member_must_be_ready_unless_the_caller_can_continue(string states, bool? isMember, bool fails, string? health = null)
     {
         await using FakeApiNode first = await StartAsync(states.Split(' ')[0]);
         await using FakeApiNode second = await StartAsync(states.Split(' ')[1]);
@@ -26,13 +29,36 @@ public sealed class ReadinessWaitTests
             (address, i) => new NodeConfig { Id = $"n{i + 1}", Host = address.Host, Port = address.Port });
         var config = new ClusterConfig("c", Path.Combine(Path.GetTempPath(), "cluster.toml"), "data", new RaftOptions(), nodes);
         using var client = new WiberClient(config, new WiberClientOptions { StatusTimeout = TimeSpan.FromMinutes(1) });
-        var status = new ClusterStatus { Cluster = "c", Nodes = [new ClusterNodeStatus { Id = "n1", Url = "", State = "up", Member = isMember }] };
+        ClusterStatus status = StatusOf(isMember, health);
+        var deadline = new StartDeadline(TimeSpan.Zero, isFixed: true, TimeProvider.System);
 
         string[] unready = await new ReadinessWait(config, client, _ => { }).FindUnreadyAsync(
-            [new StartedNode(config.Nodes[0], NodeRunState.Up, null)], status, TimeSpan.Zero, CancellationToken.None);
+            [new StartedNode(config.Nodes[0], NodeRunState.Up, null)], status, deadline, CancellationToken.None);
 
         Assert.Equal(fails ? 1 : 0, unready.Length);
     }
+
+    [Theory]
+    [InlineData("catching_up", 2, false, 15)]
+    [InlineData("catching_up", 1, false, 5)]
+    [InlineData("catching_up", 2, true, 5)]
+    [InlineData("rebuilding", 2, false, 5)]
+    public void Only_progress_extends_the_default_deadline(string health, long applied, bool isFixed, int seconds)
+    {
+        var clock = new SecondsClock();
+        var deadline = new StartDeadline(TimeSpan.FromSeconds(15), isFixed, clock);
+        deadline.Extend(StatusOf(true, health));
+
+        clock.Seconds = 10;
+        deadline.Extend(StatusOf(true, health, applied));
+
+        Assert.Equal(TimeSpan.FromSeconds(seconds), deadline.Remaining);
+    }
+
+    private static ClusterStatus StatusOf(bool? isMember, string? health, long applied = 1) => new()
+    {
+        Nodes = [new ClusterNodeStatus { Id = "n1", Url = "", State = "up", Member = isMember, Health = health, AppliedIndex = applied }],
+    };
 
     private static Task<FakeApiNode> StartAsync(string state) => FakeApiNode.StartAsync((context, _) =>
     {
@@ -43,4 +69,13 @@ public sealed class ReadinessWaitTests
 
         return state == "unready" ? FakeApiNode.ProblemAsync(context, 503, "not_ready") : Task.CompletedTask;
     });
+
+    private sealed class SecondsClock : TimeProvider
+    {
+        public long Seconds { get; set; }
+
+        public override long TimestampFrequency => 1;
+
+        public override long GetTimestamp() => Seconds;
+    }
 }

@@ -1,10 +1,12 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Jobs.Recovery;
+using Wiber.Node.Jobs.Salvaging;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Repair;
+using Wiber.Node.Storage.Space;
 using Wiber.Simulation.Storage;
 using Wiber.UnitTests.Storage;
 using static Wiber.UnitTests.Storage.StoreFixture;
@@ -302,6 +304,49 @@ public sealed class FolderRecoveryTests : IDisposable
         Assert.Equal(_entries.Last, CommitMark.Read(disk, null));
     }
 
+    [Fact]
+    public void A_failed_write_keeps_a_readable_commit_mark()
+    {
+        using var mark = new CommitMark(new FailingReadsDisk(_intact, _ => false) { FailsWrites = true }, 70);
+
+        Assert.Throws<StorageException>(() => mark.Resume(LogLink.Start));
+        Assert.Equal(_entries.Last, CommitMark.Read(_intact, null));
+    }
+
+    [Fact]
+    public void A_read_error_omits_no_file_from_a_rebuilt_manifest()
+    {
+        var file = new ListedFile(1, LogIndex.Zero, new LogIndex(5), ArchiveFile.FooterBytes);
+        byte[] footer = new byte[ArchiveFile.FooterBytes];
+        ArchiveFile.WriteFooter(footer, 1, file.After, file.Through);
+        _intact.WriteAll(file.Path, footer);
+        _intact.WriteAll(ArchiveManifest.Path, [1]);
+        HashSet<string> failing = [file.Path];
+        var disk = new FailingReadsDisk(_intact, failing.Contains);
+        FolderRecovery recovery = Start(disk, default);
+
+        Assert.Equal(RecoveryText.Unreadable, recovery.Step(0));
+        Assert.ThrowsAny<StorageException>(() => ArchiveRecovery.ReadManifest(disk));
+        failing.Clear();
+
+        Assert.IsType<RecoveryAction.Relist>(recovery.Step(1_000));
+        Assert.Equal(file, Assert.Single(ArchiveManifest.Read(_intact).Files));
+    }
+
+    [Fact]
+    public void A_copy_of_a_foreign_segment_needs_space_and_a_rebuild_moves_it()
+    {
+        (string path, byte[] foreign) = (Segments[0], CreateForeignSegment(term: 1));
+        _intact.WriteAll(path, foreign);
+        var full = new SpaceLedger(() => default(Volume), () => 1_000_000);
+
+        Assert.Throws<DiskFullException>(() => ForeignFiles.CopyUnlinked(_intact, full, Own.Group, 70));
+        CorruptFolder.SetAside(_intact, ForeignFiles.ListUnlinked(_intact, Own.Group, 70));
+
+        Assert.Equal(foreign, _intact.ReadAll($"{ForeignFiles.Folder}/{Assert.Single(_intact.List(ForeignFiles.Folder))}"));
+        Assert.False(_intact.Exists($"{CorruptFolder.Name}/{path}"));
+    }
+
     private static byte[] CreateForeignSegment(ulong term)
     {
         var disk = new SimulatedDisk();
@@ -358,7 +403,7 @@ public sealed class FolderRecoveryTests : IDisposable
         return action;
     }
 
-    private FolderRecovery Start(SimulatedDisk disk, LogIndex applied) => new(
+    private FolderRecovery Start(IDisk disk, LogIndex applied) => new(
         new RecoveryParts(disk, Own, Ask, new RepairHistory(new SimulatedDisk(), () => 0), NullLogger.Instance) { Contacts = () => _members.Members },
         applied);
 

@@ -53,7 +53,10 @@ public sealed class RecoveryJobTests
         Assert.Null(Run(job));
 
         _peers = [_peers[0], Peer(2) with { Traits = Stateless }];
-        Assert.Equal(RecoveryText.NoState, Run(job));
+        Assert.Contains("Otherwise restore a backup", Run(job)?.Reason);
+
+        _peers = [_peers[0], Peer(2) with { Traits = PeerTraits.Recovering }];
+        Assert.Contains("Otherwise salvage n3,", Run(job)?.Reason);
 
         _peers = [_peers[0], Peer(2)];
         Assert.Null(Run(job));
