@@ -14,8 +14,8 @@ namespace Wiber.Client.Transport;
 /// write. While any is in flight, the connection is one request for the policy.
 /// </summary>
 /// <remarks>
-/// Continuations are queued, so a caller that blocks cannot stall the connection. The pending read keeps the connection reachable
-/// even if its client was abandoned, so an idle connection closes itself.
+/// Callers continue in the thread pool, independently of the next read and of each other, so one that blocks stalls nothing.
+/// The pending read keeps the connection reachable even if its client was abandoned, so an idle connection closes itself.
 /// </remarks>
 internal sealed class PublishConnection : IDisposable
 {
@@ -36,6 +36,7 @@ internal sealed class PublishConnection : IDisposable
     private ArrayBufferWriter<byte> _current = new();
     private PendingRequest? _request;
     private uint _lastNumber;
+    private int _resuming;
     private int _inputBytes;
     private bool _isWriting;
     private bool _isFlushQueued;
@@ -61,7 +62,7 @@ internal sealed class PublishConnection : IDisposable
         _abandon.Token.Register(() => Break(null));
         _expiry = driver.Time.CreateTimer(_ => Expire(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         Expire();
-        _ = ReadAllAsync();
+        BeginRead();
     }
 
     public bool IsBroken => _isBroken;
@@ -95,7 +96,7 @@ internal sealed class PublishConnection : IDisposable
             _next.Write(batch);
 
             // Responses arrive in bursts. A write that is queued after their continuations carries all their next messages.
-            isDeferred = Thread.CurrentThread.IsThreadPoolThread && _pending.Count > 1;
+            isDeferred = Thread.CurrentThread.IsThreadPoolThread && _pending.Count + Volatile.Read(ref _resuming) > 1;
             if (isDeferred && !_isFlushQueued && !_isWriting)
             {
                 _isFlushQueued = true;
@@ -139,30 +140,46 @@ internal sealed class PublishConnection : IDisposable
         }
     }
 
-    private async Task ReadAllAsync()
+    /// <summary>The callback never runs inside this call, even if the read completes synchronously.</summary>
+    private void BeginRead()
     {
+        Task<int> read = ReadAsync();
+        read.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(() => EndRead(read));
+
+        async Task<int> ReadAsync() => await _stream.ReadAsync(_input.AsMemory(_inputBytes)).ConfigureAwait(false);
+    }
+
+    private void EndRead(Task<int> read)
+    {
+        List<PendingMessage> completed = [];
         try
         {
-            while (await _stream.ReadAsync(_input.AsMemory(_inputBytes)).ConfigureAwait(false) is > 0 and var read)
+            _inputBytes += read.GetAwaiter().GetResult() is > 0 and var bytes
+                ? bytes
+                : throw new IOException("the node closed the publish connection");
+            if (Volatile.Read(ref _request) is { } request)
             {
-                _inputBytes += read;
-                if (Volatile.Read(ref _request) is { } request)
-                {
-                    _driver.Run(policy => policy.NoteFrames(request));
-                }
-
-                TakeAnswers();
+                _driver.Run(policy => policy.NoteFrames(request));
             }
 
-            Break(new IOException("the node closed the publish connection"));
+            TakeAnswers(completed);
+            BeginRead();
         }
         catch (Exception error) when (TransportError.IsFailedTry(error, CancellationToken.None))
         {
             Break(error);
         }
+
+        // The connection no longer needs this thread, so one caller can have it.
+        for (int i = 1; i < completed.Count; i++)
+        {
+            completed[i].Queue();
+        }
+
+        completed.FirstOrDefault()?.Execute();
     }
 
-    private void TakeAnswers()
+    private void TakeAnswers(List<PendingMessage> completed)
     {
         int taken = 0;
         while (_inputBytes - taken >= PublishFrame.LengthBytes)
@@ -181,7 +198,7 @@ internal sealed class PublishConnection : IDisposable
                 break;
             }
 
-            Take(rest.Slice(PublishFrame.LengthBytes, (int)bytes));
+            Take(rest.Slice(PublishFrame.LengthBytes, (int)bytes), completed);
             taken += PublishFrame.LengthBytes + (int)bytes;
         }
 
@@ -189,17 +206,20 @@ internal sealed class PublishConnection : IDisposable
         _inputBytes -= taken;
     }
 
-    private void Take(ReadOnlySpan<byte> frame)
+    private void Take(ReadOnlySpan<byte> frame, List<PendingMessage> completed)
     {
         PublishFrameAnswer answer = PublishFrame.ReadAnswer(frame);
-        PendingMessage? pending;
         lock (_gate)
         {
-            _pending.Remove(answer.Number, out pending);
+            // The message stays pending if its frame is invalid, so that the failure of the connection completes it.
+            if (_pending.TryGetValue(answer.Number, out PendingMessage? pending) && pending.TrySet(Read(answer, frame, pending.Topic)))
+            {
+                completed.Add(pending);
+            }
+
+            _pending.Remove(answer.Number);
             EndRequestIfIdle();
         }
-
-        pending?.Complete(Read(answer, frame, pending.Topic));
     }
 
     private Attempt Read(PublishFrameAnswer answer, ReadOnlySpan<byte> frame, string topic)
@@ -325,18 +345,31 @@ internal sealed class PublishConnection : IDisposable
         public void CancelWith(CancellationToken cancellationToken) => _cancelled = cancellationToken.UnsafeRegister(
             static pending => ((PendingMessage)pending!).Cancel(), this);
 
-        /// <summary>Only the first outcome counts.</summary>
+        /// <summary>Only the first outcome counts. Its caller must then call <see cref="Queue"/> or <see cref="Execute"/>.</summary>
+        public bool TrySet(Attempt attempt)
+        {
+            bool isFirst = Interlocked.CompareExchange(ref _attempt, attempt, null) is null;
+            Interlocked.Add(ref connection._resuming, isFirst ? 1 : 0);
+            return isFirst;
+        }
+
         public void Complete(Attempt attempt)
         {
-            if (Interlocked.CompareExchange(ref _attempt, attempt, null) is null)
+            if (TrySet(attempt))
             {
-                _cancelled.Unregister();
-                ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+                Queue();
             }
         }
 
-        /// <summary>Runs from the pool's global queue, which keeps the continuations ahead of a deferred write.</summary>
-        void IThreadPoolWorkItem.Execute() => _end.SetResult(_attempt!);
+        /// <summary>The pool's global queue keeps the continuations ahead of a deferred write.</summary>
+        public void Queue() => ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+
+        public void Execute()
+        {
+            _cancelled.Unregister();
+            Interlocked.Decrement(ref connection._resuming);
+            _end.SetResult(_attempt!);
+        }
 
         Attempt IValueTaskSource<Attempt>.GetResult(short token) => _end.GetResult(token);
 
