@@ -65,8 +65,9 @@ internal sealed class ReadinessWait(ClusterConfig config, WiberClient client, Ac
             }
 
             deadline.Extend(status);
-            bool isFull = status.Nodes.Any(node => node.Health == "disk_full");
-            if (isFull || deadline.Remaining <= TimeSpan.Zero)
+            string?[] full = [.. status.Nodes.Where(node => node.Health == "disk_full").Select(node => node.Id)];
+            bool isFull = full.Length > 0;
+            if (required.Where((_, i) => errors[i] is not null).All(node => full.Contains(node.Id)) || deadline.Remaining <= TimeSpan.Zero)
             {
                 errors = await CheckAsync(config.Nodes, cancellationToken).ConfigureAwait(false);
                 if (!isFull && errors.Count(error => error is null) <= Math.Max(members.Length, errors.Length) / 2)

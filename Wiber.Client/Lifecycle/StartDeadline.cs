@@ -10,19 +10,22 @@ internal sealed class StartDeadline(TimeSpan timeout, bool isFixed, TimeProvider
 {
     private readonly Dictionary<(string? Node, int Measure), long> _highest = [];
     private long _start = clock.GetTimestamp();
+    private long? _firstCommit;
 
     public TimeSpan Remaining => timeout - clock.GetElapsedTime(_start);
 
     /// <summary>Returns whether the time has started again. Only a new maximum counts, because a failing transfer can repeat forever.</summary>
     public bool Extend(ClusterStatus status)
     {
+        // Later writes do not count, because a follower that is slower than they are never catches up.
+        _firstCommit ??= status.Nodes.FirstOrDefault(node => node is { Role: "leader", CommitIndex: > 0 })?.CommitIndex;
         bool hasProgress = false;
         foreach (ClusterNodeStatus node in status.Nodes.Where(node => !isFixed && node.Health is "catching_up" or "rebuilding" or "joining"))
         {
             // A node that waits in vain for its archive still applies new writes.
             long?[] measures =
             [
-                node.Health == "catching_up" ? node.AppliedIndex : null,
+                node.Health == "catching_up" && !(node.AppliedIndex > _firstCommit) ? node.AppliedIndex : null,
                 node.Storage is { IsComplete: false } storage ? storage.ArchiveBytes + storage.FetchedBytes : null,
                 -node.CatchUp?.RemainingBytes,
             ];

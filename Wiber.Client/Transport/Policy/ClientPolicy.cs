@@ -108,6 +108,12 @@ internal sealed class ClientPolicy(LinkTable links, WiberClientOptions options, 
     private bool HasExpired(PendingRequest request)
     {
         Time.RequestTick(request.NextSample);
+        if (request.NextSample <= Time.Now)
+        {
+            // The sample has become due while the driver took the others, and may show progress.
+            return false;
+        }
+
         if (Time.IsDue(request.Expiry))
         {
             request.Node.NoteSilence(request.Start);

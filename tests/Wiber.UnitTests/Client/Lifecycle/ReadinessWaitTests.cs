@@ -16,7 +16,7 @@ public sealed class ReadinessWaitTests
     [InlineData("unready unready unready", true, true)]
     [InlineData("unready down down", true, false)]
     [InlineData("unready unready down", null, false)]
-    [InlineData("unready ready ready", false, false)]
+    [InlineData("unready unready unready", false, false)]
     [InlineData("unready ready ready", true, false)]
     [InlineData("unready unready unready", null, false)]
     [InlineData("unready unready unready", true, false, "disk_full")]
@@ -41,6 +41,7 @@ public sealed class ReadinessWaitTests
     [Theory]
     [InlineData("catching_up", 2, false, 15)]
     [InlineData("catching_up", 1, false, 5)]
+    [InlineData("catching_up", 11, false, 5)]
     [InlineData("catching_up", 2, true, 5)]
     [InlineData("rebuilding", 2, false, 5)]
     public void Only_progress_extends_the_default_deadline(string health, long applied, bool isFixed, int seconds)
@@ -57,7 +58,11 @@ public sealed class ReadinessWaitTests
 
     private static ClusterStatus StatusOf(bool? isMember, string? health, long applied = 1) => new()
     {
-        Nodes = [new ClusterNodeStatus { Id = "n1", Url = "", State = "up", Member = isMember, Health = health, AppliedIndex = applied }],
+        Nodes =
+        [
+            new ClusterNodeStatus { Id = "n1", Url = "", State = "up", Member = isMember, Health = health, AppliedIndex = applied },
+            new ClusterNodeStatus { Id = "n2", Url = "", State = "up", Role = "leader", CommitIndex = 10 * applied },
+        ],
     };
 
     private static Task<FakeApiNode> StartAsync(string state) => FakeApiNode.StartAsync((context, _) =>

@@ -37,8 +37,15 @@ public sealed class PendingRequestTests
         PendingRequest request = new Call(_policy, Write).CreateAttempt();
         var setup = new ConnectionSetup(_policy.Links, Node, request);
 
-        Assert.True(Survives(request, _ => setup.NoteQueueAdvanced()));
+        Assert.True(Survives(request, _ =>
+        {
+            setup.NoteQueueAdvanced();
+            _policy.NoteSample(request, counts: null);
+        }));
     }
+
+    [Fact]
+    public void A_request_does_not_expire_while_its_sample_is_due() => Assert.True(Survives(new Call(_policy, Write).CreateAttempt(), _ => { }));
 
     private bool Survives(PendingRequest request, Action<long> report)
     {
