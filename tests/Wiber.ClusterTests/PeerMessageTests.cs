@@ -7,6 +7,7 @@ namespace Wiber.ClusterTests;
 /// Goal: what nodes say to each other can be drawn from what they tell of it, the two ends of a message from two nodes. Method:
 /// real processes that elect, publish and are cut off, and are asked for their messages.
 /// </summary>
+[Collection(Alone.Name)]
 public sealed class PeerMessageTests
 {
     [Fact]

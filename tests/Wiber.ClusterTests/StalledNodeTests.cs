@@ -19,6 +19,7 @@ namespace Wiber.ClusterTests;
 /// Goal: no reader waits in vain at a node that has lost its majority or is suspended, and none gives up while the cluster has no
 /// majority. Method: real processes; readers of every protocol wait at one node, which is then isolated, left alone or suspended.
 /// </summary>
+[Collection(Alone.Name)]
 public sealed class StalledNodeTests : IAsyncLifetime, IDisposable
 {
     private const string Topic = "/v1/topics/t";

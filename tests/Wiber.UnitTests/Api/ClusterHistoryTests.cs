@@ -8,6 +8,7 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Api;
 
@@ -26,7 +27,7 @@ public sealed class ClusterHistoryTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await _node.InitializeAsync();
-        _client = new WiberClient([_node.Http.BaseAddress!]);
+        _client = new WiberClient([_node.Http.BaseAddress!], LongTimeouts.Client);
         await WaitAsync(() => _node.Context.Broker.HistoryId is not null, "the history to begin");
         await _client.CreateTopicAsync(new NewTopic { Topic = "t", Partitions = 1 });
         await SendAsync("old", 2);

@@ -11,6 +11,7 @@ using Wiber.Node.Jobs;
 using Wiber.Simulation.Lookups;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Broker;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Api;
 
@@ -24,7 +25,7 @@ public sealed class StorageUsageTests(SingleNode node) : IClassFixture<SingleNod
     [Fact]
     public async Task Deleted_messages_and_topics_are_reclaimable_until_a_reclaim_frees_them()
     {
-        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         await PublishAsync(client, "a", 4);
         await PublishAsync(client, "b", 3);
         Assert.Equal((4, 4, 0), await MeasureAsync(client, "a"));

@@ -26,7 +26,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
 
     public RunTests(SingleNode node)
     {
-        _client = new WiberClient([node.Http.BaseAddress!]);
+        _client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         _config = Path.Combine(_folder, ClusterConfig.DefaultFileName);
         ClusterConfig cluster = node.Context.Cluster;
         new ClusterConfig(cluster.Name, _config, "data", cluster.Raft, cluster.Nodes).Save();
@@ -466,7 +466,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         await node.InitializeAsync();
         try
         {
-            using var client = new WiberClient([node.Http.BaseAddress!]);
+            using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
             ClusterConfig cluster = node.Context.Cluster;
             File.Delete(_config);
             new ClusterConfig(cluster.Name, _config, "data", cluster.Raft, cluster.Nodes).Save();

@@ -6,6 +6,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Raft;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Consuming;
 using Wiber.UnitTests.Jobs;
 
 namespace Wiber.UnitTests.Api.Admission;
@@ -56,7 +57,7 @@ public sealed class InvalidInputTests : IAsyncLifetime
     public async Task Records_that_are_already_deleted_cost_no_log_entry()
     {
         using KafkaWire wire = await KafkaWire.ConnectAsync(_node);
-        using var client = new WiberClient([_node.Http.BaseAddress!]);
+        using var client = new WiberClient([_node.Http.BaseAddress!], LongTimeouts.Client);
         await client.PublishAsync("t", OutgoingMessage.Text("a"));
         ulong before = _node.Context.Broker.AppliedIndex.Value;
         var partition = new DeleteRecordsRequest.DeleteRecordsPartition { Offset = 1 };
@@ -95,7 +96,7 @@ public sealed class InvalidInputTests : IAsyncLifetime
     {
         // Only a cluster that serves Kafka clients accepts 256 headers.
         (await KafkaWire.ConnectAsync(_node)).Dispose();
-        using var client = new WiberClient([_node.Http.BaseAddress!]);
+        using var client = new WiberClient([_node.Http.BaseAddress!], LongTimeouts.Client);
         await client.CreateTopicAsync(new NewTopic { Topic = "full" });
         var planned = new PlannedDelivery { Topic = "full", Time = DateTimeOffset.UtcNow.AddDays(7) };
         MessageHeader[] headers =

@@ -4,6 +4,7 @@ using Wiber.Client.Consuming;
 using Wiber.Client.Messages;
 using Wiber.Client.Reading;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Api.Groups;
 
@@ -15,7 +16,7 @@ public sealed class SendBackTests(SingleNode node) : IClassFixture<SingleNode>
     [InlineData("recreated", 0)]
     public async Task A_dead_letter_returns_to_its_partition(string topic, int expected)
     {
-        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         await client.CreateTopicAsync(new NewTopic { Topic = topic, Partitions = 8 });
         Assert.NotEqual(5, KeyPartition.Of("ana", 8));
@@ -43,7 +44,7 @@ public sealed class SendBackTests(SingleNode node) : IClassFixture<SingleNode>
     [Fact]
     public async Task Receivers_without_a_group_skip_the_copy()
     {
-        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         foreach (string origin in (string[])["skipped", "elsewhere"])
         {
@@ -64,7 +65,7 @@ public sealed class SendBackTests(SingleNode node) : IClassFixture<SingleNode>
     public async Task Only_a_request_that_could_be_a_members_receives_the_copy()
     {
         const string topic = "hidden";
-        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         await client.PublishAsync(topic, "original");
         await client.ResetGroupAsync(topic, new() { Topic = topic, To = "latest" });
         await client.PublishAsync(
@@ -105,7 +106,7 @@ public sealed class SendBackTests(SingleNode node) : IClassFixture<SingleNode>
     [Fact]
     public async Task A_copy_by_release_0_2_is_skipped_but_its_dead_letter_is_not()
     {
-        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         var mark = new MessageHeader(DeadLetterHeaders.SentBackTo, "g");
         var reason = new MessageHeader(DeadLetterHeaders.Reason, "no price");
         await client.PublishAsync("legacy", OutgoingMessage.Text("copy") with { Id = "dead:g:1:0:0", HeaderList = [mark] });
@@ -117,7 +118,7 @@ public sealed class SendBackTests(SingleNode node) : IClassFixture<SingleNode>
     [Fact]
     public async Task A_message_is_sent_back_again_after_its_dead_letter_topic_was_recreated()
     {
-        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         await client.PublishAsync("twice", "x");
         for (int expectedOffset = 1; expectedOffset <= 2; expectedOffset++)

@@ -3,6 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Api.Reading;
 
@@ -18,7 +19,7 @@ public sealed class BatchReadingTests(SingleNode node) : IClassFixture<SingleNod
     [Fact]
     public async Task All_readers_get_all_messages_from_their_offset_on()
     {
-        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         await PublishAsync(client);
         await Task.WhenAll(Enumerable.Range(0, 8).Select(async reader =>
         {
@@ -36,7 +37,7 @@ public sealed class BatchReadingTests(SingleNode node) : IClassFixture<SingleNod
     [Fact]
     public async Task Who_has_enough_stops_and_who_begins_at_the_end_gets_nothing()
     {
-        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         const string topic = "stopped";
         for (int i = 0; i < 3; i++)
         {
@@ -58,7 +59,7 @@ public sealed class BatchReadingTests(SingleNode node) : IClassFixture<SingleNod
     [Fact]
     public async Task A_slow_reader_gets_its_answer_whatever_others_read_meanwhile()
     {
-        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         const string topic = "slow";
         const int count = 10;
         for (int i = 0; i < count; i++)

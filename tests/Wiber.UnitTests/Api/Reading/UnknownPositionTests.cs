@@ -3,6 +3,7 @@ using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Api.Reading;
 
@@ -82,7 +83,7 @@ public sealed class UnknownPositionTests(SingleNode node) : IClassFixture<Single
         JsonElement page = await GetAsync($"/v1/topics/{topic}/messages?offset={Count + 1}");
         string cursor = page.GetProperty("cursor").GetString()!;
         Assert.Equal($"0-{Count + 1}", cursor);
-        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         await using IAsyncEnumerator<Message> messages = client.ReceiveAsync(topic, FetchStart.At(Count + 1)).GetAsyncEnumerator();
         Task<bool> next = messages.MoveNextAsync().AsTask();
 
@@ -99,7 +100,7 @@ public sealed class UnknownPositionTests(SingleNode node) : IClassFixture<Single
     {
         (string topic, string cursor) = await FillAsync("{0}~0-3");
         using HttpResponseMessage deleted = await node.Http.DeleteAsync($"/v1/topics/{topic}");
-        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         await client.PublishAsync(topic, OutgoingMessage.Text("new"));
 
         JsonElement page = await GetAsync($"/v1/topics/{topic}/messages?cursor={cursor}");
@@ -113,7 +114,7 @@ public sealed class UnknownPositionTests(SingleNode node) : IClassFixture<Single
     private async Task<(string Topic, string Position)> FillAsync(string position, int count = Count)
     {
         string topic = $"position-{Interlocked.Increment(ref _topics)}";
-        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         await client.PublishAsync(topic, Enumerable.Range(0, count).Select(i => OutgoingMessage.Text($"{i}")).ToArray());
         string end = (await GetAsync($"/v1/topics/{topic}/messages?from=latest")).GetProperty("cursor").GetString()!;
         return (topic, position.Replace("{0}", end.Split('~')[0], StringComparison.Ordinal));

@@ -5,6 +5,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Api.Topics;
 
@@ -14,7 +15,7 @@ public sealed class FinishedMessageTests(SingleNode node) : IClassFixture<Single
     [Fact]
     public async Task Unfinished_messages_stay_until_the_setting_is_disabled_and_then_expire_visibly()
     {
-        using var client = new WiberClient(node.Context.Cluster);
+        using var client = new WiberClient(node.Context.Cluster, LongTimeouts.Client);
         Task WaitForCountAsync(long count) =>
             TestCluster.WaitUntilAsync(async () => (await client.GetTopicAsync("t")).MessageCount == count, $"{count} messages");
 

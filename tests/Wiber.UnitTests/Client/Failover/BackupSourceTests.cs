@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -43,7 +44,7 @@ public sealed class BackupSourceTests
         await using FakeApiNode first = await StartCorruptAsync("n1");
         await using FakeApiNode second = await StartCorruptAsync("n2");
         await using FakeApiNode third = await StartCorruptAsync("n3");
-        using var client = new WiberClient([first.Uri, second.Uri, third.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([first.Uri, second.Uri, third.Uri], LongTimeouts.Client);
         var file = new BackupFile(Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()));
 
         await Assert.ThrowsAnyAsync<Exception>(() => isSalvage ? client.SalvageAsync(file) : client.BackupAsync(file));

@@ -6,13 +6,17 @@ using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Transport;
 using Wiber.Node.Api.Publishing;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 
 /// <summary>Goal: a client stays with its cluster, and sends its token to no other. Method: fake nodes that report cluster ids.</summary>
 public sealed class ClusterIdentityTests : IAsyncLifetime
 {
-    private static readonly WiberClientOptions Options = FakeTimeouts.Patient with { Token = "secret" };
+    private static readonly WiberClientOptions Options = LongTimeouts.Client with { Token = "secret" };
+
+    /// <summary>Discovery and verification have fixed timeouts, which a stopped clock never reaches.</summary>
+    private static readonly WiberClientOptions Stopped = Options with { Time = new ManualClock() };
 
     private readonly ConcurrentDictionary<string, string> _clusters = new() { ["n1"] = "test/1", ["n2"] = "test/1" };
     private readonly ConcurrentQueue<string> _clustersWithToken = new();
@@ -32,7 +36,7 @@ public sealed class ClusterIdentityTests : IAsyncLifetime
     [InlineData(true)]
     public async Task Another_cluster_at_an_advertised_address_gets_no_token(bool wasVerified)
     {
-        using var client = new WiberClient([_n1.Uri], Options);
+        using var client = new WiberClient([_n1.Uri], Stopped);
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         while (wasVerified && _n2.Requests.IsEmpty)
         {
@@ -53,7 +57,7 @@ public sealed class ClusterIdentityTests : IAsyncLifetime
     [InlineData("dev/2", "dev/2", WiberErrorCodes.OtherCluster)]
     public async Task A_client_switches_only_to_a_cluster_of_the_same_name_that_has_replaced_its_own(string n1, string n2, string? code)
     {
-        using var client = new WiberClient([_n1.Uri, _n2.Uri], Options);
+        using var client = new WiberClient([_n1.Uri, _n2.Uri], Stopped);
         await client.GetStatusAsync(_n1.Uri);
         (_clusters["n1"], _clusters["n2"]) = (n1, n2);
 
@@ -89,7 +93,7 @@ public sealed class ClusterIdentityTests : IAsyncLifetime
     {
         // Each node now advertises the address at which the other one responds.
         (_n1, _n2) = (_n2, _n1);
-        using var client = new WiberClient([_n1.Uri], Options);
+        using var client = new WiberClient([_n1.Uri], Stopped);
 
         Assert.Equal("n2", (await client.GetStatusAsync(_n2.Uri)).Node);
         Assert.Equal("n1", (await client.GetStatusAsync(_n1.Uri)).Node);

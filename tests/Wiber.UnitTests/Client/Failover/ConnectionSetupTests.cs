@@ -53,8 +53,10 @@ public sealed class ConnectionSetupTests : IDisposable
         Assert.Contains("did not respond in time", (await second).Error!.Detail, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task The_clients_of_a_process_share_the_handshake_slots_of_an_endpoint()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_clients_of_a_process_wait_until_a_handshake_fails_or_hangs(bool fails)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
@@ -69,7 +71,9 @@ public sealed class ConnectionSetupTests : IDisposable
 
         await PublishTests.WaitUntilAsync(() => accepted.Count(socket => socket.Available > 0) >= SharedHandshakes.SlotsMax);
         Socket waiting = Assert.Single(accepted, socket => !socket.Poll(TimeSpan.FromMilliseconds(100), SelectMode.SelectRead));
-        await _clock.AdvanceUntilAsync(() => waiting.Available > 0);
+        accepted.Find(socket => fails && socket != waiting)?.Close();
+
+        await (fails ? PublishTests.WaitUntilAsync(() => waiting.Available > 0) : _clock.AdvanceUntilAsync(() => waiting.Available > 0));
         accepted.ForEach(socket => socket.Close());
         await attempts;
         Array.ForEach(senders, sender => sender.Dispose());

@@ -1,5 +1,6 @@
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -31,7 +32,7 @@ public sealed class DeleteTests
             context.Abort();
             return Task.CompletedTask;
         });
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         await delete(client);
 
@@ -43,7 +44,7 @@ public sealed class DeleteTests
     public async Task What_was_not_there_is_told(string code, Func<WiberClient, Task> delete)
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => FakeApiNode.ProblemAsync(context, 404, code));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         Assert.Equal(code, (await Assert.ThrowsAsync<WiberApiException>(() => delete(client))).Code);
     }
@@ -56,7 +57,7 @@ public sealed class DeleteTests
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => Interlocked.Increment(ref requests) > 1
             ? FakeApiNode.ProblemAsync(context, 400, $"not_{code}")
             : FakeApiNode.ProblemAsync(context, 504, "outcome_unknown"));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         Assert.Equal($"not_{code}", (await Assert.ThrowsAsync<WiberApiException>(() => delete(client))).Code);
     }

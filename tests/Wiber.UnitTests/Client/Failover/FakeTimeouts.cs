@@ -6,14 +6,6 @@ namespace Wiber.UnitTests.Client.Failover;
 /// <summary>Client options whose outcome does not depend on the speed of the machine.</summary>
 internal static class FakeTimeouts
 {
-    /// <summary>No timeout expires, but a Retry-After of a minute still ends a call at once.</summary>
-    public static WiberClientOptions Patient { get; } = new WiberClientOptions
-    {
-        AttemptTimeout = TimeSpan.FromMinutes(1),
-        ConnectTimeout = TimeSpan.FromMinutes(2),
-        StatusTimeout = TimeSpan.FromMinutes(1),
-    }.WithIdleTimeout(TimeSpan.FromMinutes(1));
-
     /// <summary>For one call at a time: its attempts take no time, and its backoffs are skipped.</summary>
     public static WiberClientOptions Skipping => new() { Time = new ManualClock { SkipsDelays = true } };
 

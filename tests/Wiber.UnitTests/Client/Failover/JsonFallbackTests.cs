@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -19,7 +20,7 @@ public sealed class JsonFallbackTests
             context.Request.ContentType == BatchFrame.MediaType
                 ? FakeApiNode.ProblemAsync(context, 415, "unsupported_content_type")
                 : FakeApiNode.JsonAsync(context, results));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         Assert.Equal(63, (await client.PublishAsync("t", Messages))[^1].Offset);
         await client.PublishAsync("t", Messages);
@@ -39,7 +40,7 @@ public sealed class JsonFallbackTests
             (int status, string code) = responses.Dequeue();
             return FakeApiNode.ProblemAsync(context, status, code);
         });
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Messages));
 
@@ -57,7 +58,7 @@ public sealed class JsonFallbackTests
     public async Task A_summary_that_does_not_match_the_request_is_an_unknown_outcome(string summary)
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => FakeApiNode.JsonAsync(context, summary));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Messages));
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -35,7 +36,7 @@ public sealed class LeaderTests
     {
         await using FakeApiNode first = await StartAsync("n1", "follower");
         await using FakeApiNode second = await StartAsync("n2", "candidate");
-        using var client = new WiberClient([first.Uri, second.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([first.Uri, second.Uri], LongTimeouts.Client);
 
         await client.PreferLeaderAsync().WaitAsync(Patience);
         second.Requests.Clear();

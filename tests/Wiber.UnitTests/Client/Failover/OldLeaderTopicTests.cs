@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -17,7 +18,7 @@ public sealed class OldLeaderTopicTests
             context.Request.Path == "/v1/status" && versionsBehind is { } behind
                 ? FakeApiNode.VersionAsync(context, ClusterFeature.GroupRetention.Since - behind)
                 : FakeApiNode.ProblemAsync(context, 400, "invalid_topic"));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
             () => client.AlterTopicAsync("t", new TopicSettings { DeleteFinished = true }));

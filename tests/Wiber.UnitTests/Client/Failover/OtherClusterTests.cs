@@ -3,6 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -23,7 +24,7 @@ public sealed class OtherClusterTests : IDisposable
         await using FakeApiNode node = await StartAsync(Members("f0"));
         ClusterConfig config = Describe(node.Uri);
         GiveDisk(config, "n1", "a1");
-        using var client = new WiberClient(config, FakeTimeouts.Patient);
+        using var client = new WiberClient(config, LongTimeouts.Client);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
             () => client.PublishAsync("t", OutgoingMessage.Text("m")));
@@ -44,7 +45,7 @@ public sealed class OtherClusterTests : IDisposable
         await using FakeApiNode node = await StartAsync(Members("f0"));
         ClusterConfig config = Describe(node.Uri, PublishTests.DeadNodes(1)[0]);
         GiveDisk(config, "n1", "a1");
-        using var client = new WiberClient(config, FakeTimeouts.Patient);
+        using var client = new WiberClient(config, LongTimeouts.Client);
 
         ClusterStatus status = await client.GetClusterStatusAsync();
 
@@ -70,7 +71,7 @@ public sealed class OtherClusterTests : IDisposable
         await using FakeApiNode node = await StartAsync(answer);
         ClusterConfig config = Describe(node.Uri);
         GiveDisk(config, "n1", "a1");
-        using var client = new WiberClient(config, FakeTimeouts.Patient);
+        using var client = new WiberClient(config, LongTimeouts.Client);
 
         Assert.True((await client.PublishAsync("t", OutgoingMessage.Text("m"))).Offset == 0, why);
     }
@@ -82,7 +83,7 @@ public sealed class OtherClusterTests : IDisposable
             (context, _) => FakeApiNode.ProblemAsync(context, 401, "unauthorized"));
         ClusterConfig config = Describe(node.Uri);
         GiveDisk(config, "n1", "a1");
-        using var client = new WiberClient(config, FakeTimeouts.Patient);
+        using var client = new WiberClient(config, LongTimeouts.Client);
 
         Assert.Equal("unauthorized", (await Assert.ThrowsAsync<WiberApiException>(() => client.GetTopicsAsync())).Code);
     }
@@ -91,7 +92,7 @@ public sealed class OtherClusterTests : IDisposable
     public async Task Without_a_folder_whoever_answers_is_taken()
     {
         await using FakeApiNode node = await StartAsync(Members("f0"));
-        using var client = new WiberClient(Describe(node.Uri), FakeTimeouts.Patient);
+        using var client = new WiberClient(Describe(node.Uri), LongTimeouts.Client);
 
         Assert.Equal(0, (await client.PublishAsync("t", OutgoingMessage.Text("m"))).Offset);
         Assert.Equal("/v1/topics/t/messages", Assert.Single(node.Requests).Target);
@@ -106,7 +107,7 @@ public sealed class OtherClusterTests : IDisposable
 
         // A new folder, of which the others may not have heard.
         GiveDisk(config, "n2", "a2");
-        using var client = new WiberClient(config, FakeTimeouts.Patient);
+        using var client = new WiberClient(config, LongTimeouts.Client);
 
         Assert.Equal(0, (await client.PublishAsync("t", OutgoingMessage.Text("m"))).Offset);
     }
@@ -141,7 +142,7 @@ public sealed class OtherClusterTests : IDisposable
         (saysWhere
             ? process with { DataDirectory = directory, Url = node.Uri.GetLeftPart(UriPartial.Authority) }
             : process).Write(directory);
-        using var client = new WiberClient(config, FakeTimeouts.Patient);
+        using var client = new WiberClient(config, LongTimeouts.Client);
 
         await client.PublishAsync("t", OutgoingMessage.Text("m"));
 
@@ -156,7 +157,7 @@ public sealed class OtherClusterTests : IDisposable
         GiveDisk(config, "n1", "a1");
         string directory = config.Nodes[0].DataDirectory;
         (NodePidFile.OfThisProcess("n1", "c") with { DataDirectory = directory, Url = "http://127.0.0.1:1" }).Write(directory);
-        using var client = new WiberClient(config, FakeTimeouts.Patient);
+        using var client = new WiberClient(config, LongTimeouts.Client);
 
         Assert.Equal("other_cluster", (await Assert.ThrowsAsync<WiberApiException>(() => client.GetTopicsAsync())).Code);
     }
@@ -169,7 +170,7 @@ public sealed class OtherClusterTests : IDisposable
         ClusterConfig config = Describe(other.Uri, own.Uri);
         GiveDisk(config, "n1", "a1");
         GiveDisk(config, "n2", "a2");
-        using var client = new WiberClient(config, FakeTimeouts.Patient);
+        using var client = new WiberClient(config, LongTimeouts.Client);
 
         Assert.Equal(0, (await client.PublishAsync("t", OutgoingMessage.Text("m"))).Offset);
         Assert.DoesNotContain(other.Requests, request => request.Target != "/v1/status");

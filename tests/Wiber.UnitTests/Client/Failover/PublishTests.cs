@@ -3,6 +3,7 @@ using System.Text;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Processes;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -20,7 +21,7 @@ public sealed class PublishTests
         await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context, 7));
         await using FakeApiNode follower = await FakeApiNode.StartAsync(
             (context, _) => FakeApiNode.RedirectAsync(context, leader.Uri));
-        using var client = new WiberClient([follower.Uri, leader.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([follower.Uri, leader.Uri], LongTimeouts.Client);
 
         PublishAnswer answer = await client.PublishAsync("a b/c", Hello, Acks.Leader, partition: 3);
         await client.PublishAsync("t", Hello);
@@ -43,7 +44,7 @@ public sealed class PublishTests
         await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context));
         await using FakeApiNode follower = await FakeApiNode.StartAsync(
             (context, _) => FakeApiNode.RedirectAsync(context, leader.Uri));
-        using var client = new WiberClient([follower.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([follower.Uri], LongTimeouts.Client);
 
         await client.PublishAsync("t", Hello);
 
@@ -54,7 +55,7 @@ public sealed class PublishTests
     public async Task Dead_nodes_are_passed_over()
     {
         await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context));
-        using var client = new WiberClient([.. DeadNodes(2), leader.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([.. DeadNodes(2), leader.Uri], LongTimeouts.Client);
 
         await client.PublishAsync("t", Hello);
 
@@ -127,7 +128,7 @@ public sealed class PublishTests
         FakeApiNode first = await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context));
         second.Answer = (context, _) => FakeApiNode.RedirectAsync(context, first.Uri);
         third.Answer = second.Answer;
-        using var client = new WiberClient([second.Uri, third.Uri, first.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([second.Uri, third.Uri, first.Uri], LongTimeouts.Client);
         await client.PublishAsync("t", Hello);
 
         Uri dead = first.Uri;
@@ -149,7 +150,7 @@ public sealed class PublishTests
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync(
             (context, _) => FakeApiNode.ProblemAsync(context, status, code));
-        using var client = new WiberClient([node.Uri, .. DeadNodes(1)], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri, .. DeadNodes(1)], LongTimeouts.Client);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Hello));
 
@@ -198,7 +199,7 @@ public sealed class PublishTests
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => Interlocked.Increment(ref attempts) == 1
             ? FakeApiNode.ProblemAsync(context, 504, "outcome_unknown")
             : FakeApiNode.ProblemAsync(context, status, code));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Hello));
         WiberApiException resent = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", error.Unacknowledged));
@@ -218,7 +219,7 @@ public sealed class PublishTests
             Interlocked.Increment(ref attempts) == 1 && isUnconfirmed ? FakeApiNode.ProblemAsync(context, 504, "outcome_unknown")
             : isProblem ? FakeApiNode.ProblemAsync(context, 413, "too_large")
             : FakeApiNode.JsonAsync(context, """[{"topic":"t","partition":0,"status":"too_large","count":1}]"""));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishBatchAsync("t", 0, [Hello]));
 
@@ -229,7 +230,7 @@ public sealed class PublishTests
     public async Task Cancelling_ends_a_publish_in_flight()
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => SilenceAsync(context.RequestAborted));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
         using var cancellation = new CancellationTokenSource();
 
         Task<PublishAnswer> publish = client.PublishAsync("t", Hello, cancellationToken: cancellation.Token);
@@ -252,7 +253,7 @@ public sealed class PublishTests
 
             await FakeApiNode.StoredAsync(context);
         });
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         Task[] publishes = Enumerable.Range(0, 600).Select(_ => (Task)client.PublishAsync("t", Hello)).ToArray();
         await WaitUntilAsync(() => publishes.Count(publish => publish.IsCompletedSuccessfully) == 511);
@@ -278,7 +279,7 @@ public sealed class PublishTests
                 ? FakeApiNode.StoredAsync(context)
                 : FakeApiNode.JsonAsync(context, """{"messages":[],"nextOffset":0,"endOffset":0}""");
         });
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         await Task.WhenAll(Enumerable.Range(0, 5_000).Select(_ => isPublish
             ? (Task)client.PublishAsync("t", Hello)
@@ -303,7 +304,7 @@ public sealed class PublishTests
                 ? $"[{string.Join(',', answers)}]"
                 : string.Join('\n', answers) + "\n");
         });
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
         OutgoingMessage json = OutgoingMessage.Json(Encoding.UTF8.GetBytes("{\"a\":\r\n [1.0,\"x\\ny\"]}"));
 
         // A delay requires JSON, whatever the size of the request.
@@ -322,7 +323,7 @@ public sealed class PublishTests
     public async Task An_answer_that_cannot_be_read_leaves_the_outcome_unknown()
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => FakeApiNode.JsonAsync(context, "<html>"));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         var notJson = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Hello));
         node.Answer = (context, _) => FakeApiNode.JsonAsync(context, "[]");

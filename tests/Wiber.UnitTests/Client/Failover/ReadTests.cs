@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Http;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Mirroring;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -23,7 +24,7 @@ public sealed class ReadTests
              {"topic":"t","partition":2,"offset":7,"payload":"text"}],
              "nextOffset":8,"endOffset":9}
             """));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         FetchAnswer answer = await client.FetchAsync("t", FetchStart.At(5), 3, TimeSpan.FromMilliseconds(50), partition: 2);
 
@@ -46,7 +47,7 @@ public sealed class ReadTests
     public async Task A_fetch_says_what_it_must_see(ReadConsistency consistency, string parameter)
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => ServeAsync(context, end: 3));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         await client.FetchAsync("t", FetchStart.Earliest, consistency: consistency);
 
@@ -58,7 +59,7 @@ public sealed class ReadTests
     public async Task A_fetch_goes_to_another_node_when_one_is_dead()
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => ServeAsync(context, end: 3));
-        using var client = new WiberClient([.. PublishTests.DeadNodes(2), node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([.. PublishTests.DeadNodes(2), node.Uri], LongTimeouts.Client);
 
         FetchAnswer answer = await client.FetchAsync("t", FetchStart.Earliest);
 
@@ -75,7 +76,7 @@ public sealed class ReadTests
         await using FakeApiNode second = await FakeApiNode.StartAsync((context, _) => Interlocked.Increment(ref asked) == 1
             ? ServeAsync(context, end: 2, from: 0)
             : ServeAsync(context, end: 9));
-        using var client = new WiberClient([first.Uri, second.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([first.Uri, second.Uri], LongTimeouts.Client);
 
         var offsets = new List<long>();
         await foreach (Message message in client.ReceiveAsync("t", FetchStart.Earliest))
@@ -102,7 +103,7 @@ public sealed class ReadTests
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => context.Request.Query.ContainsKey("from")
             ? FakeApiNode.JsonAsync(context, """{"messages":[],"nextOffset":41,"endOffset":41}""")
             : ServeAsync(context, end: 43));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         var offsets = new List<long>();
         await foreach (Message message in client.ReceiveAsync("t", FetchStart.Latest))
@@ -154,7 +155,7 @@ public sealed class ReadTests
     public async Task Cancelling_ends_receiving()
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => ServeAsync(context, end: 0));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
         using var cancellation = new CancellationTokenSource();
 
         IAsyncEnumerable<Message> messages = client.ReceiveAsync("t", FetchStart.Earliest, cancellationToken: cancellation.Token);
@@ -174,7 +175,7 @@ public sealed class ReadTests
             {"topics":[{"topic":"a","partitions":[{"partition":0,"endOffset":7}],"acks":"none"},
              {"topic":"b","partitions":[],"acks":"quorum"}]}
             """));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
 
         IReadOnlyList<TopicDescription> topics = await client.GetTopicsAsync();
 

@@ -10,6 +10,7 @@ namespace Wiber.UnitTests.Client.Failover;
 /// Goal: who receives may come first, before the topic and before the nodes, and misses nothing; who did not ask to wait for nodes
 /// hears in time that there are none. Method: nodes that learn of the topic late, are behind, or start late.
 /// </summary>
+[Collection(nameof(Alone))]
 public sealed class ReceiveWaitTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);

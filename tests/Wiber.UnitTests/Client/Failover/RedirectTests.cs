@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -49,7 +50,7 @@ public sealed class RedirectTests : IDisposable
             certificate: certificate);
         await using FakeApiNode follower = await FakeApiNode.StartAsync(
             (context, _) => FakeApiNode.RedirectAsync(context, leader.Uri), certificate: certificate);
-        using WiberClient client = ClientOf(follower, maker, FakeTimeouts.Patient);
+        using WiberClient client = ClientOf(follower, maker, LongTimeouts.Client);
 
         Assert.Equal(7, (await client.PublishAsync("t", OutgoingMessage.Text("x"))).Offset);
         Assert.Equal($"Bearer {Token}", shown);

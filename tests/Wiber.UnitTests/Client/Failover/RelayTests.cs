@@ -1,6 +1,7 @@
 using System.Net;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -17,7 +18,7 @@ public sealed class RelayTests
     public async Task What_is_gone_after_a_lost_answer_was_deleted(string path, string code)
     {
         await using FakeApiNode node = await StartAsync(context => FakeApiNode.ProblemAsync(context, 404, code));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
         await client.GetTopicsAsync();
 
         using HttpResponseMessage answer = await client.RelayAsync(Delete(path));
@@ -31,7 +32,7 @@ public sealed class RelayTests
     {
         const string Path = "/v1/nodes/n3";
         await using FakeApiNode node = await StartAsync(context => FakeApiNode.ProblemAsync(context, 404, "unknown_node"));
-        using var client = new WiberClient([node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([node.Uri], LongTimeouts.Client);
         await client.GetTopicsAsync();
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.RelayAsync(Delete(Path)));

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Publishing;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -46,7 +47,7 @@ public sealed class ResendTests : IAsyncLifetime
         }
 
         int before = _storedCount;
-        using var restarted = new WiberClient([_node.Uri], FakeTimeouts.Patient);
+        using var restarted = new WiberClient([_node.Uri], LongTimeouts.Client);
         PublishAnswer answer = await restarted.PublishAsync("t", JsonSerializer.Deserialize<OutgoingMessage>(kept)!);
 
         Assert.True(answer.Duplicate);
@@ -61,7 +62,7 @@ public sealed class ResendTests : IAsyncLifetime
     [InlineData(true)]
     public async Task A_conflict_settles_an_earlier_attempt_with_an_unknown_outcome(bool isResend)
     {
-        using var client = new WiberClient([_node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([_node.Uri], LongTimeouts.Client);
         int attempts = 0;
         _node.Answer = (context, _) => Interlocked.Increment(ref attempts) == 1
             ? FakeApiNode.ProblemAsync(context, 504, WiberErrorCodes.OutcomeUnknown)
@@ -77,7 +78,7 @@ public sealed class ResendTests : IAsyncLifetime
     [Fact]
     public async Task A_message_that_is_simply_published_again_is_another_one()
     {
-        using var client = new WiberClient([_node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([_node.Uri], LongTimeouts.Client);
         await LoseAsync(client, Hello);
 
         PublishAnswer answer = await client.PublishAsync("t", Hello);
@@ -89,7 +90,7 @@ public sealed class ResendTests : IAsyncLifetime
     [Fact]
     public async Task A_second_try_that_fails_too_gives_the_same_back()
     {
-        using var client = new WiberClient([_node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([_node.Uri], LongTimeouts.Client);
         OutgoingMessage again = (await LoseAsync(client, Hello)).Unacknowledged[0];
 
         WiberApiException lost = await LoseAsync(client, again);
@@ -107,7 +108,7 @@ public sealed class ResendTests : IAsyncLifetime
     [Fact]
     public async Task What_is_not_stored_is_given_back_as_a_new_message_and_what_is_refused_is_not()
     {
-        using var client = new WiberClient([_node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([_node.Uri], LongTimeouts.Client);
         _node.Answer = (context, _) => PutOffAsync(context, 503, "overloaded");
         WiberApiException overloaded = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Hello));
         _node.Answer = (context, _) => FakeApiNode.ProblemAsync(context, 400, "invalid_message");
@@ -121,7 +122,7 @@ public sealed class ResendTests : IAsyncLifetime
     [Fact]
     public async Task Messages_of_different_tries_are_not_sent_together_nor_to_another_partition()
     {
-        using var client = new WiberClient([_node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([_node.Uri], LongTimeouts.Client);
         OutgoingMessage again = (await LoseAsync(client, Hello, partition: 1)).Unacknowledged[0];
 
         await Assert.ThrowsAsync<ArgumentException>(() => client.PublishAsync("t", [again, Hello]));
@@ -132,7 +133,7 @@ public sealed class ResendTests : IAsyncLifetime
     [Fact]
     public async Task A_publisher_for_many_gives_back_the_whole_request_and_sends_it_with_no_other()
     {
-        using var client = new WiberClient([_node.Uri], FakeTimeouts.Patient);
+        using var client = new WiberClient([_node.Uri], LongTimeouts.Client);
         await using var publisher = new TopicPublisher(client, "t");
         _losesAnswers = true;
         WiberApiException first = await Assert.ThrowsAsync<WiberApiException>(() => publisher.PublishAsync(Hello));

@@ -3,6 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -28,7 +29,7 @@ public sealed class StatusTests
             var config = new ClusterConfig("c", Path.Combine(directory, "cluster.toml"), "data", new RaftOptions(), nodes);
             Directory.CreateDirectory(config.Nodes[2].DataDirectory);
             NodePidFile.OfThisProcess("n3", "c").Write(config.Nodes[2].DataDirectory);
-            using var client = new WiberClient(config, FakeTimeouts.Patient);
+            using var client = new WiberClient(config, LongTimeouts.Client);
 
             ClusterStatus status = await client.GetClusterStatusAsync();
 
@@ -62,7 +63,7 @@ public sealed class StatusTests
         Uri before = PublishTests.DeadNodes(1)[0];
         IEnumerable<NodeConfig> nodes = ((Uri[])[other.Uri, before]).Select(
             (address, i) => new NodeConfig { Id = $"n{i + 1}", Host = address.Host, Port = address.Port });
-        using var client = new WiberClient(new ClusterConfig("c", "none.toml", "no-data", new RaftOptions(), nodes), FakeTimeouts.Patient);
+        using var client = new WiberClient(new ClusterConfig("c", "none.toml", "no-data", new RaftOptions(), nodes), LongTimeouts.Client);
 
         ClusterStatus status = await client.GetClusterStatusAsync();
 
@@ -93,7 +94,7 @@ public sealed class StatusTests
     public async Task One_node_is_asked_for_its_own_status()
     {
         await using FakeApiNode node = await StartAsync("n1", term: 3);
-        using var client = new WiberClient(PublishTests.DeadNodes(1), FakeTimeouts.Patient);
+        using var client = new WiberClient(PublishTests.DeadNodes(1), LongTimeouts.Client);
 
         NodeStatus status = await client.GetStatusAsync(node.Uri);
 

@@ -5,6 +5,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
 using Wiber.UnitTests.Api.Security;
+using Wiber.UnitTests.Client.Consuming;
 using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Security;
@@ -25,7 +26,7 @@ public sealed class RenewedFileTests(GuardedNode node) : IClassFixture<GuardedNo
     {
         string rejected = ApiToken.Create();
         WriteLogin(rejected);
-        using var client = new WiberClient(node.Context.Cluster);
+        using var client = new WiberClient(node.Context.Cluster, LongTimeouts.Client);
         using var withOption = new WiberClient(node.Context.Cluster, new WiberClientOptions { Token = rejected });
         using WiberClient derived = client.WithToken(rejected);
         await AssertFailsAsync(client, WiberErrorCodes.Unauthorized);
@@ -44,7 +45,7 @@ public sealed class RenewedFileTests(GuardedNode node) : IClassFixture<GuardedNo
     {
         using var sender = new RequestSender(new WiberClientOptions(), new ConnectionOptions(), token: new ClientToken(ApiToken.Create(), Login));
         WriteLogin(node.TokenOf(ApiRole.Write));
-        using var client = new WiberClient(node.Context.Cluster);
+        using var client = new WiberClient(node.Context.Cluster, LongTimeouts.Client);
         await client.PublishAsync("t", "x");
 
         using WebSocket socket = await sender.ConnectAsync(node.Http.BaseAddress!, "/v1/topics/t/stream", CancellationToken.None);

@@ -11,6 +11,7 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Api.Kafka.Transactions;
 
@@ -28,7 +29,7 @@ public sealed class TransactionTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await _node.InitializeAsync();
-        _client = new WiberClient([_node.Http.BaseAddress!]);
+        _client = new WiberClient([_node.Http.BaseAddress!], LongTimeouts.Client);
         _wire = await KafkaWire.ConnectAsync(_node);
         await _client.CreateTopicAsync(new NewTopic { Topic = "t" });
     }
