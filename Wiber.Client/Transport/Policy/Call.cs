@@ -151,6 +151,9 @@ internal sealed partial class Call
 
         if (delayMs >= usableMs)
         {
+            // Calls that are too short for a whole round would otherwise all fail at the same nodes.
+            bool isSearching = attempt.Error is null or { Code: WiberErrorCodes.NoLeader or WiberErrorCodes.Unreachable };
+            _links.Preferred = isSearching ? Node : _links.Preferred;
             return new CallStep { Error = _errors.GiveUp(Request, budget) };
         }
 

@@ -57,6 +57,17 @@ public sealed class CallTests
     });
 
     [Fact]
+    public void A_call_continues_the_search_of_one_that_has_timed_out()
+    {
+        var bench = new PolicyBench(new WiberClientOptions { CallTimeout = TimeSpan.FromMilliseconds(200) });
+        Attempt noLeader = SimulatedTransport.Failure(AttemptOutcome.NotDone, WiberErrorCodes.NoLeader, 503);
+        SimulatedCall Write() => bench.Finish(bench.Write((host, _) => bench.After(80, host.Number == 2 ? null : noLeader)));
+
+        Assert.Equal([0, 1], PolicyBench.HostsOf(Write()));
+        Assert.Equal([2], PolicyBench.HostsOf(Write()));
+    }
+
+    [Fact]
     public void An_unconfirmed_attempt_outweighs_later_refused_connections()
     {
         SimulatedCall call = _bench.Write((_, _) => _bench.After(100));
