@@ -104,7 +104,10 @@ public sealed class PublishConnectionTests(ThreeLocalNodes nodes) : IClassFixtur
     [Fact]
     public async Task The_call_timeout_ends_an_attempt_that_may_take_longer()
     {
-        NodeProcess leader = Cluster.Node(await Cluster.WaitForLeaderAsync());
+        // With other members, the call would fail over to them.
+        await using TestCluster single = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
+        await single.Client.PublishAsync("silent", OutgoingMessage.Text("creates the topic"));
+        NodeProcess leader = single.Node("n1");
         var options = new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(3), AttemptTimeout = TimeSpan.FromHours(1) };
         using var client = new WiberClient([leader.Node.ClientUri], options);
         for (int i = 0; i < 50; i++)
