@@ -39,7 +39,9 @@ internal sealed class CopyCensus(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
     /// <summary>Checks that a start or a repair has left a copy of each committed entry that the node had.</summary>
     public void CheckKept(SimulatedNode node, IEnumerable<LogEnd> before)
     {
-        foreach (LogEnd lost in checker.IsForked ? [] : FindLost(before.Where(checker.IsCommitted).Except(Accepted)))
+        // A former member's copies are not counted as the cluster's, but it has not given them up either.
+        IEnumerable<LogEnd> dropped = before.Where(checker.IsCommitted).Except(Accepted).Except(node.IntactEntries);
+        foreach (LogEnd lost in checker.IsForked ? [] : FindLost(dropped))
         {
             WasViolated = true;
             throw new SimulationException($"{node.Name} gave up the last copy of committed entry {lost.Index}");

@@ -25,9 +25,11 @@ internal sealed class TransportChecks(SimulatedTransport transport)
 
         // Progress shows after two samples. It does not extend a deadline, or a call whose transfers keep breaking.
         bool isMoving = attempt.Received > 3 * StepMs && !(isCallOver && (transport.Policy.HasDeadline || call.Attempts.Count > 3));
-        bool isSlowest = transport.Hosts.Any(other => other.HandshakeMs < attempt.Host.HandshakeMs);
+
+        // A node that needs longer than ConnectTimeout for a connection may be left for one that already has a connection.
+        bool connectsSlowly = !attempt.IsSent && attempt.Host.HandshakeMs > transport.Options.ConnectTimeout.ToMs();
         Check.That(
-            !IsHealthyFor(attempt.Host, (3 * StepMs) + (2 * attempt.Host.HandshakeMs)) || (!isMoving && (hasTimedOut || isSlowest)),
+            !IsHealthyFor(attempt.Host, (3 * StepMs) + (2 * attempt.Host.HandshakeMs)) || (!isMoving && (hasTimedOut || connectsSlowly)),
             $"a client abandoned {attempt.Host.Address} after {transport.Now - pending.Start} ms, although it made progress");
     }
 
