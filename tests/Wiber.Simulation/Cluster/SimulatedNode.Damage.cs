@@ -55,8 +55,21 @@ internal sealed partial class SimulatedNode
         {
             (_mount.Mounted, _mountedOriginal) = (other._disk.Copy(), other._disk.Copy());
             _world.Trace.Line(Name, $"has the folder of {other.Name} mounted over its own");
-            After(3_000_000, () => Check.That(!CheckMountUnchanged(), $"{Name} keeps running in another folder"));
+            ExpectStop(leftUs: 3_000_000);
         }
+    }
+
+    /// <summary>Counts down in steps, so that the time for which the process is paused does not count.</summary>
+    private void ExpectStop(long leftUs)
+    {
+        const int StepUs = 100_000;
+        if (leftUs > 0)
+        {
+            After(StepUs, () => ExpectStop(leftUs - StepUs));
+            return;
+        }
+
+        Check.That(!CheckMountUnchanged(), $"{Name} keeps running in another folder");
     }
 
     private static bool IsInUse(string path) => SimulatedDisk.FolderOf(path)
