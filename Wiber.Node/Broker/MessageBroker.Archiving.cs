@@ -1,8 +1,10 @@
 using Wiber.Client.Backups;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Repair;
 
 namespace Wiber.Node.Broker;
 
@@ -24,6 +26,48 @@ internal sealed partial class MessageBroker
         return state.Applied.Index < request.Through
             ? new CopyResult(request.From, $"this node has not applied entry {request.Through}")
             : new MessageCopier(_log, FindUnavailable, sink, bytesMax).Copy(state.Topics, request);
+    }
+
+    /// <summary>
+    /// Continues a copy that no single node can continue, by one span of the offset index. Returns the next position, or null if a live
+    /// message was not found.
+    /// </summary>
+    /// <param name="request">The rest of the copy.</param>
+    /// <param name="terms">The terms of the applied entries.</param>
+    /// <param name="search">Searches the files of all nodes.</param>
+    /// <param name="sink">Receives the blocks.</param>
+    public CopyPosition? Assemble(CopyRequest request, TermHistory terms, SearchFiles search, BlockSink sink)
+    {
+        AppliedState state = _state;
+        if (state.Applied.Index < LogIndex.Max(request.Through, request.AppliedMin))
+        {
+            return null;
+        }
+
+        (ArchivedPartition key, LogIndex after) = (request.From.Partition, LogIndex.Max(request.After, request.From.After));
+        if (state.Topics.Find(key.Topic) is not { } topic
+            || topic.FindPartition(key.Partition) is not { } partition
+            || after >= LogIndex.Min(request.Through, partition.Bounds.LastIndex))
+        {
+            return new CopyPosition(key.Next, LogIndex.Zero);
+        }
+
+        var span = OffsetSpan.Around(partition, after.Next);
+        var copies = new SpanCopies(partition, span, terms);
+        if (partition.CountRetained(span.Start.Offset, span.End.Offset) > 0)
+        {
+            search(new MessageSearch(key, partition.TopicName, span.Start.Index, span.End.Index.Previous)).ToList().ForEach(copies.Add);
+        }
+
+        if (copies.Assemble(after, request.Through) is not { } entries)
+        {
+            return null;
+        }
+
+        var blocks = new BlockBuilder(sink);
+        entries.ForEach(entry => blocks.Add(key, entry, MessageCopier.BlockBytesOf(topic)));
+        blocks.Flush();
+        return new CopyPosition(key, LogIndex.Min(request.Through, span.End.Index.Previous));
     }
 
     /// <summary>An upper bound of the size of the live records after one entry, up to and including another.</summary>

@@ -31,7 +31,7 @@ internal sealed class NodeData<TStore> : IDisposable
         Log = LogStore.Open(disk, Options);
         try
         {
-            Archive = ArchiveStore.Open(disk, options.Space, Log.PreviousIndex);
+            Archive = ArchiveStore.Open(disk, options.Space, Log.PreviousIndex, Log.Recovered.Disk);
             Store = openState(Log);
             Reader = new StoreLogReader(Log, Archive);
             LogIndex restoredTo = RestoredMark.Read(disk);

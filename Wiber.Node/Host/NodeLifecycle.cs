@@ -95,7 +95,7 @@ internal sealed class NodeLifecycle
         else
         {
             // The next start replaces a corrupt state store. A recovery starts over if a file was locked or changed under it.
-            bool isRetried = failure is BrokerStoreException { IsCorrupt: true }
+            bool isRetried = failure is BrokerStoreException { IsCorrupt: true } or StateFetchedException
                 || (Phase == NodePhase.Recovering && (corruption is not null || failure is FileAccessException));
             _unexplained = 0;
             Phase = isRetried ? NodePhase.Starting : NodePhase.Stopped;

@@ -180,7 +180,7 @@ internal sealed class NodeServices : IAsyncDisposable
         var tokenPeers = new TokenPeers(self, Loop, addresses, PeerClient);
         var tokenLoader = new TokenLoader(broker, Loop, new ReadGate(Loop, leadership, Applier, stopping), tokenPeers, settings);
         var versionSignal = new JobSignal();
-        RecoveryJob recoveryJob = recovery.AddJobs(AddBlockingJob, () => Loop.Status, _archiving.Archiver, digests, store.Scrub);
+        RecoveryJob recoveryJob = recovery.AddJobs(AddBlockingJob, () => Loop.Status, _archiving.Archiver, digests, _snapshots, store.Scrub);
         var marker = new MarkerJob(MemberMarker.FromEnvironment(node.DataDirectory), self, () => Loop.Status, _logger);
         _jobs.Add([marker]);
         Context = new NodeContext(

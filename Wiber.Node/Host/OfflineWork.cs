@@ -81,7 +81,7 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
     {
         var disk = new PhysicalDisk(node.DataDirectory);
         using LogStore log = LogStore.Open(disk, Recovery.LogOptionsOf(cluster, node, 0) with { RepairsFromPeers = true });
-        using ArchiveStore archive = ArchiveStore.Open(disk, logStart: log.PreviousIndex);
+        using ArchiveStore archive = ArchiveStore.Open(disk, logStart: log.PreviousIndex, owner: log.Recovered.Disk);
         var identity = new BrokerStoreIdentity(cluster.Name, node.Id);
         using SqliteBrokerStore store = SqliteBrokerStore.Open(
             Path.Combine(node.DataDirectory, StorageLayout.Broker), identity, log.LastIndex, loggers.CreateLogger(node.Id));

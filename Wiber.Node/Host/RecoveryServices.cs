@@ -1,5 +1,6 @@
 using Wiber.Client.Configuration;
 using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Jobs.Digests;
@@ -18,6 +19,7 @@ internal sealed class RecoveryServices<TStore>(RecoveryPorts ports, NodeData<TSt
     where TStore : IBrokerStore
 {
     private readonly RecoveryParts _parts = ports.CreateParts(data.Options);
+    private volatile RecoveryJob? _job;
 
     public RepairHistory Repairs => _parts.Repairs;
 
@@ -36,14 +38,19 @@ internal sealed class RecoveryServices<TStore>(RecoveryPorts ports, NodeData<TSt
         IsDisputed = () => digests.IsDisputed,
     };
 
-    public ArchiverParts CreateArchiverParts() =>
-        new(data.Broker, data.Store, data.Log, data.Archive, data.Checkpoint, ports.Logger) { OnRepaired = Repairs.Record };
+    public ArchiverParts CreateArchiverParts() => new(data.Broker, data.Store, data.Log, data.Archive, data.Checkpoint, ports.Logger)
+    {
+        OnRepaired = Repairs.Record,
+        StartSearch = () => _job?.StartSearch() ?? (_ => []),
+    };
 
     /// <summary>Schedules the repair and the scrub, and returns the job that also responds to the other nodes.</summary>
-    public RecoveryJob AddJobs(AddBlockingJob add, Func<ReplicaStatus> status, Archiver archiver, DigestJob digests, Action<int> scrubState)
+    public RecoveryJob AddJobs(
+        AddBlockingJob add, Func<ReplicaStatus> status, Archiver archiver, DigestJob digests, SnapshotSource snapshots, Action<int> scrubState)
     {
         var self = new NodeId(data.Options.NodeId.Value, data.Log.Recovered.Disk);
-        var recovery = new RecoveryJob(_parts, new ServingParts(self, data.Log, data.Broker, Votes, archiver, digests, status));
+        var recovery = new RecoveryJob(_parts, new ServingParts(self, data.Log, data.Broker, Votes, archiver, digests, snapshots, status));
+        _job = recovery;
         data.Log.OnSuspect = add(recovery);
         add(new ScrubJob(ports.Disk, data.Log, data.Archive, scrubState, Repairs, ports.Logger));
         return recovery;

@@ -13,7 +13,7 @@ internal sealed partial class PeerClient
     {
         // Entries take as long as the link needs.
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(request.Checksum is null ? LogStatusTimeout + _connector.LookupTime : Timeout.InfiniteTimeSpan);
+        timeout.CancelAfter(request.IsTransfer ? Timeout.InfiniteTimeSpan : LogStatusTimeout + _connector.LookupTime);
         try
         {
             return await GetLogAsync(peer, request, timeout.Token);

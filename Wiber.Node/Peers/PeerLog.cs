@@ -1,4 +1,5 @@
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Repair;
 
 namespace Wiber.Node.Peers;
 
@@ -6,7 +7,17 @@ namespace Wiber.Node.Peers;
 /// <param name="At">The entry whose <see cref="PeerLog.Base"/> is wanted.</param>
 /// <param name="Checksum">If it is set, the response includes that entry and its predecessors, provided that the checksum matches.</param>
 /// <param name="After">Only the predecessors after this entry are wanted.</param>
-internal readonly record struct PeerLogRequest(LogIndex At, uint? Checksum = null, LogIndex After = default);
+internal readonly record struct PeerLogRequest(LogIndex At, uint? Checksum = null, LogIndex After = default)
+{
+    /// <summary>Requests <see cref="PeerLog.Messages"/>.</summary>
+    public MessageSearch? Messages { get; init; }
+
+    /// <summary>Requests a chunk of a <see cref="PeerLog.State"/> that has applied at least <see cref="After"/>.</summary>
+    public (ulong SnapshotId, long Offset)? State { get; init; }
+
+    /// <summary>Whether the response can be large.</summary>
+    public bool IsTransfer => Checksum is not null || Messages is not null || State is not null;
+}
 
 /// <summary>A node's account of its log. It also responds while it recovers, and without a leader.</summary>
 /// <param name="Cluster">The cluster's name.</param>
@@ -39,6 +50,12 @@ internal sealed record PeerLog(string Cluster, NodeId Id, PlacedMembership Membe
     /// <summary>The requested entries, newest first.</summary>
     public IReadOnlyList<LogEntry> Entries { get; init; } = [];
 
+    /// <summary>The requested messages; null if no more files can have them.</summary>
+    public FoundMessages? Messages { get; init; }
+
+    /// <summary>The requested chunk of a snapshot; null if the node cannot supply its state.</summary>
+    public SnapshotPiece? State { get; init; }
+
     /// <summary>Whether the node has entries in doubt, but no record that it has synced any of them.</summary>
     public bool IsOnlyTorn => Possible > End && Synced <= End && Committed.Index <= End.Index;
 
@@ -70,7 +87,7 @@ internal enum PeerTraits
     /// <summary>It runs release 0.4.0 or an earlier one, which reports only its traits and its membership.</summary>
     OlderRelease = 16,
 
-    /// <summary>Its files are closed, so it neither votes nor serves its archive.</summary>
+    /// <summary>Its files are closed, so it does not vote.</summary>
     Recovering = 32,
 
     /// <summary>Its state machine can continue only from a snapshot.</summary>

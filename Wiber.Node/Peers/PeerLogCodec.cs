@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Wiber.Client;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Repair;
 
 namespace Wiber.Node.Peers;
@@ -15,11 +16,18 @@ internal static class PeerLogCodec
         writer.Write(request.At.Value);
         writer.Write(request.Checksum ?? -1L);
         writer.Write(request.After.Value);
+        writer.Write(request.State?.SnapshotId ?? 0);
+        writer.Write(request.State?.Offset ?? -1);
+        Write(writer, request.Messages);
     });
 
     /// <summary>Returns null if the body is invalid.</summary>
     public static PeerLogRequest? DecodeRequest(byte[] body) => Decode<PeerLogRequest?>(body, reader =>
-        new PeerLogRequest(ReadIndex(reader), reader.ReadInt64() is >= 0 and var checksum ? (uint)checksum : null, ReadIndex(reader)));
+        new PeerLogRequest(ReadIndex(reader), reader.ReadInt64() is >= 0 and var checksum ? (uint)checksum : null, ReadIndex(reader))
+        {
+            State = (reader.ReadUInt64(), reader.ReadInt64()) is (_, >= 0) state ? state : null,
+            Messages = ReadSearch(reader),
+        });
 
     public static byte[] Encode(PeerLog log) => Encode(writer =>
     {
@@ -37,11 +45,9 @@ internal static class PeerLogCodec
 
         Write(writer, log.Start);
         Write(writer, log.Base);
-        writer.Write((int)LogEntry.MeasureBytes(log.Entries));
-        foreach (LogEntry entry in log.Entries)
-        {
-            writer.Write(entry.Record.Span);
-        }
+        Write(writer, log.Entries);
+        Write(writer, log.Messages);
+        Write(writer, log.State);
     });
 
     /// <summary>Returns null if the body is invalid.</summary>
@@ -57,6 +63,8 @@ internal static class PeerLogCodec
             Start = ReadBase(reader),
             Base = ReadBase(reader),
             Entries = [.. SplitEntries(ReadBytes(reader))],
+            Messages = ReadMessages(reader),
+            State = ReadState(reader),
         });
 
     private static byte[] Encode(Action<BinaryWriter> write)
@@ -106,6 +114,92 @@ internal static class PeerLogCodec
             Write(writer, start.Membership);
         }
     }
+
+    private static void Write(BinaryWriter writer, IReadOnlyList<LogEntry> entries)
+    {
+        writer.Write((int)LogEntry.MeasureBytes(entries));
+        foreach (LogEntry entry in entries)
+        {
+            writer.Write(entry.Record.Span);
+        }
+    }
+
+    private static void Write(BinaryWriter writer, MessageSearch? search)
+    {
+        writer.Write(search is not null);
+        if (search is not null)
+        {
+            writer.Write(search.Partition.Topic);
+            writer.Write(search.Partition.Partition);
+            writer.Write(search.Topic);
+            writer.Write(search.First.Value);
+            writer.Write(search.Last.Value);
+            writer.Write(search.AfterFile);
+        }
+    }
+
+    private static void Write(BinaryWriter writer, FoundMessages? found)
+    {
+        writer.Write(found is not null);
+        if (found is null)
+        {
+            return;
+        }
+
+        writer.Write(found.Archived.Sum(entry => entry.Bytes));
+        foreach (ArchivedEntry entry in found.Archived)
+        {
+            byte[] encoded = new byte[entry.Bytes];
+            entry.Write(encoded);
+            writer.Write(encoded);
+        }
+
+        Write(writer, found.Logged);
+        writer.Write(found.Intact.Count * TermHistory.RangeBytes);
+        foreach (TermRange range in found.Intact)
+        {
+            writer.Write(range.Term.Value);
+            writer.Write(range.First.Value);
+            writer.Write(range.Last.Value);
+        }
+
+        writer.Write(found.File);
+    }
+
+    private static void Write(BinaryWriter writer, SnapshotPiece? chunk)
+    {
+        writer.Write(chunk is not null);
+        if (chunk is not null)
+        {
+            writer.Write(chunk.SnapshotId);
+            writer.Write(chunk.StateIndex.Value);
+            writer.Write(chunk.TotalBytes);
+            writer.Write(chunk.Offset);
+            writer.Write(chunk.Data.Length);
+            writer.Write(chunk.Data.Span);
+        }
+    }
+
+    private static MessageSearch? ReadSearch(BinaryReader reader) => reader.ReadBoolean()
+        ? new MessageSearch(new ArchivedPartition(reader.ReadInt32(), reader.ReadInt32()), reader.ReadString(), ReadIndex(reader), ReadIndex(reader))
+        {
+            AfterFile = reader.ReadString(),
+        }
+        : null;
+
+    private static FoundMessages? ReadMessages(BinaryReader reader) => reader.ReadBoolean()
+        ? new FoundMessages(
+            ArchivedEntry.ReadAll(ReadBytes(reader)) ?? throw new FormatException(),
+            [.. SplitEntries(ReadBytes(reader))],
+            TermHistory.Read(ReadBytes(reader)).Ranges)
+        {
+            File = reader.ReadString(),
+        }
+        : null;
+
+    private static SnapshotPiece? ReadState(BinaryReader reader) => reader.ReadBoolean()
+        ? new SnapshotPiece(reader.ReadUInt64(), ReadIndex(reader), reader.ReadInt64(), reader.ReadInt64(), ReadBytes(reader))
+        : null;
 
     private static LogIndex ReadIndex(BinaryReader reader) => new(reader.ReadUInt64());
 

@@ -49,6 +49,9 @@ internal sealed class TermHistory
     public bool Contradicts(LogIndex index, Term term) =>
         Ranges.Any(range => range.First <= index && index <= range.Last && range.Term != term);
 
+    /// <summary>The entries of a term are known to be committed up to this one; 0 if the term is unknown.</summary>
+    public LogIndex FindLast(Term term) => Ranges.FirstOrDefault(range => range.Term == term).Last;
+
     /// <summary>The last entry that both histories are known to have; 0 if there is none.</summary>
     public LogIndex FindLastCommon(TermHistory other) => Ranges
         .Join(other.Ranges, own => own.Term, theirs => theirs.Term, (own, theirs) => LogIndex.Min(own.Last, theirs.Last))

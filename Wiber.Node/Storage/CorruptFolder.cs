@@ -48,6 +48,9 @@ internal static class CorruptFolder
         Move(disk, "", name => name == StorageLayout.Identity);
     }
 
+    /// <summary>Whether a crash has interrupted <see cref="SetAside"/>, so that the data folder has only a part of its files.</summary>
+    public static bool IsUnfinished(IDisk disk) => !disk.Exists($"{Name}/{StorageLayout.Identity}") && ListData(disk, $"{Name}/").Any();
+
     /// <summary>The size of the data, which a rebuild needs once more.</summary>
     public static long MeasureData(IDisk disk) => ListData(disk, "").Sum(path =>
     {
@@ -60,7 +63,7 @@ internal static class CorruptFolder
 
     private static IEnumerable<string> ListData(IDisk disk, string prefix) => Folders
         .SelectMany(folder => disk.ListIfPresent(prefix + folder).Select(name => $"{folder}/{name}"))
-        .Concat(disk.List(prefix.TrimEnd('/')).Where(name => IsDataFile(name) || name == StorageLayout.Vote))
+        .Concat(disk.ListIfPresent(prefix.TrimEnd('/')).Where(name => IsDataFile(name) || name == StorageLayout.Vote))
         .Select(path => prefix + path);
 
     private static void DeleteEarlier(IDisk disk)

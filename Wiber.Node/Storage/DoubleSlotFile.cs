@@ -178,6 +178,9 @@ internal sealed class VoteFile : IDisposable
 
     public HardState State { get; private set; }
 
+    /// <summary>Creates or replaces the closed file.</summary>
+    public static void Replace(IDisk disk, HardState state) => DoubleSlotFile.Create(disk, StorageLayout.Vote, Format, Encode(state));
+
     /// <summary>
     /// Opens the file, or makes it if <paramref name="isNew"/>. Afterwards both slots are whole and on the disk.
     /// </summary>

@@ -101,6 +101,15 @@ internal sealed partial class LogStore
         }
     }
 
+    /// <summary>The known terms up to a committed entry, including those of deleted entries. For any thread.</summary>
+    public TermHistory ListTerms(LogIndex committed)
+    {
+        lock (_writer)
+        {
+            return _terms.ExtendTo(LogIndex.Min(committed, LastIndex));
+        }
+    }
+
     private void Suspect(Segment segment)
     {
         if (_suspects.TryAdd(segment, true))

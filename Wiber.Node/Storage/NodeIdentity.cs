@@ -50,6 +50,19 @@ internal sealed record NodeIdentity(string ClusterName, string NodeName, uint Gr
         return found;
     }
 
+    /// <summary>The disk number of any node's folder; null if its identity cannot be read.</summary>
+    public static ulong? ReadDiskNumber(IDisk disk)
+    {
+        try
+        {
+            return disk.Exists(StorageLayout.Identity) ? Parse(StorageLayout.Identity, SmallFile.Read(disk, StorageLayout.Identity)).Disk : null;
+        }
+        catch (StorageException)
+        {
+            return null;
+        }
+    }
+
     public static bool IsValid(byte[] content)
     {
         try

@@ -21,6 +21,9 @@ internal sealed class TermsFile(IDisk disk, ulong diskNumber, LogLink previous, 
 
     public TermHistory History { get; private set; } = Read(disk, diskNumber).With(previous);
 
+    /// <summary>The history with the terms of the log up to a committed entry.</summary>
+    public TermHistory ExtendTo(LogIndex committed) => History.With(_logTerms, committed);
+
     /// <summary>Call it before the plan changes the log.</summary>
     public void Follow(PersistPlan plan)
     {
@@ -47,7 +50,7 @@ internal sealed class TermsFile(IDisk disk, ulong diskNumber, LogLink previous, 
     /// <summary>Call it before the log deletes the entries up to this one.</summary>
     public void RemovePrefix(LogIndex last)
     {
-        Save(History.With(_logTerms, last));
+        Save(ExtendTo(last));
         _logTerms.RemoveRange(0, Math.Max(0, _logTerms.FindLastIndex(start => start.FirstIndex <= last)));
     }
 

@@ -34,6 +34,27 @@ public sealed class RebuildTests
     }
 
     [Fact]
+    public async Task Nodes_that_have_all_lost_their_identity_and_vote_restore_them()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
+        string[] nodes = ["n1", "n2", "n3"];
+        await cluster.Client.PublishAsync("t", OutgoingMessage.Text("kept"));
+        await cluster.WaitForEqualHashesAsync();
+        await Task.WhenAll(nodes.Select(node => cluster.Node(node).KillAsync()));
+        foreach (string folder in nodes.Select(node => cluster.Address(node).DataDirectory))
+        {
+            File.Delete(Path.Combine(folder, "identity"));
+            File.Delete(Path.Combine(folder, "vote"));
+        }
+
+        await Task.WhenAll(nodes.Select(node => cluster.Node(node).StartAsync()));
+        await cluster.Client.PublishAsync("t", OutgoingMessage.Text("later"));
+        await cluster.WaitForEqualHashesAsync();
+
+        Assert.Equal(2, (await cluster.ReadAllAsync("n1", "t")).Count);
+    }
+
+    [Fact]
     public async Task Nodes_that_all_have_a_corrupt_record_repair_each_other_without_a_leader()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);

@@ -14,12 +14,6 @@ internal sealed record CopyRequest(LogIndex After, LogIndex Through)
     /// <summary>Where to start. Default: at the first partition.</summary>
     public CopyPosition From { get; init; }
 
-    /// <summary>
-    /// The offset that follows <see cref="From"/>, or 0 if it is unknown. It lets a local copy resume inside a corrupt block, and is not
-    /// sent to other nodes.
-    /// </summary>
-    public long FromOffset { get; init; }
-
     /// <summary>The last partition to include. Default: all.</summary>
     public ArchivedPartition Last { get; init; } = ArchivedPartition.Last;
 

@@ -29,7 +29,6 @@ internal sealed class MessageCopier(ILogReader log, Func<LogIndex> findUnavailab
     private readonly BlockBuilder _blocks = new(sink);
     private readonly ReusedMemory _memory = new();
     private CopyPosition _position;
-    private long _firstOffset;
 
     private bool IsFull => _blocks.AddedBytes >= bytesMax;
 
@@ -68,8 +67,7 @@ internal sealed class MessageCopier(ILogReader log, Func<LogIndex> findUnavailab
             int blockBytes = BlockBytesOf(topic);
             foreach (PartitionState partition in topic.Partitions.Where(each => request.Includes(each.ArchiveKey)))
             {
-                (LogIndex done, _firstOffset) =
-                    partition.ArchiveKey == request.From.Partition ? (request.From.After, request.FromOffset) : (LogIndex.Zero, 0);
+                LogIndex done = partition.ArchiveKey == request.From.Partition ? request.From.After : LogIndex.Zero;
                 _position = new CopyPosition(partition.ArchiveKey, LogIndex.Max(request.After, done));
                 string? failure = CopyPartition(partition, request.Through, blockBytes);
                 if (failure is not null || IsFull)
@@ -116,7 +114,6 @@ internal sealed class MessageCopier(ILogReader log, Func<LogIndex> findUnavailab
 
         var cursor = new PartitionCursor(partition, partition.StartAtFirst(findUnavailable()));
         cursor.SkipTo(_position.After.Next);
-        cursor.Want(_firstOffset);
         var scanner = new LogScanner(log, [cursor], LogIndex.Min(through, cursor.Bounds.LastIndex), ReadBytes, _memory.Take);
         while (!IsFull && scanner.MoveNext())
         {

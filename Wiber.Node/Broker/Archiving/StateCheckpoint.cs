@@ -12,7 +12,8 @@ namespace Wiber.Node.Broker.Archiving;
 /// </summary>
 internal sealed class StateCheckpoint
 {
-    private const string TemporaryPath = StorageLayout.Checkpoint + StorageLayout.TemporarySuffix;
+    public const string TemporaryPath = StorageLayout.Checkpoint + StorageLayout.TemporarySuffix;
+
     private const int CopyBytes = 256 * 1024;
 
     private readonly IDisk _disk;

@@ -3,6 +3,7 @@ using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Repair;
 using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Jobs.Archiving;
@@ -13,6 +14,9 @@ internal sealed record ArchiverParts(
 {
     /// <summary>Sends a request to the other nodes until one serves it; returns null if none does.</summary>
     public Func<CopyRequest, ArchivePage?> Fetch { get; init; } = _ => null;
+
+    /// <summary>Starts the search for messages that no node serves.</summary>
+    public Func<SearchFiles> StartSearch { get; init; } = () => _ => [];
 
     /// <summary>Called between blocks. It may sleep, or throw <see cref="OperationCanceledException"/>.</summary>
     public Action Pace { get; init; } = () => { };

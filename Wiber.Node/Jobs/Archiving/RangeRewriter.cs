@@ -2,6 +2,7 @@ using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Repair;
 using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Jobs.Archiving;
@@ -12,6 +13,9 @@ namespace Wiber.Node.Jobs.Archiving;
 /// </summary>
 internal sealed class RangeRewriter(ArchiverParts parts)
 {
+    /// <summary>About a page. A fetch after each span would wait for every silent node.</summary>
+    private const int AssembledSpansMax = 32;
+
     private long _fetchedBytes;
     private LogIndex _fetchedAt;
 
@@ -24,12 +28,11 @@ internal sealed class RangeRewriter(ArchiverParts parts)
     /// <param name="purpose">Decides which space the new file can use.</param>
     /// <param name="isMissing">Whether this node lacks the whole range, and not just single blocks.</param>
     public bool TryRewrite(LogIndex after, LogIndex through, SpacePurpose purpose, bool isMissing = false) =>
-        TryReplace(after, through, purpose, (request, writer) => TryCopy(request, writer, isMissing))
-        || (isMissing && parts.Broker.IsDead(after, through) && TryReplace(after, through, purpose, (_, _) => true));
+        TryReplace(after, through, purpose, (request, writer) => (isMissing && parts.Broker.IsDead(after, through)) || TryCopy(request, writer, isMissing));
 
     /// <summary>Replaces a range with another node's copy, which omits the messages that this node does not know to be dead.</summary>
     public bool TryRefetch(LogIndex after, LogIndex through) =>
-        TryReplace(after, through, SpacePurpose.Reclaim, (request, writer) => TryFetch(request, writer, out _));
+        TryReplace(after, through, SpacePurpose.Reclaim, (request, writer) => Fetch(request, writer) is null);
 
     private bool TryReplace(LogIndex after, LogIndex through, SpacePurpose purpose, Func<CopyRequest, ArchiveWriter, bool> tryFill)
     {
@@ -63,19 +66,18 @@ internal sealed class RangeRewriter(ArchiverParts parts)
         while (parts.Broker.Copy(request, writer.Add) is { Rest: { } rest } result)
         {
             ArchivedPartition last = isMissing ? request.Last : rest.Partition;
-            if (TryFetch(request with { From = rest, Last = last }, writer, out ArchiveBlock? lastFetched))
+            if (Fetch(request with { From = rest, Last = last }, writer) is not { } stuck)
             {
                 if (isMissing)
                 {
                     break;
                 }
 
-                request = request with { From = new CopyPosition(last.Next, LogIndex.Zero), FromOffset = 0 };
+                request = request with { From = new CopyPosition(last.Next, LogIndex.Zero) };
             }
-            else if (!isMissing && lastFetched is { } block)
+            else if (Assemble(request with { From = stuck }, writer) is var next && next != stuck)
             {
-                // The other nodes stopped at a corrupt block of their own, which may be intact here.
-                request = request with { From = new CopyPosition(block.Partition, block.LastIndex), FromOffset = block.EndOffset };
+                request = request with { From = next };
             }
             else
             {
@@ -88,32 +90,51 @@ internal sealed class RangeRewriter(ArchiverParts parts)
         return true;
     }
 
-    private bool TryFetch(CopyRequest request, ArchiveWriter writer, out ArchiveBlock? lastFetched)
+    /// <summary>Returns the position that it has reached.</summary>
+    private CopyPosition Assemble(CopyRequest request, ArchiveWriter writer)
     {
-        lastFetched = null;
-        while (parts.Fetch(request) is { } page)
+        (TermHistory terms, SearchFiles search) = (parts.Log.ListTerms(parts.Broker.AppliedIndex), parts.StartSearch());
+        CopyPosition position = request.From;
+        for (int spans = 0; spans < AssembledSpansMax && position.Partition == request.From.Partition; spans++)
+        {
+            if (parts.Broker.Assemble(request with { From = position }, terms, search, writer.Add) is not { } next)
+            {
+                break;
+            }
+
+            position = next;
+        }
+
+        return position;
+    }
+
+    /// <summary>Returns null if the copy is complete, and otherwise the position at which no node can continue.</summary>
+    private CopyPosition? Fetch(CopyRequest request, ArchiveWriter writer)
+    {
+        CopyPosition position = request.From;
+        while (parts.Fetch(request with { From = position }) is { } page)
         {
             _fetchedAt = LogIndex.Max(_fetchedAt, page.OmittedAt);
             foreach ((ArchiveBlock block, ReadOnlyMemory<byte> stored) in page.Blocks)
             {
                 if (!request.Includes(block.Partition) || !writer.Accepts(block))
                 {
-                    return false;
+                    return position;
                 }
 
                 writer.Add(block, stored.Span);
-                lastFetched = block;
+                position = new CopyPosition(block.Partition, block.LastIndex);
                 Interlocked.Add(ref _fetchedBytes, stored.Length);
             }
 
             if (page.Rest is not { } rest || page.Blocks.Count == 0)
             {
-                return page.Rest is null;
+                return page.Rest is null ? null : position;
             }
 
-            request = request with { From = rest };
+            position = rest;
         }
 
-        return false;
+        return position;
     }
 }

@@ -68,13 +68,40 @@ internal sealed class FactFinder(RecoveryParts parts)
         parts.Disk.SyncFolder("");
     }
 
-    /// <summary>The entries that another node requests. For any thread.</summary>
-    public List<LogEntry> ReadEntries(PeerLogRequest request) =>
-        request.Checksum is { } checksum ? IntactEntries.Read(parts.Disk, PeerProtocol.Group, request.After, request.At, checksum) : [];
+    /// <summary>Adds the requested entries and messages to this node's account. For any thread.</summary>
+    public PeerLog Supply(PeerLog self, PeerLogRequest request) => self with
+    {
+        Entries = ReadEntries(request),
+        Messages = request.Messages is { } search
+            ? new IntactMessages(parts.Disk, PeerProtocol.Group, self.Id.Disk, !self.Is(PeerTraits.Recovering)).Find(search)
+            : null,
+    };
+
+    /// <summary>Searches the files of this node and of its peers. For any thread.</summary>
+    public IEnumerable<FoundMessages> Search(Survey survey, MessageSearch search)
+    {
+        PeerLog self = survey.Self;
+        foreach (PeerLog node in survey.Peers.Prepend(self))
+        {
+            var request = new PeerLogRequest { Messages = search };
+            while ((node == self ? Supply(self, request) : AskAgain(survey, node.Id, request))?.Messages is { } found)
+            {
+                yield return found;
+                request = request with { Messages = search with { AfterFile = found.File } };
+            }
+        }
+    }
+
+    /// <summary>Sends a request to a node of a survey; null unless the same disk responds.</summary>
+    public PeerLog? AskAgain(Survey survey, NodeId node, PeerLogRequest request) =>
+        parts.Ask([.. survey.Asked.Where(each => NameOf(each) == node.Value)], request).FirstOrDefault(each => each.Id == node);
 
     private static string NameOf(Member member) => member.Id.Value;
 
     private static string AcceptancePath(LogIndex after) => $"{NodeFiles.AcceptedLossPrefix}{after}";
+
+    private List<LogEntry> ReadEntries(PeerLogRequest request) =>
+        request.Checksum is { } checksum ? IntactEntries.Read(parts.Disk, PeerProtocol.Group, request.After, request.At, checksum) : [];
 
     private RecoveryFacts Collect(Fault? fault, PeerLog self, long nowMs)
     {

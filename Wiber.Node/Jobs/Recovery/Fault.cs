@@ -28,8 +28,14 @@ internal abstract record Fault(string Cause)
     /// <summary>A file that the node can do without is corrupt, such as a snapshot that the leader can send again.</summary>
     public sealed record Dispensable(string Path, string Cause) : Fault(Cause);
 
-    /// <summary>The identity or the vote is lost, the state has diverged, or the files do not belong together.</summary>
-    public sealed record Unusable(string Cause) : Fault(Cause);
+    /// <summary>The identity file is corrupt or missing.</summary>
+    public sealed record Identity(string Cause) : Unusable(Cause);
+
+    /// <summary>The vote file is corrupt, missing or older than the log.</summary>
+    public sealed record Vote(string Cause) : Unusable(Cause);
+
+    /// <summary>The node must not vote: the identity or the vote is lost, the state has diverged, or the files do not belong together.</summary>
+    public record Unusable(string Cause) : Fault(Cause);
 
     /// <summary>The node and the leader have committed different entries.</summary>
     public sealed record Conflict(ConflictMark Mark, string Cause) : Fault(Cause);

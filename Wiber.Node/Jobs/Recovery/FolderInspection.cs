@@ -22,14 +22,15 @@ internal sealed class FolderInspection
         _disk = disk;
         ConflictMark? conflict = ConflictMark.Read(disk);
         Fault = conflict is null ? null : new Fault.Conflict(conflict, conflict.ToException(disk).Message);
-        ulong? number = Read<ulong?>(() => ReadIdentity(options), Unusable) ?? CommitMark.ReadDiskNumber(disk);
-        Term? term = Read<Term?>(ReadTerm, Unusable);
+        ulong? number = Read<ulong?>(() => ReadIdentity(options), LostIdentity) ?? CommitMark.ReadDiskNumber(disk);
+        OwnerStamp.VerifyAll(disk, number ?? 0);
+        Term? term = Read<Term?>(ReadTerm, LostVote);
 
         var log = new ClosedLog(
             disk, options.Group, term ?? LogEnd.Unknown.Term, CommitMark.ReadLink(disk, number), CommitMark.IsFinal(disk, number));
         if (term < log.Newest.Term)
         {
-            Fault ??= Unusable($"{disk.Root}/{StorageLayout.Vote}: corrupt: the stored Raft vote is older than the log");
+            Fault ??= LostVote($"{disk.Root}/{StorageLayout.Vote}: corrupt: the stored Raft vote is older than the log");
         }
 
         PlacedMembership? first = Read(
@@ -66,6 +67,10 @@ internal sealed class FolderInspection
     public PeerLog Report { get; }
 
     private static Fault Unusable(string cause) => new Fault.Unusable(cause);
+
+    private Fault LostIdentity(string cause) => CorruptFolder.IsUnfinished(_disk) ? Unusable(cause) : new Fault.Identity(cause);
+
+    private Fault LostVote(string cause) => CorruptFolder.IsUnfinished(_disk) ? Unusable(cause) : new Fault.Vote(cause);
 
     private void InspectLog(ClosedLog log, LogIndex applied, LogIndex synced)
     {
@@ -118,7 +123,6 @@ internal sealed class FolderInspection
     }
 
     private LogIndex ReadManifest() => _disk.Exists(ArchiveManifest.Path) ? ArchiveManifest.Read(_disk).Through
-        : _disk.ListIfPresent(StorageLayout.ArchiveFolder).Any(name => name.EndsWith(ListedFile.Suffix, StringComparison.Ordinal))
-            ? throw ArchiveManifest.Unusable(_disk, "is missing")
+        : ListedFile.ListPaths(_disk).Any() ? throw ArchiveManifest.Unusable(_disk, "is missing")
         : LogIndex.Zero;
 }

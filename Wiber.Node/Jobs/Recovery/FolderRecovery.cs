@@ -32,7 +32,7 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
     public Fault? Fault { get; private set; }
 
     /// <summary>Responds to another node; null before the first inspection. For any thread.</summary>
-    public PeerLog? Report(PeerLogRequest request) => _report is { } report ? report with { Entries = _finder.ReadEntries(request) } : null;
+    public PeerLog? Report(PeerLogRequest request) => _report is { } report ? _finder.Supply(report, request) : null;
 
     /// <summary>Decides once, and carries the decision out. After a rebuild, or a decision to serve, the node opens its folder.</summary>
     /// <exception cref="StorageException">The node must stop.</exception>
@@ -109,6 +109,12 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
                 break;
             case RecoveryAction.Relist relist:
                 listing!.Save(relist.OmittedAt);
+                break;
+            case RecoveryAction.RestoreIdentity:
+                NodeIdentity.Of(parts.LogOptions with { NewDisk = facts.Survey.Self.Id.Disk }).Create(disk);
+                break;
+            case RecoveryAction.RestoreVote vote:
+                VoteFile.Replace(disk, vote.State);
                 break;
             case RecoveryAction.Rebuild:
                 CorruptFolder.SetAside(disk, ForeignFiles.ListUnlinked(disk, parts.LogOptions.Group, facts.Survey.Self.Id.Disk));

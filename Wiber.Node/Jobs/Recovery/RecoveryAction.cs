@@ -29,6 +29,15 @@ internal abstract record RecoveryAction
     /// <summary>Write a new manifest for the archive's files, which omit only messages that are dead at an entry.</summary>
     public sealed record Relist(LogIndex OmittedAt) : RecoveryAction;
 
+    /// <summary>Write the identity again, with the disk number of the commit mark.</summary>
+    public sealed record RestoreIdentity : RecoveryAction;
+
+    /// <summary>Write a vote that is at least as strict as the lost one.</summary>
+    public sealed record RestoreVote(HardState State) : RecoveryAction;
+
+    /// <summary>Fetch the state from a node that cannot send it as a leader.</summary>
+    public sealed record FetchState(NodeId Source) : RecoveryAction;
+
     /// <summary>Set all data aside, and rejoin like a node with a lost disk.</summary>
     public sealed record Rebuild : RecoveryAction;
 

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Jobs.Digests;
 using Wiber.Node.Peers;
@@ -18,6 +19,7 @@ internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IJob
     private readonly FactFinder _finder = new(parts);
     private readonly RecoveryProgress _progress = new(parts);
     private readonly HistoryCheck _history = new(node.Self, node.Log, node.Broker, parts.Ask);
+    private readonly StateTransfer _state = new(parts, node);
     private bool _isUncertaintyStored = UncertainEnd.IsRecorded(parts.Disk);
     private bool _mayHaveReplaced = true;
     private int _surveyIntervalMs;
@@ -31,7 +33,14 @@ internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IJob
 
     /// <summary>Responds to another node. For any thread.</summary>
     public PeerLog Report(PeerLogRequest request) =>
-        Describe(node.Status()) with { Base = node.Log.FindBase(request.At), Entries = _finder.ReadEntries(request) };
+        _finder.Supply(Describe(node.Status()), request) with { Base = node.Log.FindBase(request.At), State = _state.Supply(request) };
+
+    /// <summary>Returns a search of the nodes that respond at its first use, so that a silent one delays it only once. For any thread.</summary>
+    public SearchFiles StartSearch()
+    {
+        Survey? survey = null;
+        return search => _finder.Search(survey ??= _finder.Survey(Describe(node.Status()), LogIndex.Zero), search);
+    }
 
     /// <exception cref="StorageException">The node must close its files, and continue with a <see cref="FolderRecovery"/>.</exception>
     public IEnumerable<ProposalBatch> Run(long nowMs)
@@ -44,7 +53,7 @@ internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IJob
         }
 
         RecoveryAction action = Repair(nowMs);
-        _progress.NoteAction(action is RecoveryAction.Serve ? voteWait ?? AwaitState() ?? action : action, nowMs);
+        _progress.NoteAction(action is RecoveryAction.Serve ? voteWait ?? RepairState() ?? action : action, nowMs);
         if (_mayHaveReplaced && !_isUncertaintyStored && Describe(node.Status()).Is(PeerTraits.Complete | PeerTraits.Healthy))
         {
             ReplacedFolder.Empty(parts.Disk);
@@ -95,9 +104,23 @@ internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IJob
         return null;
     }
 
-    private RecoveryAction.Wait? AwaitState() => Describe(node.Status()) is var self && self.Is(PeerTraits.AwaitsState)
-        ? RecoveryRule.AwaitState(_finder.Survey(self, LogIndex.Zero))
-        : null;
+    private RecoveryAction.Wait? RepairState()
+    {
+        PeerLog self = Describe(node.Status());
+        if (!self.Is(PeerTraits.AwaitsState))
+        {
+            return null;
+        }
+
+        Survey survey = _finder.Survey(self, LogIndex.Zero);
+        return RecoveryRule.RepairState(survey) switch
+        {
+            RecoveryAction.FetchState { Source: var source } => _state.TryFetch(request => _finder.AskAgain(survey, source, request))
+                ? throw new StateFetchedException($"fetched the state from {source}, because no voter has it")
+                : RecoveryText.NoState(survey),
+            var action => action as RecoveryAction.Wait,
+        };
+    }
 
     private RecoveryAction Repair(long nowMs)
     {
@@ -151,7 +174,14 @@ internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IJob
 
 /// <summary>The parts of a serving node that the <see cref="RecoveryJob"/> reads.</summary>
 internal sealed record ServingParts(
-    NodeId Self, LogStore Log, MessageBroker Broker, VoteGuard Votes, Archiver Archiver, DigestJob Digests, Func<ReplicaStatus> Status);
+    NodeId Self,
+    LogStore Log,
+    MessageBroker Broker,
+    VoteGuard Votes,
+    Archiver Archiver,
+    DigestJob Digests,
+    SnapshotSource Snapshots,
+    Func<ReplicaStatus> Status);
 
 /// <summary>A majority has outvoted the node's state, although its files may be intact.</summary>
 internal sealed class DivergedException(string message) : StorageException(message);

@@ -63,6 +63,8 @@ internal sealed class RecoveryProgress(RecoveryParts parts)
         RecoveryAction.Rebase rebase => $"the log now starts after entry {rebase.Start.Link.Index}",
         RecoveryAction.Cut cut => $"removed the log entries after {cut.Gap.After.Index}",
         RecoveryAction.Relist => "rebuilt the manifest from the archive's files",
+        RecoveryAction.RestoreIdentity => "restored the file identity, which the membership confirms",
+        RecoveryAction.RestoreVote vote => $"restored the file vote with term {vote.State.Term}, which is higher than that of any member",
         RecoveryAction.SetAside file => $"set {file.Path} aside",
         RecoveryAction.Rebuild => $"moved the data to {Path.Combine(parts.Disk.Root, CorruptFolder.Name)} to rebuild it from the other "
             + "nodes; check the disk, and delete that folder when this node has caught up",

@@ -17,6 +17,9 @@ internal static class RecoveryRule
     /// <summary>Unreadable data is set aside only after this long.</summary>
     public const long GiveUpUnreadableMs = 30_000;
 
+    /// <summary>A restored vote also skips the terms that only nodes with a lost vote or disk knew, and in which they stored no entry.</summary>
+    private const ulong SkippedTerms = 100;
+
     public static RecoveryAction Decide(RecoveryFacts facts)
     {
         RecoveryAction action = facts.Fault switch
@@ -27,6 +30,8 @@ internal static class RecoveryRule
             Fault.Dispensable file => new SetAside(file.Path),
             Fault.Manifest => RepairManifest(facts),
             Fault.Conflict { Mark.Agreed: var agreed } => ResolveConflict(facts, agreed),
+            Fault.Identity when MustKeepSeat(facts.Survey) => new RestoreIdentity(),
+            Fault.Vote when MustKeepSeat(facts.Survey) => new RestoreVote(new HardState(new Term(facts.Survey.Term.Value + SkippedTerms), facts.Survey.Self.Id)),
             _ => RebuildIfSafe(facts),
         };
         if (facts.Fault is not { IsUnreadable: true })
@@ -51,11 +56,34 @@ internal static class RecoveryRule
     /// <summary>The same after an operator has accepted the loss, which covers no entry that a reachable log still has.</summary>
     public static LogEnd LimitVotesAfterLoss(LogEnd possible, Survey survey) => LogEnd.Min(possible, survey.Longest.End);
 
-    /// <summary>For a node that needs a snapshot, returns a wait if all members have responded, and none could lead and send one.</summary>
-    public static Wait? AwaitState(Survey survey) => survey.Missing.Any() || survey.Peers.Any(each =>
-        each.Is(PeerTraits.Electable) && !each.Is(PeerTraits.AwaitsState) && each.End.Index >= survey.Self.Start?.Link.Index)
-            ? null
+    /// <summary>Decides for a serving node that needs a snapshot. Normally the next leader sends one.</summary>
+    public static RecoveryAction RepairState(Survey survey)
+    {
+        LogIndex? start = survey.Self.Start?.Link.Index;
+        PeerLog[] keepers = [.. survey.Peers.Where(each => !each.Is(PeerTraits.AwaitsState) && each.End.Index >= start)];
+        PeerLog? source = keepers.Where(each => !each.Is(PeerTraits.Recovering))
+            .MaxBy(each => (each.Is(PeerTraits.Electable), each.Committed.Index >= start, each.Is(PeerTraits.Complete)));
+        return survey.Self.Is(PeerTraits.Electable) && source?.Committed.Index >= start && !source.Is(PeerTraits.Electable) ? new FetchState(source.Id)
+            : survey.Missing.Any() || keepers.Any(each => each.Is(PeerTraits.Electable)) ? new Serve()
             : RecoveryText.NoState(survey);
+    }
+
+    /// <summary>
+    /// Whether a node without its identity or vote restores that file, because the other voters could not admit it again after a rebuild.
+    /// A candidate stores its term before it requests a vote, so the terms of all members bound the one that this node has lost.
+    /// </summary>
+    private static bool MustKeepSeat(Survey survey)
+    {
+        PeerLog self = survey.Self;
+        Membership[] memberships = [.. survey.Memberships];
+        bool IsSelfSufficient(NodeId id) => survey.Peers.Any(each => each.Id == id && each.Is(PeerTraits.Complete) && each.Possible <= each.End);
+
+        bool isConfirmed = memberships.All(members => members.Find(self.Id) is not null && !survey.ListMissing(members.Members).Any())
+            && (survey.Asked.Count == 0 || survey.Peers.Any())
+            && FindSettledLeader(survey)?.Lists(self.Id) != false;
+        return isConfirmed && memberships.Any(members =>
+            members.Voters.Count(IsSelfSufficient) <= members.Voters.Count / 2 || survey.Longest.End.Index < self.Committed.Index);
+    }
 
     private static RecoveryAction RepairEntries(RecoveryFacts facts, Fault.Entries fault)
     {

@@ -16,9 +16,22 @@ internal sealed record Survey(PeerLog Self, IReadOnlyList<Member> Asked, IReadOn
     public PeerLog? Leader => Peers.Where(each => each.Is(PeerTraits.Leader) && each.Term >= Self.Term).MaxBy(each => each.Term);
 
     /// <summary>The names of the current members that did not describe their logs.</summary>
-    public IEnumerable<string> Missing => (Longest.Members.Membership is { IsUnknown: false } members ? members.Members : Asked)
-        .Where(member => member.Role != MemberRole.Learner && Find(member.Id.Value) is null)
-        .Select(member => member.Id.Value);
+    public IEnumerable<string> Missing => ListMissing(Longest.Members.Membership is { IsUnknown: false } members ? members.Members : Asked);
+
+    /// <summary>The memberships that can be in force: the last one that is known to be committed, and all later ones.</summary>
+    public IEnumerable<Membership> Memberships
+    {
+        get
+        {
+            PeerLog[] logs = [.. Peers.Append(Self).Where(each => !each.Members.Membership.IsUnknown)];
+            LogIndex committed =
+                logs.Where(each => each.Members.Index <= each.Committed.Index).Select(each => each.Members.Index).DefaultIfEmpty().Max();
+            return logs.Where(each => each.Members.Index >= committed).Select(each => each.Members.Membership);
+        }
+    }
+
+    /// <summary>The highest term of any node, including one that has lost its disk or its membership.</summary>
+    public Term Term => Responses.Append(Self).Max(each => each.Term);
 
     /// <summary>The highest entry that any node knows to be committed.</summary>
     public LogIndex Committed => Peers.Append(Self).Max(each => each.Committed.Index);
@@ -26,6 +39,10 @@ internal sealed record Survey(PeerLog Self, IReadOnlyList<Member> Asked, IReadOn
     /// <summary>The node that would win an election. A node that recovers does so only if no serving node is as far.</summary>
     public PeerLog Longest =>
         Peers.Append(Self).Where(each => each.Is(PeerTraits.Electable)).MaxBy(each => (each.End, !each.Is(PeerTraits.Recovering))) ?? Self;
+
+    /// <summary>The names of the voters and joiners that did not describe their logs.</summary>
+    public IEnumerable<string> ListMissing(IEnumerable<Member> members) =>
+        members.Where(member => member.Role != MemberRole.Learner && Find(member.Id.Value) is null).Select(member => member.Id.Value);
 
     /// <summary>Returns a node whose log reaches every committed entry, or null if none can be shown to.</summary>
     public PeerLog? FindWitness()

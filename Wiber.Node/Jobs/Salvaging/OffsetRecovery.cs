@@ -6,10 +6,7 @@ using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Jobs.Salvaging;
 
-/// <summary>
-/// Determines the offsets of applied log entries, which do not contain them. Between two known offsets, it counts forward up to the
-/// first unreadable entry, and backward down to the last one. It omits entries whose offsets would be a guess.
-/// </summary>
+/// <summary>Determines the offsets of the applied entries of a salvaged log.</summary>
 internal sealed class OffsetRecovery(AppliedState state, SalvagedLog log, ArchiveView archive)
 {
     /// <summary>Returns the entries in log order.</summary>
@@ -17,19 +14,10 @@ internal sealed class OffsetRecovery(AppliedState state, SalvagedLog log, Archiv
         from entry in ReadEntries(cancellationToken)
         group entry by entry.Partition into partition
         let archiveEnd = FindArchiveEnd(partition.Key)
-        from span in partition.GroupBy(entry => FindSpan(partition.Key, entry.Record.Index))
+        from span in partition.GroupBy(entry => OffsetSpan.Around(partition.Key, entry.Record.Index))
         from located in Locate([.. span], span.Key.Start, archiveEnd, span.Key.End)
         orderby located.Record.Index
         select located;
-
-    private static (Anchor Start, Anchor End) FindSpan(PartitionState partition, LogIndex index)
-    {
-        OffsetIndexItem item = partition.FindAtOrBefore(index).GetValueOrDefault();
-        Anchor end = partition.FindBehind(index) is { } next
-            ? new Anchor(next.Index, next.BaseOffset)
-            : new Anchor(partition.Bounds.LastIndex.Next, partition.EndOffset);
-        return (new Anchor(item.Index, item.BaseOffset), end);
-    }
 
     private List<LocatedEntry> ReadEntries(CancellationToken cancellationToken)
     {
@@ -51,7 +39,7 @@ internal sealed class OffsetRecovery(AppliedState state, SalvagedLog log, Archiv
     }
 
     /// <summary>If the message after a partition's last block is live, an intact archive lacks it only because it is newer.</summary>
-    private Anchor? FindArchiveEnd(PartitionState partition)
+    private OffsetAnchor? FindArchiveEnd(PartitionState partition)
     {
         foreach (ArchiveFile file in archive.Files.Reverse().TakeWhile(file => !file.IsLost))
         {
@@ -60,7 +48,7 @@ internal sealed class OffsetRecovery(AppliedState state, SalvagedLog log, Archiv
             {
                 long end = file.Blocks[slot].EndOffset;
                 bool isExact = archive.Marks.OmittedAt <= state.Applied.Index && partition.CountRetained(end, end + 1) > 0;
-                return new Anchor(archive.Through.Next, end, isExact);
+                return new OffsetAnchor(archive.Through.Next, end, isExact);
             }
         }
 
@@ -68,35 +56,15 @@ internal sealed class OffsetRecovery(AppliedState state, SalvagedLog log, Archiv
     }
 
     /// <summary>A span can start before the log does, so counting also starts at the end of the archive.</summary>
-    private IEnumerable<LocatedEntry> Locate(LocatedEntry[] entries, Anchor start, Anchor? archiveEnd, Anchor end) =>
+    private IEnumerable<LocatedEntry> Locate(LocatedEntry[] entries, OffsetAnchor start, OffsetAnchor? archiveEnd, OffsetAnchor end) =>
         archiveEnd is { } middle && middle.Index > start.Index
             ? Count(entries, start, end).UnionBy(
                 Count([.. entries.Where(entry => entry.Record.Index >= middle.Index)], middle, end), entry => entry.Record.Index)
             : Count(entries, start, end);
 
-    private IEnumerable<LocatedEntry> Count(LocatedEntry[] entries, Anchor start, Anchor end)
-    {
-        long missing = end.Offset - start.Offset - entries.Sum(entry => (long)entry.StoredCount);
-        long offset = start.Offset;
-
-        // A surplus means that the entries are not the ones that the state has applied.
-        foreach (LocatedEntry entry in missing < 0 ? [] : entries)
-        {
-            if (missing == 0 || (start.IsExact && log.IsIntact(start.Index, entry.Record.Index)))
-            {
-                yield return entry with { BaseOffset = offset };
-            }
-            else if (log.IsIntact(entry.Record.Index, end.Index))
-            {
-                yield return entry with { BaseOffset = offset + missing };
-            }
-
-            offset += entry.StoredCount;
-        }
-    }
-
-    /// <summary>The offset of the first message that is stored at or after an entry, or a lower bound of it.</summary>
-    private readonly record struct Anchor(LogIndex Index, long Offset, bool IsExact = true);
+    private IEnumerable<LocatedEntry> Count(LocatedEntry[] entries, OffsetAnchor start, OffsetAnchor end) => new OffsetSpan(start, end)
+        .Locate([.. entries.Select(entry => (entry.Record.Index, entry.StoredCount))], log.IsIntact)
+        .Select(each => entries[each.Position] with { BaseOffset = each.BaseOffset });
 }
 
 /// <summary>A log entry with its offsets.</summary>

@@ -213,6 +213,7 @@ internal sealed class Salvage : IDisposable
 
     private ArchiveView OpenArchive(IDisk disk)
     {
+        OwnerStamp.VerifyAll(disk, NodeIdentity.ReadDiskNumber(disk) ?? 0);
         ArchiveManifest manifest = ArchiveRecovery.ReadManifest(disk);
         return new ArchiveView(
             manifest.Through, [.. manifest.Files.Select(file => Own(ArchiveFile.Open(disk, file)))], new BlockCache())

@@ -5,6 +5,7 @@ using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Repair;
 using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Jobs.Salvaging;
@@ -100,7 +101,12 @@ internal sealed class SalvagedArchive(
         }
 
         ArchiveWriter writer = CreateWriter(listed.Through);
-        ArchiveRecovery.CopyBlocks(disk, listed, writer);
+        using IDiskFile file = disk.Open(listed.Path);
+        foreach ((ArchiveBlock block, byte[] stored) in IntactBlocks.Read(file, listed.Bytes, block => writer.Accepts(block)))
+        {
+            writer.Add(block, stored);
+        }
+
         return writer.Complete();
     }
 

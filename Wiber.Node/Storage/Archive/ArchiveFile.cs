@@ -7,7 +7,7 @@ namespace Wiber.Node.Storage.Archive;
 
 /// <summary>
 /// An immutable file with the entries of a range of the log that were live when it was written. It contains the blocks, sorted by
-/// partition and index, then the <see cref="ArchiveBlock"/> of each, then a footer. Thread-safe.
+/// partition and index, then the <see cref="ArchiveBlock"/> of each, a footer, and usually an <see cref="OwnerStamp"/>. Thread-safe.
 /// <code>
 /// footer  0 magic "WBRARCH1"   8 u32 version   12 i32 blocks   16 u64 after   24 u64 through   32 zeros   60 u32 checksum
 /// </code>
@@ -89,14 +89,11 @@ internal sealed class ArchiveFile : IDisposable
         }
 
         using IDiskFile file = disk.Open(path);
-        Span<byte> footer = stackalloc byte[FooterBytes];
-        bool isRead = file.Read(footer, Math.Max(0, file.Length - FooterBytes)) == FooterBytes;
-        var after = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(footer[16..]));
-        var through = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(footer[24..]));
-        Span<byte> expected = stackalloc byte[FooterBytes];
-        WriteFooter(expected, BinaryPrimitives.ReadInt32LittleEndian(footer[12..]), after, through);
-        return isRead && footer.SequenceEqual(expected) ? new ListedFile(named.Id, after, through, file.Length) : null;
+        return ReadFooter(file) is { } found ? found with { Id = named.Id } : null;
     }
+
+    /// <summary>Returns the range and the size of a file, without its id; null if its footer is corrupt.</summary>
+    public static ListedFile? ReadFooter(IDiskFile file) => ReadFooter(file, file.Length - OwnerStamp.Bytes) ?? ReadFooter(file, file.Length);
 
     /// <summary>The size of everything after the blocks.</summary>
     public static long IndexBytes(int blockCount) => ((long)blockCount * ArchiveBlock.Bytes) + FooterBytes;
@@ -156,15 +153,9 @@ internal sealed class ArchiveFile : IDisposable
             ReadStored(slot, raw.Span);
         }
 
-        var entries = new List<ArchivedEntry>();
-        while (!raw.IsEmpty)
-        {
-            Require(ArchivedEntry.TryRead(raw, out ArchivedEntry entry), slot, "contains an invalid entry");
-            entries.Add(entry);
-            raw = raw[entry.Bytes..];
-        }
-
-        return entries;
+        List<ArchivedEntry>? entries = ArchivedEntry.ReadAll(raw);
+        Require(entries is not null, slot, "contains an invalid entry");
+        return entries!;
     }
 
     /// <summary>Checks the checksum of a block.</summary>
@@ -180,7 +171,7 @@ internal sealed class ArchiveFile : IDisposable
     /// <summary>Checks the index on disk, which is otherwise read only at startup, and sets <see cref="Corruption"/>.</summary>
     public void VerifyIndex(IDiskFile? reopened = null)
     {
-        if (_file is not null && ReadIndex(reopened ?? _file, Listed, out ReadError? error) is null)
+        if (_file is not null && (ReadIndex(reopened ?? _file, Listed, out ReadError? error) is null || !EndsIntact(reopened ?? _file, out error)))
         {
             if (error is null)
             {
@@ -224,6 +215,17 @@ internal sealed class ArchiveFile : IDisposable
         var lost = new ArchiveFile(disk, listed, null, []);
         lost._corruption = $"{lost.FullName}: {reason}";
         return lost;
+    }
+
+    private static ListedFile? ReadFooter(IDiskFile file, long end)
+    {
+        Span<byte> footer = stackalloc byte[FooterBytes];
+        bool isRead = end >= FooterBytes && file.Read(footer, end - FooterBytes) == FooterBytes;
+        var after = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(footer[16..]));
+        var through = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(footer[24..]));
+        Span<byte> expected = stackalloc byte[FooterBytes];
+        WriteFooter(expected, BinaryPrimitives.ReadInt32LittleEndian(footer[12..]), after, through);
+        return isRead && footer.SequenceEqual(expected) ? new ListedFile(0, after, through, end) : null;
     }
 
     private static ArchiveBlock[]? ReadIndex(IDiskFile file, ListedFile listed, out ReadError? error)
@@ -270,6 +272,12 @@ internal sealed class ArchiveFile : IDisposable
             error = new ReadError(exception.Message, position, buffer.Length);
             return false;
         }
+    }
+
+    private bool EndsIntact(IDiskFile file, out ReadError? error)
+    {
+        Span<byte> stamp = stackalloc byte[OwnerStamp.Bytes];
+        return TryFill(file, stamp, Listed.Bytes, out error) ? OwnerStamp.Decode(stamp) is not null : error is null && file.Length == Listed.Bytes;
     }
 
     /// <summary>A read error does not stop the node, which reads again later or fetches the messages from another node.</summary>

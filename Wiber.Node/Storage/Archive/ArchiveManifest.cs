@@ -53,6 +53,19 @@ internal sealed record ArchiveManifest(LogIndex Through, IReadOnlyList<ListedFil
         }
     }
 
+    /// <summary>Returns <see cref="Empty"/> if the manifest is missing or cannot be used.</summary>
+    public static ArchiveManifest ReadOrEmpty(IDisk disk)
+    {
+        try
+        {
+            return disk.Exists(Path) ? Read(disk) : Empty;
+        }
+        catch (StorageException)
+        {
+            return Empty;
+        }
+    }
+
     /// <summary>The size of a manifest that lists a number of files.</summary>
     public static long MeasureBytes(int fileCount) => 2 * (HeaderBytes + ((long)fileCount * FileBytes) + sizeof(uint));
 
@@ -163,6 +176,10 @@ internal readonly record struct ListedFile(ulong Id, LogIndex After, LogIndex Th
     public string Path => string.Create(CultureInfo.InvariantCulture, $"{StorageLayout.ArchiveFolder}/{Id:D12}{Suffix}");
 
     public bool Overlaps(ListedFile other) => other.After < Through && After < other.Through;
+
+    /// <summary>The archive files in a folder, whether a manifest lists them or not.</summary>
+    public static IEnumerable<string> ListPaths(IDisk disk, string folder = StorageLayout.ArchiveFolder) =>
+        disk.ListIfPresent(folder).Where(name => name.EndsWith(Suffix, StringComparison.Ordinal)).Select(name => $"{folder}/{name}");
 
     /// <summary>The number in a file's name; 0 if it has none.</summary>
     public static ulong IdOf(string path) =>

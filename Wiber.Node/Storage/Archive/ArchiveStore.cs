@@ -19,6 +19,7 @@ internal sealed class ArchiveStore : IDisposable
     private readonly List<ArchiveFile> _unlisted = [];
     private volatile ArchiveView _view;
     private LogIndex _logStart;
+    private ulong _owner;
     private ulong _lastId;
     private ArchiveManifest? _saved;
     private long _writtenBytes;
@@ -65,26 +66,27 @@ internal sealed class ArchiveStore : IDisposable
     /// The entry before the log. The archive keeps its unlisted files until it is complete up to there, because the manifest may be
     /// an older copy, and no other node may have their messages.
     /// </param>
-    /// <exception cref="StorageException">The manifest is corrupt or missing, or the disk failed.</exception>
-    public static ArchiveStore Open(IDisk disk, SpaceLedger? space = null, LogIndex logStart = default)
+    /// <param name="owner">The folder's disk number, for the <see cref="OwnerStamp"/>; 0 if it has none.</param>
+    /// <exception cref="StorageException">The manifest is corrupt or missing, a file is foreign, or the disk failed.</exception>
+    public static ArchiveStore Open(IDisk disk, SpaceLedger? space = null, LogIndex logStart = default, ulong owner = 0)
     {
         disk.CreateFolder(StorageLayout.ArchiveFolder);
-        string[] found = [.. disk.List(StorageLayout.ArchiveFolder).Select(name => $"{StorageLayout.ArchiveFolder}/{name}")];
-        string[] dataFiles = [.. found.Where(path => path.EndsWith(ListedFile.Suffix, StringComparison.Ordinal))];
-        if (found.Contains(ArchiveManifest.TemporaryPath))
+        OwnerStamp.VerifyAll(disk, owner);
+        string[] dataFiles = [.. ListedFile.ListPaths(disk)];
+        if (disk.Exists(ArchiveManifest.TemporaryPath))
         {
             disk.Delete(ArchiveManifest.TemporaryPath);
         }
 
-        if (!found.Contains(ArchiveManifest.Path))
+        if (!disk.Exists(ArchiveManifest.Path))
         {
-            return dataFiles.Length == 0 ? new ArchiveStore(disk, null, space) : throw ArchiveManifest.Unusable(disk, "is missing");
+            return dataFiles.Length == 0 ? new ArchiveStore(disk, null, space) { _owner = owner } : throw ArchiveManifest.Unusable(disk, "is missing");
         }
 
         // The process may have been killed between renaming the manifest and syncing the folder.
         disk.SyncFolder(StorageLayout.ArchiveFolder);
         ArchiveManifest manifest = ArchiveManifest.Read(disk);
-        var store = new ArchiveStore(disk, manifest, space) { _logStart = logStart };
+        var store = new ArchiveStore(disk, manifest, space) { _logStart = logStart, _owner = owner };
         foreach (string path in dataFiles.Except(manifest.Files.Select(file => file.Path)))
         {
             if (store.IsComplete)
@@ -116,7 +118,15 @@ internal sealed class ArchiveStore : IDisposable
             Save(_view);
         }
 
-        return new ArchiveWriter(_disk, new ListedFile(++_lastId, after, through, 0), Space, purpose, pace, Discard);
+        // A file that was copied in after the start must not be overwritten.
+        ListedFile listed;
+        do
+        {
+            listed = new ListedFile(++_lastId, after, through, 0);
+        }
+        while (_disk.Exists(listed.Path));
+
+        return new ArchiveWriter(_disk, listed, Space, purpose, pace, Discard) { Owner = _owner };
     }
 
     /// <summary>Completes a file and publishes it. It replaces the files in its range, none of which may extend beyond it.</summary>
@@ -278,7 +288,7 @@ internal sealed class ArchiveStore : IDisposable
     private void Delete(ArchiveFile file)
     {
         file.Dispose();
-        if (_disk.Exists(file.Listed.Path) && !ForeignFiles.TryKeep(_disk, file.Listed))
+        if (_disk.Exists(file.Listed.Path) && !ForeignFiles.TryKeep(_disk, file.Listed, _owner))
         {
             _disk.Delete(file.Listed.Path);
         }

@@ -32,6 +32,9 @@ internal sealed class ArchiveWriter(
     /// <summary>The file's id and range, and the bytes written so far.</summary>
     public ListedFile Listed { get; private set; } = listed;
 
+    /// <summary>The disk number for the <see cref="OwnerStamp"/>; 0 for none.</summary>
+    public ulong Owner { private get; init; }
+
     /// <summary>Whether a block is in the file's range and in order.</summary>
     public bool Accepts(in ArchiveBlock block) =>
         block.FirstIndex > Listed.After && block.LastIndex <= Listed.Through && (_blocks.Count == 0 || block.Follows(_blocks[^1]));
@@ -72,8 +75,11 @@ internal sealed class ArchiveWriter(
 
         ArchiveFile.WriteFooter(_buffer.GetSpan(ArchiveFile.FooterBytes), _blocks.Count, Listed.After, Listed.Through);
         _buffer.Advance(ArchiveFile.FooterBytes);
+        byte[] stamp = Owner == 0 ? [] : OwnerStamp.Encode(Owner);
+        _buffer.Write(stamp);
         Flush();
         Sync();
+        Listed = Listed with { Bytes = Listed.Bytes - stamp.Length };
         disk.SyncFolder(StorageLayout.ArchiveFolder);
 
         // Opened while the file is still open for writing, so that a virus scanner cannot lock it in between.

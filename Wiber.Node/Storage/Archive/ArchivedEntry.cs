@@ -78,6 +78,18 @@ internal readonly record struct ArchivedEntry(LogEntry Entry, long BaseOffset, i
         return true;
     }
 
+    /// <summary>Decodes consecutive entries; null if one is invalid.</summary>
+    public static List<ArchivedEntry>? ReadAll(Memory<byte> source)
+    {
+        var entries = new List<ArchivedEntry>();
+        for (; TryRead(source, out ArchivedEntry entry); source = source[entry.Bytes..])
+        {
+            entries.Add(entry);
+        }
+
+        return source.IsEmpty ? entries : null;
+    }
+
     public bool IsRemoved(long offset)
     {
         int bit = (int)(offset - BaseOffset);

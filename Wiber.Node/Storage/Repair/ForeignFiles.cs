@@ -5,19 +5,19 @@ using Wiber.Node.Storage.Space;
 namespace Wiber.Node.Storage.Repair;
 
 /// <summary>
-/// Keeps a valid segment or archive file that is in the way of a repair, and does not fit the node's data. Such a file names no node, so
-/// it may be another cluster's last copy. The node never reads or empties the subfolder.
+/// Keeps a valid segment or archive file that is in the way of a repair, and does not fit the node's data. Such a file
+/// may be another cluster's last copy. The node never reads or empties the subfolder.
 /// </summary>
 internal static class ForeignFiles
 {
     public const string Folder = "foreign";
 
-    /// <summary>Moves the file at a listed path away if it has a valid footer, but another range or size. Returns whether it did.</summary>
-    public static bool TryKeep(IDisk disk, ListedFile listed)
+    /// <summary>Moves the file at a listed path away if it has another owner, range or size. Returns whether it did.</summary>
+    public static bool TryKeep(IDisk disk, ListedFile listed, ulong owner)
     {
         try
         {
-            if (listed.Bytes == 0 || ArchiveFile.ReadFooter(disk, listed.Path) is not { } found || found == listed)
+            if (listed.Bytes == 0 || !(IsReplaced(disk, listed) || OwnerStamp.IsForeign(disk, listed.Path, owner)))
             {
                 return false;
             }
@@ -31,6 +31,13 @@ internal static class ForeignFiles
         Move(disk, listed.Path);
         return true;
     }
+
+    /// <summary>Whether the file at a listed path has a valid footer, but another range or size.</summary>
+    public static bool IsReplaced(IDisk disk, ListedFile listed) => ArchiveFile.ReadFooter(disk, listed.Path) is { } found && found != listed;
+
+    /// <summary>Whether a segment of this name has been kept, so that one in another subfolder may be its original.</summary>
+    public static bool HasCopyOf(IDisk disk, SegmentFile segment) =>
+        disk.ListIfPresent(Folder).Any(name => name.StartsWith(Path.GetFileName(segment.Path), StringComparison.Ordinal));
 
     /// <summary>Moves the file at the path of an open segment away if it starts with another entry.</summary>
     public static void Keep(IDisk disk, Segment open)

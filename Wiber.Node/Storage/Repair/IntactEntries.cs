@@ -8,13 +8,12 @@ internal static class IntactEntries
     /// <summary>Limits a result, except for its last entry.</summary>
     public const int PageBytes = 4 * 1024 * 1024;
 
-    private static readonly string[] Folders =
-        [StorageLayout.LogFolder, ReplacedFolder.Name, $"{CorruptFolder.Name}/{StorageLayout.LogFolder}"];
+    public static readonly IReadOnlyList<string> SetAsideFolders = [ReplacedFolder.Name, $"{CorruptFolder.Name}/{StorageLayout.LogFolder}"];
 
     /// <summary>Returns the entry with this index and checksum, and then its intact predecessors after an entry, newest first.</summary>
     public static List<LogEntry> Read(IDisk disk, uint group, LogIndex after, LogIndex last, uint checksum)
     {
-        foreach (string folder in Folders)
+        foreach (string folder in SetAsideFolders.Prepend(StorageLayout.LogFolder))
         {
             try
             {

@@ -7,7 +7,7 @@ using Wiber.Simulation.Storage;
 namespace Wiber.Simulation.Checks;
 
 /// <summary>A message that has a copy in an archive file.</summary>
-internal readonly record struct ArchivedMessage(ArchivedPartition Partition, long Offset, LogIndex Entry)
+internal readonly record struct ArchivedMessage(ArchivedPartition Partition, long Offset, LogEnd Entry)
 {
     /// <summary>Reads the archive files under a folder, whether a manifest lists them or not.</summary>
     public static IEnumerable<ArchivedMessage> Scan(SimulatedDisk disk, string folder) => disk.Paths
@@ -27,15 +27,20 @@ internal readonly record struct ArchivedMessage(ArchivedPartition Partition, lon
         string path = default(ListedFile).Path;
         disk.WriteAll(path, content);
         using var file = ArchiveFile.Open(disk, ArchiveFile.ReadFooter(disk, path) ?? default);
+        return
+        [
+            .. from slot in Enumerable.Range(0, file.Blocks.Length)
+               from entry in ReadIfIntact(file, slot)
+               from offset in Enumerable.Range((int)entry.BaseOffset, (int)(entry.EndOffset - entry.BaseOffset))
+               select new ArchivedMessage(file.Blocks[slot].Partition, offset, new LogEnd(entry.Entry.Term, entry.Entry.Index)),
+        ];
+    }
+
+    private static List<ArchivedEntry> ReadIfIntact(ArchiveFile file, int slot)
+    {
         try
         {
-            return
-            [
-                .. from slot in Enumerable.Range(0, file.Blocks.Length)
-                   from entry in file.ReadEntries(slot, bytes => new byte[bytes])
-                   from offset in Enumerable.Range((int)entry.BaseOffset, (int)(entry.EndOffset - entry.BaseOffset))
-                   select new ArchivedMessage(file.Blocks[slot].Partition, offset, entry.Entry.Index),
-            ];
+            return file.ReadEntries(slot, bytes => new byte[bytes]);
         }
         catch (ArchiveCorruptException)
         {

@@ -86,6 +86,7 @@ internal sealed partial class SimulatedNode
     private bool IsExplained(Exception failure) => failure switch
     {
         DivergedException => _altered is not null,
+        StateFetchedException => Record.AwaitsState,
         StorageException { IsCorruption: true } when ConflictMark.Read(_disk) is not null => _checker.IsForked,
         StorageException { IsCorruption: true } => _isDamaged || (_mayBeTorn && !IsUp) || _mount?.Mounted is not null,
         ArchiveCorruptException { InnerException: { } cause } => IsExplained(cause),
@@ -95,6 +96,7 @@ internal sealed partial class SimulatedNode
     private void Fail(Exception failure)
     {
         _world.Trace.Line(Name, $"closes its files: {failure.Message}");
+        _world.Tally.Add("states fetched without a leader", failure is StateFetchedException ? 1 : 0);
         _lifecycle.Fail(failure, NowMs);
         Kill();
         RunPhase();
@@ -180,7 +182,7 @@ internal sealed partial class SimulatedNode
     private void FollowRepair()
     {
         IReadOnlyList<string> paths = _disk.Paths;
-        if (!paths.Contains(StorageLayout.Identity) && !paths.Contains(StorageLayout.Vote))
+        if (!paths.Any(path => IsIrreplaceable(path) || path.StartsWith($"{StorageLayout.LogFolder}/0", StringComparison.Ordinal)))
         {
             ForgetData();
         }
@@ -228,6 +230,7 @@ internal sealed partial class SimulatedNode
         PeerLogRequest request = PeerLogCodec.DecodeRequest(body)!.Value;
         PeerLog? log = null;
         Guard(() => log = IsUp ? _recoveryJob!.Report(request) : _recovery!.Report(request));
+        _world.Tally.Add("files searched for another node", log?.Messages is null ? 0 : 1);
         return log is null ? null : PeerLogCodec.DecodeResponse(PeerLogCodec.Encode(_world.Mutant switch
         {
             Mutant.RebuildIgnoresArchives => log with { Traits = log.Traits | PeerTraits.Complete | PeerTraits.Healthy },

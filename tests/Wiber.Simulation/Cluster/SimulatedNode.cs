@@ -256,7 +256,7 @@ internal sealed partial class SimulatedNode
         After(_world.Random.Next(World.TickUs), Tick);
         After(_profile.CheckpointUs, Freeze);
         StartJobs(clock);
-        _recoveryJob = _services!.AddJobs(AddRecoveryJob, ReadStatus, _archiver!, Digests, scrubState: _ => { });
+        _recoveryJob = _services!.AddJobs(AddRecoveryJob, ReadStatus, _archiver!, Digests, _snapshots, scrubState: _ => { });
         StartFounder();
     }
 

@@ -18,7 +18,7 @@ internal sealed class LossDrill(World world, List<SimulatedNode> members, FaultI
     private readonly List<SimulatedNode> _voters = members.FindAll(node => node.Core.Membership.IsVoter(node.Id));
     private readonly Dictionary<SimulatedNode, RemainingCopy> _copies = [];
 
-    private IEnumerable<SimulatedNode> Keepers => members.Where(node => _copies[node].HasVote);
+    private IEnumerable<SimulatedNode> Keepers => members.Where(node => _copies[node].HasDisk);
 
     /// <summary>Returns true if the cluster must now recover, and false after it has waited correctly.</summary>
     public bool Run()
@@ -26,19 +26,19 @@ internal sealed class LossDrill(World world, List<SimulatedNode> members, FaultI
         members.ForEach(node => faults.Hold(node));
         ArchivedMessage[] archived = [.. ListArchived(members)];
         Inflict();
-        LogIndex logStart = Keepers.Select(node => _copies[node].LogStart).DefaultIfEmpty().Min();
-        ArchivedMessage[] lost = [.. archived.Where(message => message.Entry <= logStart).Except(ListArchived(Keepers))];
+        HashSet<LogEnd> logged = [.. members.SelectMany(node => node.IntactEntries)];
+        ArchivedMessage[] lost = [.. archived.Where(message => !logged.Contains(message.Entry)).Except(ListArchived(members, folder: ""))];
         members.ForEach(node => world.Events.After(world.Random.Next(1_000_000), () => faults.Release(node)));
         if (_voters.Intersect(Keepers).Count() < Quorum.Size(_voters.Count))
         {
-            Wait("no majority of votes", () => !members.Exists(node => node is { IsUp: true, Core.Role: Role.Leader })
+            Wait("no majority of disks", () => !members.Exists(node => node is { IsUp: true, Core.Role: Role.Leader })
                 && members.Except(Keepers).All(node => node.IsUp ? !node.IsHealthy : node.Wait is not null));
         }
         else if (!_copies.Values.Any(copy => copy.HasMembers))
         {
             Wait("no membership", () => Keepers.All(node => !node.IsUp && node.Wait is not null));
         }
-        else if (!_voters.Intersect(Keepers).Any(node => _copies[node].HasState))
+        else if (!_copies.Values.Any(copy => copy.HasState))
         {
             Wait("no state", () => _voters.Intersect(Keepers).All(node => node.Wait is not null));
         }
@@ -58,12 +58,14 @@ internal sealed class LossDrill(World world, List<SimulatedNode> members, FaultI
     /// <summary>Independent choices would rarely hit all copies of one thing. Only empty disks everywhere are a new cluster.</summary>
     private void Inflict()
     {
-        Loss[] kinds = world.Random.GetItems(Enum.GetValues<Loss>(), world.Random.Next(1, 5));
+        Losses[] kinds = world.Random.GetItems(Enum.GetValues<Losses>(), world.Random.Next(1, 5));
         SimulatedNode survivor = _voters[world.Random.Next(_voters.Count)];
+        bool leavesStateToLearners = members.Count > _voters.Count && world.Random.Next(3) == 0;
         foreach (SimulatedNode node in members)
         {
-            Loss loss = world.Random.Next(6) == 0 ? Loss.None : kinds[world.Random.Next(kinds.Length)];
-            _copies[node] = node.Lose(loss == Loss.Disk && node == survivor ? Loss.None : loss);
+            Losses loss = world.Random.GetItems(kinds, (world.Random.Next(7) + 2) / 3).Aggregate(Losses.None, (all, each) => all | each);
+            loss |= leavesStateToLearners && _voters.Contains(node) ? Losses.StateAndCheckpoint : Losses.None;
+            _copies[node] = node.Lose(node == survivor ? loss & ~Losses.Disk : loss);
         }
     }
 
@@ -92,19 +94,21 @@ internal sealed class LossDrill(World world, List<SimulatedNode> members, FaultI
 }
 
 /// <summary>What a node loses in a <see cref="LossDrill"/>.</summary>
-internal enum Loss
+[Flags]
+internal enum Losses
 {
-    None,
-    Disk,
-    Identity,
-    Vote,
-    Members,
-    State,
-    StateAndCheckpoint,
-    Manifest,
-    ArchiveFiles,
-    Archive,
+    None = 0,
+    Disk = 1,
+    Identity = 2,
+    Vote = 4,
+    Members = 8,
+    State = 16,
+    StateAndCheckpoint = State | 32,
+    Manifest = 64,
+    ArchiveBlock = 128,
+    ArchiveFiles = 256,
+    Archive = Manifest | 512,
 }
 
-/// <summary>What a node's folder has after a <see cref="Loss"/>, apart from its archive files.</summary>
-internal sealed record RemainingCopy(bool HasVote, bool HasMembers, bool HasState, LogIndex LogStart);
+/// <summary>What a node's folder has after its <see cref="Losses"/>, apart from its archive files.</summary>
+internal sealed record RemainingCopy(bool HasDisk, bool HasMembers, bool HasState);

@@ -9,17 +9,11 @@ internal sealed record RemainingCopy(LogSurvey Before, LogSurvey After, Corrupti
 {
     /// <summary>The position of the range of entries in the footer of an archive file.</summary>
     private const int RangeBytesFromEnd = 48;
-
-    /// <summary>The vote has two slots, in different pages.</summary>
-    private bool CanVote => Corruption is not ({ Kind: "identity" } or { Kind: "vote", Damage: not (Damage.Bit or Damage.Page) });
+    private const int OwnerStampBytes = 64;
 
     /// <summary>Returns why the cluster may wait for an operator, or null if it must recover by itself.</summary>
     public static string? FindExemption(IReadOnlyList<RemainingCopy> copies)
     {
-        if (copies.Count(copy => copy.CanVote) <= copies.Count / 2)
-        {
-            return "a majority lost its identity or vote";
-        }
 
         if (copies.All(copy => copy.Corruption is { Kind: "members", Damage: not (Damage.Bit or Damage.Page) }))
         {
@@ -39,13 +33,17 @@ internal sealed record RemainingCopy(LogSurvey Before, LogSurvey After, Corrupti
         return null;
     }
 
+    private static bool Covers(ReadOnlySpan<byte> file, long index)
+    {
+        ReadOnlySpan<byte> range = file[^(RangeBytesFromEnd + (file[^OwnerStampBytes..].StartsWith("WBROWNR1"u8) ? OwnerStampBytes : 0))..];
+        return index > BinaryPrimitives.ReadInt64LittleEndian(range) && index <= BinaryPrimitives.ReadInt64LittleEndian(range[sizeof(long)..]);
+    }
+
     /// <summary>A corrupt archive file counts as lost completely, and so do the files that an older manifest does not list.</summary>
     private bool Has(long index) => index >= Before.First ? After.Records.Any(record => record.Index == index) : Corruption switch
     {
         { Kind: Corruptor.Manifest, Damage: Damage.OlderCopy } => false,
-        { Kind: Corruptor.Archive, Original: { Length: >= RangeBytesFromEnd } file } =>
-            index <= BinaryPrimitives.ReadInt64LittleEndian(file.AsSpan(^RangeBytesFromEnd))
-            || index > BinaryPrimitives.ReadInt64LittleEndian(file.AsSpan(^(RangeBytesFromEnd - sizeof(long)))),
+        { Kind: Corruptor.Archive, Original: { Length: >= OwnerStampBytes + RangeBytesFromEnd } file } => !Covers(file, index),
         _ => true,
     };
 }

@@ -314,10 +314,8 @@ public sealed class ArchiveRepairTests
         ArchiveManifest.Empty.Save(_node.Disk);
 
         _node.Restart();
-        _node.Settle();
         Assert.True(_node.Disk.Exists(path));
 
-        _node.Peers.Add(_peer);
         _node.Settle();
         Assert.False(_node.Disk.Exists(path));
         Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));

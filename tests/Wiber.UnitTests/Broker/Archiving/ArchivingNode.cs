@@ -6,6 +6,7 @@ using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Repair;
 using Wiber.Node.Storage.Space;
 using Wiber.Simulation.Lookups;
 using Wiber.Simulation.Storage;
@@ -55,6 +56,9 @@ internal sealed class ArchivingNode
 
     public long ReserveBytes { get; set; } = 1;
 
+    /// <summary>The disk number in its archive files. It takes effect at a restart.</summary>
+    public ulong Owner { get; set; }
+
     /// <summary>Called between the blocks of a file that the archiver writes.</summary>
     public Action Pace { get; set; } = () => { };
 
@@ -82,7 +86,7 @@ internal sealed class ArchivingNode
             ? new SpaceLedger(() => new Volume(capacity - Disk.UsedBytes, capacity), () => ReserveBytes, Disk) { BallastBytes = 32 * 1024 }
             : null;
         var failing = new FailingReadsDisk(Disk, path => IsUnreadable(path));
-        Archive = ArchiveStore.Open(failing, space, Log.PreviousIndex);
+        Archive = ArchiveStore.Open(failing, space, Log.PreviousIndex, Owner);
         Broker = new MessageBroker(Store, new StoreLogReader(Log, Archive));
         Checkpoint = new StateCheckpoint(failing);
         Checkpoint.TryRestore(Broker, Log);
@@ -91,7 +95,7 @@ internal sealed class ArchivingNode
             Broker.Apply(Log.Read(Broker.AppliedIndex.Next, Log.LastIndex, 1)[0]);
         }
 
-        var parts = new ArchiverParts(Broker, Store, Log, Archive, Checkpoint, NullLogger.Instance);
+        var parts = new ArchiverParts(Broker, Store, Log, Archive, Checkpoint, NullLogger.Instance) { StartSearch = () => Search };
         Disk.CapacityBytes = CapacityBytes ?? Disk.CapacityBytes;
         Archiver = new Archiver(parts with { Fetch = Fetch, Pace = () => Pace(), Options = _options, OnRepaired = () => Repairs++ });
     }
@@ -148,6 +152,18 @@ internal sealed class ArchivingNode
     {
         LogIndex before = Log.PreviousIndex;
         return Log.RemovePrefix(Archiver.Removable).Index > before;
+    }
+
+    private IEnumerable<FoundMessages> Search(MessageSearch search)
+    {
+        foreach (ArchivingNode node in Peers.Prepend(this))
+        {
+            var files = new IntactMessages(new FailingReadsDisk(node.Disk, node.IsUnreadable), 1, node.Owner, isLogOpen: true);
+            for (FoundMessages? found = files.Find(search); found is not null; found = files.Find(search with { AfterFile = found.File }))
+            {
+                yield return found;
+            }
+        }
     }
 
     private ArchivePage? Fetch(CopyRequest request)

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Jobs.Digests;
 using Wiber.Node.Jobs.Recovery;
 using Wiber.Node.Peers;
@@ -6,6 +7,7 @@ using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Repair;
+using Wiber.UnitTests.Broker;
 using Wiber.UnitTests.Broker.Archiving;
 using Wiber.UnitTests.Storage;
 
@@ -87,7 +89,8 @@ public sealed class RecoveryJobTests
         var votes = new VoteGuard(_node.Log.Recovered.State, UncertainEnd.Read(_node.Disk), electionMs: 100);
         var parts = new RecoveryParts(
             _node.Disk, StoreFixture.Options, (_, _) => [.. _peers], new RepairHistory(_node.Disk, () => 0), NullLogger.Instance);
-        var serving = new ServingParts(Three.Voters[0], _node.Log, _node.Broker, votes, _node.Archiver, digests, () => status);
+        var snapshots = new SnapshotSource(new TestLog(), _node.Store, () => 1);
+        var serving = new ServingParts(Three.Voters[0], _node.Log, _node.Broker, votes, _node.Archiver, digests, snapshots, () => status);
         return (new RecoveryJob(parts, serving), votes);
     }
 

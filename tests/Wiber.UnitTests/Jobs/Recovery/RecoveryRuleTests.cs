@@ -36,6 +36,32 @@ public sealed class RecoveryRuleTests
     }
 
     [Fact]
+    public void A_vote_is_restored_above_all_terms_if_every_member_responds_and_the_others_need_the_node()
+    {
+        var fault = new Fault.Vote("vote");
+        PeerLog voteless = Follower with { Traits = PeerTraits.Recovering, Term = new Term(7) };
+        PeerLog With(params Member[] members) => Log(1) with { Members = new PlacedMembership(new LogIndex(9), new Membership(members)) };
+
+        Assert.Equal(new RecoveryAction.RestoreVote(new HardState(new Term(107), Self.Id)), Decide(fault, Self, Log(1), voteless));
+        Assert.IsType<RecoveryAction.Rebuild>(Decide(fault, Self, Leader, Follower));
+        Assert.IsType<RecoveryAction.Wait>(Decide(fault, Self, Log(1), Follower));
+        Assert.IsType<RecoveryAction.Wait>(Decide(fault, Self, voteless));
+        Assert.IsType<RecoveryAction.Wait>(Decide(fault, Self, With([.. Three.Members, Voter(4)]), voteless));
+        Assert.IsType<RecoveryAction.Wait>(Decide(fault, Self, With(Voter(1), Voter(2)), voteless));
+    }
+
+    [Fact]
+    public void An_identity_is_restored_only_with_the_disk_number_that_the_members_list()
+    {
+        var fault = new Fault.Identity("identity");
+        PeerLog[] peers = [Log(1), Follower with { Traits = PeerTraits.Recovering }];
+
+        Assert.IsType<RecoveryAction.RestoreIdentity>(Decide(fault, Self, peers));
+        Assert.IsType<RecoveryAction.Wait>(Decide(fault, Self with { Id = new NodeId("n3") }, peers));
+        Assert.IsType<RecoveryAction.Wait>(Decide(fault, Self with { Id = new NodeId("n3", 9) }, peers));
+    }
+
+    [Fact]
     public void A_node_without_an_identity_is_recognized_by_its_name() =>
         Assert.IsType<RecoveryAction.Rebuild>(Decide(LostVote, Self with { Id = new NodeId("n3") }, Leader, Follower));
 
