@@ -106,6 +106,24 @@ public sealed class ArchiveTests : IDisposable
     }
 
     [Fact]
+    public async Task A_voter_fetches_the_last_state_from_a_learner()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, log: Small);
+        await cluster.AddNodeAsync("n2", isLearner: true);
+        await ArchiveAsync(cluster, ["n1"]);
+        await cluster.WaitForEqualHashesAsync();
+        string[] expected = await ReadAsync(cluster, "n1");
+        await cluster.Node("n1").KillAsync();
+        string data = cluster.Address("n1").DataDirectory;
+        Array.ForEach([.. Directory.GetFiles(data, "broker.db*"), Path.Combine(data, "checkpoint")], File.Delete);
+
+        await cluster.Node("n1").StartAsync();
+
+        await cluster.WaitForLogAsync("n1", "fetched the state from n2");
+        await WaitForMessagesAsync(cluster, "n1", expected);
+    }
+
+    [Fact]
     public async Task A_running_single_node_without_its_archive_files_is_salvaged_into_a_cluster()
     {
         await using TestCluster saved = await TestCluster.StartAsync(nodes: 1, log: Small);
