@@ -58,7 +58,7 @@ internal sealed class LeaderExchange : IDisposable
     {
         HttpRequest request = context.Request;
         await using var watch = new ForwardWatch(Checks, target.Address, context.RequestAborted);
-        using ForwardedBody? body = IsRead(request) ? null : new ForwardedBody(request, watch);
+        using ForwardedBody? body = IsGetOrHead(request) ? null : new ForwardedBody(request, watch);
         try
         {
             using HttpRequestMessage message = Describe(request, target, body);
@@ -92,7 +92,7 @@ internal sealed class LeaderExchange : IDisposable
 
             throw body?.Failure ?? new ProblemException(
                 exception.GetBaseException() is OtherClusterException ? OtherCluster(target)
-                : body is { MayBeWhole: true } ? OutcomeUnknown(target)
+                : body is { MayBeWhole: true } && !IsRead(request) ? OutcomeUnknown(target)
                 : NotReached(target.Address));
         }
     }
@@ -100,11 +100,13 @@ internal sealed class LeaderExchange : IDisposable
     public void Dispose() => _http.Dispose();
 
     /// <summary>Whether a request changes nothing, whoever gets it.</summary>
-    public static bool IsRead(HttpRequest request) => HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
+    public static bool IsRead(HttpRequest request) => IsGetOrHead(request) || request.Path == Client.Api.WaitRequest.Path;
 
     /// <summary>Leadership moved, and what was read of the request's body is gone.</summary>
     public static Problem LeaderChanged =>
         Problem.NoLeader() with { Detail = "the leader changed, so the request was not applied; retry it" };
+
+    private static bool IsGetOrHead(HttpRequest request) => HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
 
     private static Problem NotReached(Uri leader) => Problem.NoLeader() with
     {

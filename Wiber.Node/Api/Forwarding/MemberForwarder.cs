@@ -56,8 +56,7 @@ internal sealed class MemberForwarder(NodeContext node, ClusterGate cluster, Laz
         }
 
         // A stream would keep this node from stopping.
-        bool isRead = LeaderExchange.IsRead(context.Request) || context.Request.Path == Client.Api.WaitRequest.Path;
-        CancellationToken stopping = isRead ? node.Stopping : CancellationToken.None;
+        CancellationToken stopping = LeaderExchange.IsRead(context.Request) ? node.Stopping : CancellationToken.None;
         await using CancellationTokenRegistration abort = stopping.Register(context.Abort);
         try
         {

@@ -28,7 +28,7 @@ internal sealed class ProgressReporter(NodeContext node, Lazy<LeaderExchange> ex
     public Task HandleAsync(HttpContext context, RequestDelegate next)
     {
         HttpRequest request = context.Request;
-        if (LeaderExchange.IsRead(request) || request.Path == Client.Api.WaitRequest.Path)
+        if (LeaderExchange.IsRead(request))
         {
             return request.Path == "/healthz" && request.Headers.ContainsKey(WiberHeaders.Progress) ? ReportAsync(context, next) : next(context);
         }
