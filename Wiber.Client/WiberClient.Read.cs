@@ -60,7 +60,11 @@ public sealed partial class WiberClient
         CancellationToken cancellationToken = default)
     {
         var page = new PageRequest(start, limit, Wait: wait ?? default) { SentBack = "auto" };
-        Task<FetchAnswer> fetching = FetchPageAsync(topic, page, partition, filter, consistency, order, cancellationToken);
+        Task<FetchAnswer> SendAsync(PageRequest next) => FetchPageAsync(topic, next, partition, filter, consistency, order, cancellationToken);
+
+        Task<FetchAnswer> fetching = IsLongPoll(page.Wait) && !start.IsLast && PoolRead(topic, partition, filter, order) is { } pooled
+            ? LongPollAsync(pooled, page, SendAsync, cancellationToken)
+            : SendAsync(page);
         return ClientTelemetry.RecordsReceive ? ClientTelemetry.ReceiveAsync(fetching) : fetching;
     }
 
@@ -89,10 +93,8 @@ public sealed partial class WiberClient
             : string.Create(CultureInfo.InvariantCulture, $"&limit={limit}&waitMs={(long)waiting.TotalMilliseconds}");
         string partitionPart = partition is null ? "" : string.Create(CultureInfo.InvariantCulture, $"&partition={partition}");
         string query = $"{start}{limitPart}{partitionPart}{filter?.ToQuery()}{Query(consistency)}{order?.ToQuery()}";
-        ApiRequest request = Get($"{TopicPath(topic)}/messages?{query}", waiting);
-        SemaphoreSlim? connections = page.IsPooled && waiting == TimeSpan.Zero ? FetchPool.Connections : request.Limit;
-        byte[] answer = await _sender.SendAsync(request with { Headers = accept, Limit = connections }, cancellationToken)
-            .ConfigureAwait(false);
+        ApiRequest request = GetPage($"{TopicPath(topic)}/messages?{query}", waiting, page.IsPooled);
+        byte[] answer = await _sender.SendAsync(request with { Headers = accept }, cancellationToken).ConfigureAwait(false);
         return ReadMessages(topic, answer);
     }
 
@@ -296,7 +298,7 @@ public sealed partial class WiberClient
             Time,
             cancellationToken)
         {
-            Pooled = order is null ? PoolRead(topic, partition, filter) : null,
+            Pooled = PoolRead(topic, partition, filter, order),
         };
 
     /// <summary>Reads once while receiving; nothing if there is no such topic.</summary>
@@ -362,18 +364,32 @@ public sealed partial class WiberClient
         CancellationToken cancellationToken = default)
     {
         TimeSpan waiting = wait ?? TimeSpan.Zero;
-        string query = string.Create(
-            CultureInfo.InvariantCulture,
-            $"partition={partition}&offset={offset}&bytesMax={bytesMax}&waitMs={(long)waiting.TotalMilliseconds}");
-        Attempt attempt = await _sender.ExchangeAsync(
-            Get($"{TopicPath(topic)}/batches?{query}{Query(consistency)}", waiting) with { Headers = NewestBatches },
-            cancellationToken).ConfigureAwait(false);
-        return new BatchFetchAnswer
+        PooledRead? pooled = IsLongPoll(waiting) ? PoolRead(topic, partition) : null;
+        BatchFetchAnswer? page = null;
+        await (pooled?.LongPollAsync(waiting, SendAsync, cancellationToken) ?? SendAsync(waiting)).ConfigureAwait(false);
+        return page!;
+
+        // The pool needs only the position, and whether the read continues to wait.
+        async Task<FetchAnswer> SendAsync(TimeSpan allowed)
         {
-            Batches = FetchedBatch.ReadAll(attempt.Answer, offset),
-            NextOffset = ReadOffset(attempt.Headers, WiberHeaders.NextOffset),
-            EndOffset = ReadOffset(attempt.Headers, WiberHeaders.EndOffset),
-        };
+            string query = string.Create(
+                CultureInfo.InvariantCulture,
+                $"partition={partition}&offset={offset}&bytesMax={bytesMax}&waitMs={(long)allowed.TotalMilliseconds}");
+            ApiRequest request = GetPage($"{TopicPath(topic)}/batches?{query}{Query(consistency)}", allowed, isPooled: pooled is not null);
+            Attempt attempt = await _sender.ExchangeAsync(request with { Headers = NewestBatches }, cancellationToken).ConfigureAwait(false);
+            page = new BatchFetchAnswer
+            {
+                Batches = FetchedBatch.ReadAll(attempt.Answer, offset),
+                NextOffset = ReadOffset(attempt.Headers, WiberHeaders.NextOffset),
+                EndOffset = ReadOffset(attempt.Headers, WiberHeaders.EndOffset),
+            };
+            return new FetchAnswer
+            {
+                Messages = [],
+                Cursor = new TopicPosition { [partition] = page.NextOffset }.ToString(),
+                Complete = page.Batches.Count == 0 && page.NextOffset >= page.EndOffset,
+            };
+        }
     }
 
     /// <summary>

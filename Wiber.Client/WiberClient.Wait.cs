@@ -10,21 +10,53 @@ public sealed partial class WiberClient : IWaitRoute
 {
     private static readonly Version LastReleaseWithoutWait = new(0, 4, 0);
 
+    /// <summary>A longer wait is sent unchanged, so that the node rejects it.</summary>
+    private static readonly TimeSpan LongPollMax = TimeSpan.FromMinutes(1);
+
     private FetchPool? _fetchPool;
 
     private FetchPool FetchPool =>
         _fetchPool ?? LazyInitializer.EnsureInitialized(ref _fetchPool, () => new FetchPool(new SharedPoll(this, Time), Time));
 
-    /// <summary>Returns null for a read that cannot share a long poll: one of the Kafka bridge, or with a filter other than for a reply.</summary>
-    internal PooledRead? PoolRead(string topic, int? partition, MessageFilter? filter = null)
+    /// <summary>Returns null for the Kafka bridge, which has no shared poll.</summary>
+    internal PooledRead? PoolRead(string topic, int? partition, MessageFilter? filter = null, TimestampOrder? order = null)
     {
-        string? correlationId = null;
-        bool isOfReply = topic == ReplyAddress.RepliesTopic && partition is not null
-            && filter?.Headers?.TryGetValue(ReplyHeaders.CorrelationId, out correlationId) == true;
-        return _options.Kafka is null && (isOfReply || string.IsNullOrEmpty(filter?.ToQuery()))
+        string? correlationId = topic == ReplyAddress.RepliesTopic ? filter?.Headers?.GetValueOrDefault(ReplyHeaders.CorrelationId) : null;
+        return _options.Kafka is null
             ? new PooledRead(FetchPool, new WaitedRead(topic, partition, CorrelationId: correlationId))
+            {
+                IsSelective = order is not null || !string.IsNullOrEmpty(filter?.ToQuery()),
+            }
             : null;
     }
+
+    private static bool IsLongPoll(TimeSpan wait) => wait > TimeSpan.Zero && wait <= LongPollMax;
+
+    /// <summary>Runs a caller's long poll in the pool. The first response fixes the position, so no later message is skipped.</summary>
+    private static Task<FetchAnswer> LongPollAsync(
+        PooledRead pooled, PageRequest page, Func<PageRequest, Task<FetchAnswer>> fetch, CancellationToken cancellationToken)
+    {
+        FetchStart start = page.Start;
+        async Task<FetchAnswer> FetchNextAsync(TimeSpan wait)
+        {
+            try
+            {
+                FetchAnswer next = await fetch(page with { Start = start, Wait = wait, IsPooled = true }).ConfigureAwait(false);
+                start = next.Cursor is { Length: > 0 } cursor ? FetchStart.AtCursor(cursor).InHistory(next.History) : start;
+                return next;
+            }
+            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownTopic)
+            {
+                start = start.InNewTopic();
+                throw;
+            }
+        }
+
+        return pooled.LongPollAsync(page.Wait, FetchNextAsync, cancellationToken);
+    }
+
+    private ApiRequest GetPage(string pathAndQuery, TimeSpan wait, bool isPooled) =>
+        isPooled && wait == TimeSpan.Zero ? Get(pathAndQuery, wait) with { Limit = FetchPool.Connections } : Get(pathAndQuery, wait);
 
     async Task<bool> IWaitRoute.IsSupportedAsync()
     {

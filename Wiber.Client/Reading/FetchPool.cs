@@ -3,7 +3,7 @@ using Wiber.Client.Api;
 namespace Wiber.Client.Reading;
 
 /// <summary>
-/// Bounds the connections of a client's continuous reads. A few reads have their own long poll, which saves a round trip. The others
+/// Bounds the connections of a client's waiting reads. A few reads have their own long poll, which saves a round trip. The others
 /// wait in the <see cref="SharedPoll"/>, and then take turns to fetch. Thread-safe.
 /// </summary>
 internal sealed class FetchPool(SharedPoll shared, TimeProvider time)

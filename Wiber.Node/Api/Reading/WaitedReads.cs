@@ -63,6 +63,7 @@ internal sealed class WaitedReads(MessageBroker broker, WaitedRead[] reads)
     private static TopicCursor ParseCursor(string? text) =>
         text is null ? TopicCursor.Start
         : TopicCursor.TryParse(text, out TopicCursor? cursor) ? cursor
+        : OrderedCursor.TryParse(text, out OrderedCursor? ordered) ? ordered.Reached
         : throw new ProblemException(Problem.InvalidArgument("each cursor must be a value from an earlier response, such as 7~0-12"));
 
     /// <summary>One scan serves all reads of a partition, so its cost does not grow with the number of requests that wait.</summary>

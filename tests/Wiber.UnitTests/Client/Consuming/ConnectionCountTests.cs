@@ -59,6 +59,45 @@ public sealed class ConnectionCountTests(SingleNode node) : IClassFixture<Single
     }
 
     [Theory]
+    [InlineData("filtered")]
+    [InlineData("ordered")]
+    [InlineData("fetch")]
+    [InlineData("fetch-new-topic")]
+    [InlineData("batches")]
+    public async Task Many_waiting_reads_of_any_kind_need_few_connections(string topic)
+    {
+        await using FakeApiNode proxy = await StartProxyAsync(_ => null);
+        using var client = new WiberClient([proxy.Uri], LongTimeouts.Client);
+        var wait = TimeSpan.FromMinutes(1);
+        var filter = new MessageFilter { Key = "wanted" };
+        var order = new TimestampOrder { Window = TimeSpan.FromMilliseconds(100) };
+        async Task<long> ReadAsync() => topic switch
+        {
+            "filtered" => (await client.ReceiveAsync(topic, FetchStart.Earliest, filter: filter).FirstAsync(_deadline.Token)).Offset,
+            "ordered" => (await client.ReceiveOrderedAsync(topic, FetchStart.Earliest, order).ElementAtAsync(1, _deadline.Token)).Offset,
+            "batches" => (await client.FetchBatchesAsync(topic, 0, 1, wait: wait)).NextOffset - 1,
+            _ => Assert.Single((await client.FetchAsync(topic, FetchStart.Latest, wait: wait, filter: filter)).Messages).Offset,
+        };
+        if (topic != "fetch-new-topic")
+        {
+            await _direct.CreateTopicAsync(new NewTopic { Topic = topic });
+        }
+
+        // These take the long polls of the pool.
+        Task[] others = [.. Enumerable.Range(0, FetchPool.LongPollsMax).Select(_ => client.FetchAsync(topic, FetchStart.At(2), wait: wait))];
+        Task<long>[] reads = [.. Enumerable.Range(0, Reads).Select(_ => ReadAsync())];
+        await ScriptedGroupNode.WaitAsync(() => _sharedReads >= Reads, "the shared poll");
+
+        await _direct.PublishAsync(topic, "other");
+        await _direct.PublishAsync(topic, OutgoingMessage.Text("x") with { Key = filter.Key });
+
+        Assert.All(await Task.WhenAll(reads), offset => Assert.Equal(1, offset));
+        AssertFewConnections();
+        await _direct.PublishAsync(topic, "last");
+        await Task.WhenAll(others);
+    }
+
+    [Theory]
     [InlineData("0.4.0", false)]
     [InlineData("0.4.1", true)]
     public async Task With_an_older_node_each_partition_has_its_own_long_poll(string reportedVersion, bool triesRoute)

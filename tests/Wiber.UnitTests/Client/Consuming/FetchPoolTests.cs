@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Wiber.Client.Api;
+using Wiber.Client.Consuming;
 using Wiber.Client.Reading;
 using Wiber.UnitTests.Client.Failover;
 
@@ -64,9 +65,42 @@ public sealed class FetchPoolTests : IWaitRoute
     }
 
     [Fact]
-    public async Task A_reply_that_is_ready_but_not_committed_causes_a_backoff()
+    public async Task A_long_poll_in_the_shared_poll_ends_at_its_own_timeout()
     {
-        var read = new PooledRead(_pool, new WaitedRead(ReplyAddress.RepliesTopic, 0, CorrelationId: "id"));
+        var wait = TimeSpan.FromMilliseconds(50);
+        Assert.All(Enumerable.Range(0, FetchPool.LongPollsMax), _ => Assert.True(_pool.TryBeginLongPoll(isActive: true)));
+        Task<FetchAnswer> page = new PooledRead(_pool, new WaitedRead("t", 0)).LongPollAsync(wait, _ => Task.FromResult(Empty), default);
+        await NextPollAsync();
+        Assert.False(page.IsCompleted);
+
+        _clock.Advance(wait);
+
+        Assert.Same(Empty, await page.WaitAsync(Deadline));
+    }
+
+    [Theory]
+    [InlineData(1, null)]
+    [InlineData(0, "id")]
+    public async Task Held_messages_and_a_reply_in_any_partition_are_polled_for(int held, string? correlationId)
+    {
+        var read = new PooledRead(_pool, new WaitedRead(ReplyAddress.RepliesTopic, null, CorrelationId: correlationId));
+        Task<FetchAnswer> FetchAsync() => read.FetchAsync(TimeSpan.FromHours(1), _ => Task.FromResult(Empty with { Held = held }), default);
+        await FetchAsync();
+        Assert.All(Enumerable.Range(0, FetchPool.LongPollsMax), _ => Assert.True(_pool.TryBeginLongPoll(isActive: true)));
+        Task<FetchAnswer> page = FetchAsync();
+        Assert.Equal((false, 0), (page.IsCompleted, _pool.Shared.Count));
+
+        _clock.Advance(RequestLimits.RetryPause);
+
+        await page.WaitAsync(Deadline);
+    }
+
+    [Theory]
+    [InlineData("id")]
+    [InlineData(null)]
+    public async Task An_uncommitted_reply_or_a_message_that_does_not_match_causes_a_backoff(string? correlationId)
+    {
+        var read = new PooledRead(_pool, new WaitedRead(ReplyAddress.RepliesTopic, 0, CorrelationId: correlationId)) { IsSelective = true };
         Task<FetchAnswer> FetchAsync() => read.FetchAsync(TimeSpan.FromHours(1), _ => Task.FromResult(Empty), default);
         await FetchAsync();
         Assert.All(Enumerable.Range(0, FetchPool.LongPollsMax), _ => Assert.True(_pool.TryBeginLongPoll(isActive: true)));

@@ -3,7 +3,6 @@ using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Logging;
 using Wiber.Client.Messages;
 using Wiber.Client.Security;
 
@@ -37,9 +36,9 @@ internal sealed class FakeApiNode : IAsyncDisposable
     public static async Task<FakeApiNode> StartAsync(
         Func<HttpContext, string, Task>? answer = null, int port = 0, ServerCertificate? certificate = null)
     {
-        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
-        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(System.Net.IPAddress.Loopback, port, listen =>
+        // The other builders watch the whole output folder for configuration files.
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(System.Net.IPAddress.Loopback, port, listen =>
         {
             if (certificate is not null)
             {
@@ -94,6 +93,11 @@ internal sealed class FakeApiNode : IAsyncDisposable
         request.Headers.TryAddWithoutValidation("Accept", [.. context.Request.Headers.Accept]);
         using HttpResponseMessage response = await node.SendAsync(request, context.RequestAborted);
         context.Response.StatusCode = (int)response.StatusCode;
+        foreach ((string name, IEnumerable<string> values) in response.Headers.Where(each => each.Key.EndsWith("-Offset", StringComparison.Ordinal)))
+        {
+            context.Response.Headers[name] = values.ToArray();
+        }
+
         await response.Content.CopyToAsync(context.Response.Body);
     }
 
