@@ -211,6 +211,9 @@ public sealed record NodeProcessOptions
 
     /// <summary>Replaces the service manager of this machine in tests.</summary>
     internal ServiceManager? Services { get; init; }
+
+    /// <summary>The clock of <see cref="StartTimeout"/>.</summary>
+    internal TimeProvider Time { get; init; } = TimeProvider.System;
 }
 
 /// <summary>Represents the state of a node's process at one moment.</summary>

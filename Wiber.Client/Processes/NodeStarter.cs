@@ -162,8 +162,8 @@ internal sealed class NodeStarter(ClusterConfig config, NodeConfig node, NodePro
         Process child, Task saidUp, Task errorText, CancellationToken cancellationToken)
     {
         Task heard = Task.WhenAny(saidUp, errorText);
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(StartTimeout);
+        using var timeout = new CancellationTokenSource(StartTimeout, options.Time);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
             while (!child.HasExited && !IsRunning(child, heard))

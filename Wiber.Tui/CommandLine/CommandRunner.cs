@@ -15,13 +15,13 @@ using Wiber.Tui.Terminal;
 namespace Wiber.Tui.CommandLine;
 
 /// <summary>Runs verbs and turns what goes wrong into one line on standard error and an exit code.</summary>
-internal sealed class CommandRunner(GlobalOptions options, CommandStreams streams)
+internal sealed class CommandRunner(GlobalOptions options, CommandStreams streams, WiberClientOptions clientDefaults)
 {
     private const string KafkaLost = "the Kafka bridge process (wiber-kafka) exited unexpectedly; run the command again";
 
     /// <summary>Makes a command run a verb.</summary>
     public void Bind(Command command, Func<CommandContext, Task<int>> run) => command.SetAction(
-        (arguments, cancellationToken) => RunAsync(new CommandContext(options, arguments, streams, cancellationToken), run));
+        (arguments, cancellationToken) => RunAsync(new CommandContext(options, arguments, streams, clientDefaults, cancellationToken), run));
 
     /// <summary>Lets a verb, and those below it, work with a Kafka cluster too.</summary>
     public void AddKafka(Command command) => command.Options.Add(options.Kafka);
@@ -115,7 +115,8 @@ internal sealed class CommandRunner(GlobalOptions options, CommandStreams stream
 
 /// <summary>What a verb works with: its arguments, streams, the cluster's configuration.</summary>
 internal sealed class CommandContext(
-    GlobalOptions options, ParseResult arguments, CommandStreams streams, CancellationToken cancellationToken) : IDisposable
+    GlobalOptions options, ParseResult arguments, CommandStreams streams, WiberClientOptions clientDefaults, CancellationToken cancellationToken)
+    : IDisposable
 {
     private readonly List<KafkaBridge> _bridges = [];
     private readonly CancellationTokenSource _ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -181,7 +182,7 @@ internal sealed class CommandContext(
     {
         get
         {
-            var client = new WiberClientOptions
+            WiberClientOptions client = clientDefaults with
             {
                 Token = Arguments.GetValue(options.TokenFile) is { } path ? ApiToken.ReadFile(path) : null,
                 TokenPath = Arguments.GetValue(options.TokenFile),

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Services;
 using Wiber.Client.Text;
@@ -32,9 +33,14 @@ internal static class WiberCommandLine
     private static readonly ParserConfiguration Configuration = new() { ResponseFileTokenReplacer = null };
 
     /// <summary>Parses and runs; answers the exit code.</summary>
-    public static async Task<int> RunAsync(string[] args, CommandStreams streams, CancellationToken cancellationToken)
+    public static Task<int> RunAsync(string[] args, CommandStreams streams, CancellationToken cancellationToken) =>
+        RunAsync(args, streams, clientDefaults: null, cancellationToken);
+
+    /// <summary>The same, with other defaults for the command's clients, such as the timeouts of a test.</summary>
+    public static async Task<int> RunAsync(
+        string[] args, CommandStreams streams, WiberClientOptions? clientDefaults, CancellationToken cancellationToken)
     {
-        RootCommand root = Create(streams);
+        RootCommand root = Create(streams, clientDefaults);
         if (args.Length == 0 && HasTerminal(streams) && HasCluster())
         {
             args = ["monitor"];
@@ -113,7 +119,7 @@ internal static class WiberCommandLine
         return parsed.InvokeAsync(configuration, cancellationToken);
     }
 
-    internal static RootCommand Create(CommandStreams streams)
+    internal static RootCommand Create(CommandStreams streams, WiberClientOptions? clientDefaults = null)
     {
         var root = new RootCommand("Run, manage and monitor a Wiber cluster, inject faults, and publish and consume messages.");
         var options = new GlobalOptions();
@@ -130,7 +136,7 @@ internal static class WiberCommandLine
             }
         }
 
-        var runner = new CommandRunner(options, streams);
+        var runner = new CommandRunner(options, streams, clientDefaults ?? new());
         Func<CommandRunner, Verb>[] verbs =
         [
             UpVerb.Create, DownVerb.Create,

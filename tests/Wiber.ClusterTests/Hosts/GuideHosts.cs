@@ -136,10 +136,12 @@ internal sealed class GuideHosts : IAsyncDisposable
     {
         _addresses[name] = _network.AddressOf(networkHost);
         Directory.CreateDirectory($"{_root}/{name}");
+        RaftOptions raft = TestTiming.Default.Raft;
         WriteProgram(RunnerOf(name), $"""
             unset WIBER_CONFIG WIBER_TOKEN WIBER_TOKEN_FILE
             export PATH='{_root}/bin':"$PATH" PSModulePath='{_root}/modules' WIBER_NODE='{NodeExecutable.Locate()}'
             export POWERSHELL_TELEMETRY_OPTOUT=1 POWERSHELL_UPDATECHECK=Off
+            export WIBER_RAFT__ELECTION_TIMEOUT_MS='[{raft.ElectionTimeoutMsMin}, {raft.ElectionTimeoutMsMax}]'
             cd '{_root}/{name}' && exec '{_network.ProgramOn(networkHost, "env")}' "$@"
             """);
     }

@@ -7,7 +7,7 @@ namespace Wiber.Testing.Networks;
 
 /// <summary>
 /// Three nodes as they run in production: each on a host of a <see cref="NodeNetwork"/>, under a DNS name, with TLS, tokens and
-/// default settings. Only programs on those hosts can resolve the names, so clients are processes on
+/// the <see cref="TestTiming"/>. Only programs on those hosts can resolve the names, so clients are processes on
 /// <see cref="NodeNetwork.ClientHost"/>. For an in-process client, use <see cref="NodeNetwork.Surroundings"/> instead.
 /// </summary>
 public sealed class HostedCluster : IAsyncDisposable
@@ -27,7 +27,7 @@ public sealed class HostedCluster : IAsyncDisposable
         Network = network;
         TestSecurity security = TestSecurity.OfNetwork();
         IEnumerable<NodeConfig> nodes = network.Surroundings.Addresses!.Select(node => node with { Host = NodeNetwork.NameOf(node.Id) });
-        new ClusterConfig("test", _folders.OriginalFile, "data", new RaftOptions(), nodes)
+        new ClusterConfig("test", _folders.OriginalFile, "data", TestTiming.Default.Raft, nodes)
         {
             Tls = security.Tls,
             Security = security.Options,

@@ -1,4 +1,6 @@
 using System.Text;
+using Wiber.Client;
+using Wiber.Testing;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 
@@ -7,7 +9,14 @@ namespace Wiber.UnitTests.Tui;
 /// <summary>A run of the console within the test: arguments in, exit code and both outputs out.</summary>
 internal sealed record ConsoleRun(int ExitCode, string Output, string Error)
 {
-    public static async Task<ConsoleRun> OfAsync(string[] args, string input = "", CancellationToken cancellationToken = default)
+    /// <summary>A node that is only slow, because the machine is busy, does not count as down.</summary>
+    public static Task<ConsoleRun> OfAsync(string[] args, string input = "", CancellationToken cancellationToken = default) =>
+        RunAsync(args, input, TestTiming.Stable, cancellationToken);
+
+    /// <summary>For a node that never responds, so the command must time out.</summary>
+    public static Task<ConsoleRun> OfSilentNodeAsync(string[] args) => RunAsync(args, "", TestTiming.Product, CancellationToken.None);
+
+    private static async Task<ConsoleRun> RunAsync(string[] args, string input, TestTiming timing, CancellationToken cancellationToken)
     {
         var output = new StringWriter { NewLine = "\n" };
         var error = new StringWriter { NewLine = "\n" };
@@ -17,7 +26,8 @@ internal sealed record ConsoleRun(int ExitCode, string Output, string Error)
             Output = output,
             Error = error,
         };
-        int exitCode = await WiberCommandLine.RunAsync(args, streams, cancellationToken);
+        var client = new WiberClientOptions { StatusTimeout = timing.StatusTimeout };
+        int exitCode = await WiberCommandLine.RunAsync(args, streams, client, cancellationToken);
         return new ConsoleRun(exitCode, output.ToString(), error.ToString());
     }
 }

@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Testing;
+using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Processes;
 
@@ -125,10 +127,15 @@ public sealed class NodeProcessTests
     [LinuxFact]
     public async Task A_node_that_never_runs_is_ended_at_the_deadline()
     {
-        var options = new NodeProcessOptions { StartTimeout = TimeSpan.FromSeconds(3) };
-        using var fake = new FakeNode(FakeNode.WritePidFile + "echo waiting >&2\nexec sleep 300\n", options);
+        var clock = new ManualClock();
+        var options = new NodeProcessOptions { StartTimeout = TimeSpan.FromSeconds(3), Time = clock };
+        using var fake = new FakeNode("echo waiting >&2\n" + FakeNode.WritePidFile + "exec sleep 300\n", options);
+        Task<int> start = fake.Process.StartAsync();
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(NodePidFile.TryRead(fake.DataDirectory) is not null), "the pid file");
 
-        NodeStartException error = await Assert.ThrowsAsync<NodeStartException>(() => fake.Process.StartAsync());
+        await clock.AdvanceUntilAsync(() => start.IsCompleted);
+
+        NodeStartException error = await Assert.ThrowsAsync<NodeStartException>(() => start);
 
         Assert.Equal("node n1 did not finish starting within 3 s: waiting", error.Message);
         Assert.Null(error.ExitCode);

@@ -51,7 +51,7 @@ public sealed class AdminDirectoryTests : IDisposable
         Directory.CreateDirectory(Path.GetDirectoryName(log)!);
         await File.WriteAllTextAsync(log, "stale\n");
 
-        ConsoleRun run = await ConsoleRun.OfAsync([.. command.Split(' '), "-c", _admin.FilePath, "--timeout", "0.2"]);
+        ConsoleRun run = await ConsoleRun.OfSilentNodeAsync([.. command.Split(' '), "-c", _admin.FilePath, "--timeout", "0.2"]);
 
         Assert.True(run is { ExitCode: not ExitCode.Done, Output: "" }, run.ToString());
         Assert.Contains(expected, run.Error, StringComparison.Ordinal);
@@ -64,7 +64,7 @@ public sealed class AdminDirectoryTests : IDisposable
         var copy = new ClusterConfig("wiber", Path.Combine(_folder, "cluster.toml"), "data", _admin.Raft, _admin.Nodes.Take(1));
         copy.Save();
 
-        ConsoleRun run = await ConsoleRun.OfAsync(["logs", "n1", "-c", copy.FilePath, "--timeout", "0.2"]);
+        ConsoleRun run = await ConsoleRun.OfSilentNodeAsync(["logs", "n1", "-c", copy.FilePath, "--timeout", "0.2"]);
 
         Assert.Equal(ExitCode.NoLeader, run.ExitCode);
         Assert.DoesNotMatch("wiber up|start the node first", run.Error);
@@ -73,7 +73,7 @@ public sealed class AdminDirectoryTests : IDisposable
     [Fact]
     public async Task Replacing_a_silent_host_warns()
     {
-        ConsoleRun run = await ConsoleRun.OfAsync(["bundle", "n1", "--host", "127.0.0.9", "-c", _admin.FilePath]);
+        ConsoleRun run = await ConsoleRun.OfSilentNodeAsync(["bundle", "n1", "--host", "127.0.0.9", "-c", _admin.FilePath]);
 
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.Contains("n1 does not respond on 127.0.0.1, so it may still be running", run.Error, StringComparison.Ordinal);
@@ -110,7 +110,7 @@ public sealed class AdminDirectoryTests : IDisposable
     {
         string[] before = ReadAll();
 
-        ConsoleRun run = await ConsoleRun.OfAsync(["install", bundle.Path, "-c", Host]);
+        ConsoleRun run = await ConsoleRun.OfSilentNodeAsync(["install", bundle.Path, "-c", Host]);
 
         Assert.Contains(expected, run.Error, StringComparison.Ordinal);
         Assert.Equal(ExitCode.Usage, run.ExitCode);
