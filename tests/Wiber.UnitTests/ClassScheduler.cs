@@ -8,7 +8,7 @@ using Xunit.Sdk;
 namespace Wiber.UnitTests;
 
 /// <summary>
-/// Replaces xUnit's one limit on concurrent test classes by two. A class without an asynchronous test computes, so one runs per core.
+/// Replaces xUnit's one limit on concurrent test classes by three. A class without an asynchronous test computes, so one runs per core.
 /// The others mostly wait for sockets, disks and timers, and would leave the cores idle under that limit.
 /// </summary>
 public sealed class ClassScheduler(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
@@ -17,6 +17,8 @@ public sealed class ClassScheduler(IMessageSink diagnostics) : XunitTestFramewor
 
     // Such a class uses about a third of a core. More of them would only delay each other's timers.
     private static readonly SemaphoreSlim Waiting = new(Math.Min(2 * Environment.ProcessorCount, 16));
+
+    private static readonly SemaphoreSlim Sleeping = new(2);
 
     protected override ITestFrameworkExecutor CreateExecutor(AssemblyName assemblyName) =>
         new Executor(assemblyName, SourceInformationProvider, DiagnosticMessageSink);
@@ -40,7 +42,9 @@ public sealed class ClassScheduler(IMessageSink diagnostics) : XunitTestFramewor
             IMessageBus messageBus, ITestCollection testCollection, IEnumerable<IXunitTestCase> testCases, CancellationTokenSource cancellationTokenSource)
         {
             IXunitTestCase[] tests = [.. testCases];
-            SemaphoreSlim slots = tests.All(test => test.Method.ReturnType.ToRuntimeType() == typeof(void)) ? Computing : Waiting;
+            SemaphoreSlim slots = tests[0].TestMethod.TestClass.Class.ToRuntimeType().IsDefined(typeof(SleepsAttribute)) ? Sleeping
+                : tests.All(test => test.Method.ReturnType.ToRuntimeType() == typeof(void)) ? Computing
+                : Waiting;
             await slots.WaitAsync();
             try
             {
@@ -53,3 +57,7 @@ public sealed class ClassScheduler(IMessageSink diagnostics) : XunitTestFramewor
         }
     }
 }
+
+/// <summary>A class that spends most of its time on real timeouts. It would keep the classes that have work from starting.</summary>
+[AttributeUsage(AttributeTargets.Class)]
+public sealed class SleepsAttribute : Attribute;

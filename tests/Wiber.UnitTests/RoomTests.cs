@@ -14,6 +14,7 @@ public sealed partial class RoomTests
     private const string Root = "Wiber.Node.";
 
     private static readonly Assembly Node = typeof(RaftCore).Assembly;
+    private static readonly Lazy<Types> NodeTypes = new(() => Types.InAssembly(Node));
 
     private static readonly Dictionary<string, string[]> Below = new()
     {
@@ -49,7 +50,7 @@ public sealed partial class RoomTests
     {
         string[] above = [.. Below.Keys.Except([room, .. Below[room]]).Select(other => Root + other)];
 
-        TestResult result = Types.InAssembly(Node)
+        TestResult result = NodeTypes.Value
             .That().ResideInNamespaceMatching($@"^Wiber\.Node\.{room}(\.|$)")
             .ShouldNot().HaveDependencyOnAny(above)
             .GetResult();
@@ -60,7 +61,7 @@ public sealed partial class RoomTests
     [Fact]
     public void The_messages_of_Kafka_know_no_other_room()
     {
-        TestResult result = Types.InAssembly(Node)
+        TestResult result = NodeTypes.Value
             .That().ResideInNamespace(Root + "Api.Kafka.Protocol")
             .ShouldNot().HaveDependencyOnAny([.. Below["Api"].Select(room => Root + room)])
             .GetResult();
@@ -80,7 +81,7 @@ public sealed partial class RoomTests
         bool IsInFolder(Type type) => (type.Namespace ?? string.Empty).Split('.').Contains(folder);
         string[] namespaces = [.. Node.GetTypes().Where(IsInFolder).Select(type => type.Namespace!).Distinct()];
 
-        IEnumerable<string> found = Types.InAssembly(Node).That().HaveDependencyOnAny(namespaces).GetTypes()
+        IEnumerable<string> found = NodeTypes.Value.That().HaveDependencyOnAny(namespaces).GetTypes()
             .Where(type => !IsInFolder(type))
             .Select(type => type.FullName!.Split('+')[0].Split('.')[^1]);
 

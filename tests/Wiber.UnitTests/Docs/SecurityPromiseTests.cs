@@ -14,10 +14,12 @@ public sealed partial class SecurityPromiseTests
             .SkipWhile(line => !line.StartsWith("| Guarantee |", StringComparison.Ordinal)).Skip(2)];
         Assert.NotEmpty(promises);
         Assert.All(promises, promise => Assert.NotEmpty(TestName().Matches(promise)));
+        ILookup<string?, string> files = Directory.EnumerateFiles(Path.Combine(root, "tests"), "*.cs", SearchOption.AllDirectories)
+            .ToLookup<string, string?>(Path.GetFileNameWithoutExtension);
         foreach (Match name in promises.SelectMany(promise => TestName().Matches(promise)))
         {
             string file = Assert.Single(
-                Directory.GetFiles(Path.Combine(root, "tests"), $"{name.Groups[1].Value}.cs", SearchOption.AllDirectories),
+                files[name.Groups[1].Value],
                 path => !path.Contains($"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal));
             Assert.Matches($@"\[\w*(Fact|Theory)\b[^;]* {name.Groups[2].Value}\(", File.ReadAllText(file));
         }

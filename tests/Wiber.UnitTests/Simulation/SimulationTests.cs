@@ -29,7 +29,7 @@ public sealed class SimulationTests
     [Fact]
     public void The_same_seed_gives_the_same_trace_whether_it_is_written_or_not()
     {
-        var options = new SimulationOptions(Seed: 17, Ticks);
+        var options = new SimulationOptions(Seed: 17, SeededSearch.Scale(Ticks));
         SimulationResult first = SimulationRun.Run(options);
         using var trace = new StringWriter();
         SimulationResult second = SimulationRun.Run(options, trace);

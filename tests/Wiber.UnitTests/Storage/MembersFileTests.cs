@@ -115,7 +115,7 @@ public sealed class MembersFileTests
             store.RemovePrefix(_log.Last);
         }
 
-        for (int offset = 0; offset < MembersFile.SlotBytes; offset += offset is > 100 and < MembersFile.SlotBytes - 500 ? 97 : 1)
+        for (int offset = 0; offset < MembersFile.SlotBytes; offset += offset is > 100 and < MembersFile.SlotBytes - 500 ? 97 : SeededSearch.Stride)
         {
             SimulatedDisk disk = _disk.Copy();
             disk.Flip(StorageLayout.Members, (slot * MembersFile.SlotBytes) + offset, 0x10);

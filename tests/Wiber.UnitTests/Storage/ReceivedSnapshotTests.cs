@@ -124,7 +124,7 @@ public sealed class ReceivedSnapshotTests
         const int PieceBytes = 120;
         int torn = 0;
         SimulatedDisk before = WithTwoPieces();
-        for (int bytes = 0; bytes <= ReceivedSnapshotFile.SlotBytes; bytes++)
+        for (int bytes = 0; bytes <= ReceivedSnapshotFile.SlotBytes; bytes += SeededSearch.Stride)
         {
             SimulatedDisk disk = before.Copy();
             using (LogStore store = LogStore.Open(disk, Options))

@@ -8,6 +8,7 @@ using Wiber.Node.Api.Connections;
 
 namespace Wiber.UnitTests.Api.Connections;
 
+[Sleeps]
 public sealed class ClientSocketTests : IAsyncLifetime
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(30);

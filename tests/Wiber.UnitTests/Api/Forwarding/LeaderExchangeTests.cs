@@ -12,6 +12,7 @@ namespace Wiber.UnitTests.Api.Forwarding;
 /// Goal: a request that is passed on to the leader is done once, or its client hears that this is not known.
 /// Method: leaders that are made up answer, send on, break off and are not there.
 /// </summary>
+[Sleeps]
 public sealed class LeaderExchangeTests : IDisposable
 {
     private readonly LeaderExchange _exchange = new("n1", new PeerConnector(tls: null), () => null);

@@ -11,6 +11,7 @@ namespace Wiber.UnitTests.Api.Limits;
 /// What a node takes at a time is bounded: who comes when it is full is told so, and when to come back; when there is room again
 /// it goes on. Method: a real node within this process with small limits, and clients that are slow on purpose.
 /// </summary>
+[Sleeps]
 public sealed class NodeLimitTests : IAsyncLifetime
 {
     private const int Mebibyte = 1024 * 1024;

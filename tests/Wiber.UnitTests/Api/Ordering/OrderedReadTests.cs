@@ -16,6 +16,7 @@ namespace Wiber.UnitTests.Api.Ordering;
 /// server-sent events and WebSocket, and go on exactly where they broke off. Method: messages with shuffled times are published
 /// to a node, read in all ways, and the reading is broken off and resumed behind every single message.
 /// </summary>
+[Sleeps]
 public sealed class OrderedReadTests(SingleNode node) : IClassFixture<SingleNode>
 {
     private const int Count = 40;

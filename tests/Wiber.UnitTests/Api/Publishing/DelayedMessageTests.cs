@@ -14,6 +14,7 @@ namespace Wiber.UnitTests.Api.Publishing;
 /// Goal: a message with a delay is delivered at its time, once and as it was sent, unless it is cancelled. Method: a node of its own,
 /// asked as any client would.
 /// </summary>
+[Sleeps]
 public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {
     private static readonly TimeSpan Soon = TimeSpan.FromMilliseconds(300);

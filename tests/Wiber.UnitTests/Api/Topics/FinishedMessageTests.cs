@@ -10,6 +10,7 @@ using Wiber.UnitTests.Client.Consuming;
 namespace Wiber.UnitTests.Api.Topics;
 
 /// <summary>A node deletes finished messages, and reports the loss of unfinished ones.</summary>
+[Sleeps]
 public sealed class FinishedMessageTests(SingleNode node) : IClassFixture<SingleNode>
 {
     [Fact]

@@ -8,7 +8,7 @@ namespace Wiber.UnitTests.Broker.Reading;
 internal sealed record ModelMessage(int Partition, long Offset, LogPlace Place, long TimestampUs, TestMessage Content)
 {
     /// <summary>The id that it is shown with.</summary>
-    public string Id => Content.Id ?? Place.ToString();
+    public string Id { get; } = Content.Id ?? Place.ToString();
 
     public string Describe() => $"{Place} {Partition}-{Offset} {Id} {TimestampUs} {Content.Payload}";
 

@@ -68,12 +68,9 @@ public sealed class TopicReadTests
         _broker = TestBroker.Open(_store, _log);
         _broker.ApplyAll(_log);
         Publish(8_000);
-        foreach (ModelMessage message in _model.Messages.Where(_ => _random.Next(7) == 0).ToArray())
-        {
-            Assert.Equal(ApplyStatus.MessageDeleted, Delete(message).Status);
-            _model.Remove(each => each == message);
-        }
-
+        ModelMessage[] deleted = [.. _model.Messages.Where(_ => _random.Next(7) == 0)];
+        Assert.All(deleted, message => Assert.Equal(ApplyStatus.MessageDeleted, Delete(message).Status));
+        _model.Remove(deleted.ToHashSet().Contains);
         AssertAllReads();
         LogIndex last = _model.Messages[3_000].Place.Index;
         _broker.Apply(_log.AppendCommand(_broker.PlanRemoval(last)!));

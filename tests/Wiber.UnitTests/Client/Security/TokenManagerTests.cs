@@ -7,6 +7,7 @@ using Wiber.UnitTests.Client.Failover;
 namespace Wiber.UnitTests.Client.Security;
 
 /// <summary>Goal: the token file stays readable for released nodes. Method: a node that rejects every token.</summary>
+[Sleeps]
 public sealed class TokenManagerTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("wiber-tokens-");

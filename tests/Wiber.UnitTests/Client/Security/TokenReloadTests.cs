@@ -9,6 +9,7 @@ namespace Wiber.UnitTests.Client.Security;
 /// Goal: a revocation takes effect however the token file was replaced. Method: the file is replaced by one of the same size, and
 /// the store must drop the old token and accept the new one.
 /// </summary>
+[Sleeps]
 public sealed class TokenReloadTests : IDisposable
 {
     private static readonly DateTime WrittenAt = new(2026, 1, 1, 0, 0, 0, DateTimeKind.Utc);

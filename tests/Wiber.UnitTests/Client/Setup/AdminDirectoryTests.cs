@@ -14,6 +14,7 @@ namespace Wiber.UnitTests.Client.Setup;
 /// Goal: commands do not mistake a node in another directory of this machine for one of their own, and a wrong bundle changes no
 /// installation. Method: the CLI in this process. A listener that accepts nothing stands for a suspended n1.
 /// </summary>
+[Sleeps]
 public sealed class AdminDirectoryTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("wiber-admin-").FullName;

@@ -1,4 +1,5 @@
 using System.Runtime.Versioning;
+using Wiber.Client.Configuration;
 using Wiber.Client.Services;
 
 namespace Wiber.UnitTests.Client.Setup;
@@ -19,6 +20,7 @@ internal sealed class FakeSystem : IDisposable
         WriteTool("useradd", "touch \"$0.done\"");
         WriteTool("id", "[ -e \"${0%id}useradd.done\" ] || exit 1; [ \"$1\" = -u ] && echo 991 || echo 992");
         WriteTool("chown", "");
+        WriteTool("wiber-node", "echo 1.2.3");
     }
 
     public string Root { get; }
@@ -31,6 +33,10 @@ internal sealed class FakeSystem : IDisposable
 
     /// <summary>The arguments of each call of a tool.</summary>
     public string[] CallsOf(string tool) => File.ReadAllLines(Path.Combine(Tools, $"{tool}.log"));
+
+    /// <summary>Installs a script as the node. With the real program, an installation copies the tests' whole output folder.</summary>
+    public SystemdServices OpenServices(ClusterConfig config, bool isForUser) =>
+        new(config, isForUser ? UserPlace : SystemPlace) { Program = Path.Combine(Tools, "wiber-node") };
 
     public void Dispose() => Directory.Delete(Root, recursive: true);
 

@@ -159,8 +159,7 @@ public sealed class ManagedNodeTests(SingleNode ready) : IClassFixture<SingleNod
 
     private static ServiceUpgrade CreateUpgrade(FakeSystem system, SystemdServices services, List<string>? reports = null)
     {
-        system.WriteTool("wiber-node", "echo 1.2.3");
-        var withProgram = new SystemdServices(services.Config, system.UserPlace) { Program = system.UserPlace.Tool("wiber-node") };
+        SystemdServices withProgram = system.OpenServices(services.Config, isForUser: true);
         return new ServiceUpgrade(withProgram, services.Config.Nodes[0], line => reports?.Add(line));
     }
 

@@ -59,8 +59,8 @@ public sealed class SystemdServicesTests
         using var system = new FakeSystem("wiber's root ");
         ClusterConfig a = CreateConfig(Path.Combine(system.Root, "a"));
         ClusterConfig b = CreateConfig(Path.Combine(system.Root, "b"));
-        var first = new SystemdServices(a, system.UserPlace);
-        var second = new SystemdServices(b, system.UserPlace);
+        SystemdServices first = system.OpenServices(a, isForUser: true);
+        SystemdServices second = system.OpenServices(b, isForUser: true);
         await first.InstallAsync(a.Nodes[0], default);
         string path = Path.Combine(system.UserPlace.Folder, "wiber@n1.service");
         string unit = await File.ReadAllTextAsync(path);
@@ -89,7 +89,7 @@ public sealed class SystemdServicesTests
             $"{root}/admin/cluster.toml", ["127.0.0.1"], new ClusterSetupOptions { Name = "shop", Port = FreePorts.Pick(1)[0] });
         var request = new InstallRequest(created.Bundles[0].Path) { ConfigPath = $"{root}/etc/wiber/cluster.toml", AsService = true };
         Task<InstalledNode> InstallAsync(InstallRequest wanted) =>
-            new NodeInstallation(wanted, _ => { }) { OpenServices = (config, _) => new SystemdServices(config, system.SystemPlace) }
+            new NodeInstallation(wanted, _ => { }) { OpenServices = (config, _) => system.OpenServices(config, isForUser: false) }
                 .RunAsync();
 
         InstalledNode node = await InstallAsync(request);
@@ -125,7 +125,7 @@ public sealed class SystemdServicesTests
             new InstallRequest(created.Bundles[0].Path) { WorkingDirectory = home, AsService = true, ForUser = !isSystem }, _ => { })
         {
             SystemConfigPath = $"{etc}/cluster.toml",
-            OpenServices = (config, isForUser) => new SystemdServices(config, isForUser ? system.UserPlace : system.SystemPlace),
+            OpenServices = system.OpenServices,
         }.RunAsync();
 
         await InstallAsync(isSystem: true);

@@ -66,49 +66,21 @@ public sealed class ScreenTests
             "combining e\u0301\u0301 and 你好世界 and \ud83d\ude00 and \u202eturned"),
     };
 
-    public static TheoryData<string, int, int> Screens
-    {
-        get
-        {
-            var screens = new TheoryData<string, int, int>();
-            foreach (string scene in Scenes.Keys)
-            {
-                screens.Add(scene, 80, 24);
-            }
-
-            foreach (string scene in new[] { "logs", "failover", "cut", "joined", "help", "topic", "commands" })
-            {
-                screens.Add(scene, 120, 40);
-                screens.Add(scene, 200, 60);
-            }
-
-            return screens;
-        }
-    }
+    private static readonly string[] LargeScenes = ["logs", "failover", "cut", "joined", "help", "topic", "commands"];
 
     [Theory]
-    [MemberData(nameof(Screens))]
-    public void Looks_as_in_its_file(string scene, int width, int height)
+    [InlineData(80, 24)]
+    [InlineData(120, 40)]
+    [InlineData(200, 60)]
+    public void Every_scene_looks_as_in_its_file(int width, int height)
     {
         string? mode = Environment.GetEnvironmentVariable(Switch);
         Assert.True(mode is null or "" or Rewrite, $"{Switch} is '{mode}', but can only be '{Rewrite}'");
         using var screen = new MonitorScreen(width, height);
-        Scenes[scene](screen.Cluster);
 
-        string actual = screen.Draw().Text;
-
-        string path = Path.Combine(Folder(), $"{scene}-{width}x{height}.txt");
-        if (mode == Rewrite)
-        {
-            File.WriteAllText(path, actual);
-            return;
-        }
-
-        string expected = File.Exists(path) ? File.ReadAllText(path).ReplaceLineEndings("\n") : "";
-        Assert.True(
-            actual == expected,
-            $"{Path.GetFileName(path)} looks otherwise (- expected, + drawn). If that is right: {Switch}={Rewrite} dotnet test "
-                + $"tests/Wiber.UnitTests -c Release --filter {nameof(ScreenTests)}\n{LineDiff.Between(expected, actual)}");
+        Assert.All(
+            width == 80 ? [.. Scenes.Keys] : LargeScenes,
+            scene => AssertAsInFile($"{scene}-{width}x{height}.txt", screen.Play(Scenes[scene]).Text, mode));
     }
 
     [Fact]
@@ -137,6 +109,22 @@ public sealed class ScreenTests
 
         Assert.Contains("9 n9", screen.Draw().Text, StringComparison.Ordinal);
         Assert.Contains("the last one", screen.Text, StringComparison.Ordinal);
+    }
+
+    private static void AssertAsInFile(string file, string actual, string? mode)
+    {
+        string path = Path.Combine(Folder(), file);
+        if (mode == Rewrite)
+        {
+            File.WriteAllText(path, actual);
+            return;
+        }
+
+        string expected = File.Exists(path) ? File.ReadAllText(path).ReplaceLineEndings("\n") : "";
+        Assert.True(
+            actual == expected,
+            $"{Path.GetFileName(path)} looks otherwise (- expected, + drawn). If that is right: {Switch}={Rewrite} dotnet test "
+                + $"tests/Wiber.UnitTests -c Release --filter {nameof(ScreenTests)}\n{LineDiff.Between(expected, actual)}");
     }
 
     private static SampleCluster Queues(SampleCluster cluster) => cluster.Press('g').Happen(new MonitorEvent.GroupsLoaded(
