@@ -1,18 +1,24 @@
+using System.Diagnostics.Tracing;
 using Wiber.Client;
 using Wiber.Testing;
+using Xunit.Abstractions;
 
 namespace Wiber.ClusterTests.Security;
 
-public sealed class HandshakeBurstTests
+public sealed class HandshakeBurstTests(ITestOutputHelper output)
 {
     private const int Clients = 128;
 
+    /// <summary>A client needs one or two. The margin is for health checks and retries on a busy machine.</summary>
+    private const int ConnectionsPerClientMax = 7;
+
     [Fact]
-    public async Task Clients_that_start_together_with_TLS_each_store_their_message_once()
+    public async Task Clients_that_start_together_with_TLS_each_store_their_message_once_over_few_connections()
     {
         await using TestCluster cluster = await TestCluster.StartAsync();
         await cluster.Client.PublishAsync("burst", "first");
         WiberClientOptions options = new WiberClientOptions { Token = cluster.AdminToken }.WithIdleTimeout(TimeSpan.FromMinutes(2));
+        using var connections = new ConnectionCounter([.. cluster.Config.Nodes.Select(node => node.Port)]);
 
         long?[] offsets = await Task.WhenAll(Enumerable.Range(0, Clients).Select(async _ =>
         {
@@ -21,5 +27,34 @@ public sealed class HandshakeBurstTests
         }));
 
         Assert.Equal(Enumerable.Range(1, Clients).Select(offset => (long?)offset), offsets.Order());
+        output.WriteLine($"{connections.Count} connections");
+        Assert.InRange(connections.Count, Clients, Clients * ConnectionsPerClientMax);
+    }
+
+    /// <summary>Counts the connections that this process begins to some ports, including those that it abandons.</summary>
+    private sealed class ConnectionCounter(int[] ports) : EventListener
+    {
+        // The event has the bytes of the socket address, which begin with the port.
+        private readonly string[] _patterns = Array.ConvertAll(ports, port => $":{{{port >> 8},{port & 0xFF},");
+        private int _count;
+
+        public int Count => Volatile.Read(ref _count);
+
+        protected override void OnEventSourceCreated(EventSource eventSource)
+        {
+            if (eventSource.Name == "System.Net.Sockets")
+            {
+                EnableEvents(eventSource, EventLevel.Informational);
+            }
+        }
+
+        protected override void OnEventWritten(EventWrittenEventArgs eventData)
+        {
+            if (eventData is { EventName: "ConnectStart", Payload: [string address] }
+                && _patterns.Any(pattern => address.Contains(pattern, StringComparison.Ordinal)))
+            {
+                Interlocked.Increment(ref _count);
+            }
+        }
     }
 }
