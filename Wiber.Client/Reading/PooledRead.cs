@@ -40,7 +40,7 @@ internal sealed class PooledRead(FetchPool pool, WaitedRead read)
         TimeSpan left = wait;
         Task<FetchAnswer> FetchOnceAsync(TimeSpan allowed)
         {
-            left = allowed > TimeSpan.Zero ? TimeSpan.Zero : wait - pool.Time.GetElapsedTime(start);
+            left = allowed > TimeSpan.Zero ? TimeSpan.Zero : TimeLeft(start, wait);
             return fetch(allowed);
         }
 
@@ -59,7 +59,7 @@ internal sealed class PooledRead(FetchPool pool, WaitedRead read)
                 // A long poll also waits for its topic.
             }
 
-            left = TimeSpan.FromTicks(Math.Max(0, (wait - pool.Time.GetElapsedTime(start)).Ticks));
+            left = TimeLeft(start, wait);
         }
     }
 
@@ -107,7 +107,7 @@ internal sealed class PooledRead(FetchPool pool, WaitedRead read)
         }
         else if (end is not null && !await TryShareAsync(end, wait, isDeadline, cancellationToken).ConfigureAwait(false))
         {
-            return await fetch(wait).ConfigureAwait(false);
+            return await fetch(isDeadline ? TimeLeft(start, wait) : wait).ConfigureAwait(false);
         }
 
         FetchAnswer page = await pool.FetchInTurnAsync(() => fetch(TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
@@ -122,11 +122,10 @@ internal sealed class PooledRead(FetchPool pool, WaitedRead read)
         return page;
     }
 
-    private Task PaceAsync(long start, TimeSpan wait, CancellationToken cancellationToken)
-    {
-        TimeSpan left = (wait < RequestLimits.RetryPause ? wait : RequestLimits.RetryPause) - pool.Time.GetElapsedTime(start);
-        return left > TimeSpan.Zero ? Task.Delay(left, pool.Time, cancellationToken) : Task.CompletedTask;
-    }
+    private TimeSpan TimeLeft(long start, TimeSpan wait) => TimeSpan.FromTicks(Math.Max(0, (wait - pool.Time.GetElapsedTime(start)).Ticks));
+
+    private Task PaceAsync(long start, TimeSpan wait, CancellationToken cancellationToken) =>
+        Task.Delay(TimeLeft(start, wait < RequestLimits.RetryPause ? wait : RequestLimits.RetryPause), pool.Time, cancellationToken);
 
     private async Task<bool> TryShareAsync(WaitedRead end, TimeSpan wait, bool isDeadline, CancellationToken cancellationToken)
     {
