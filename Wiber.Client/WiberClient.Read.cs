@@ -62,7 +62,7 @@ public sealed partial class WiberClient
         var page = new PageRequest(start, limit, Wait: wait ?? default) { SentBack = "auto" };
         Task<FetchAnswer> SendAsync(PageRequest next) => FetchPageAsync(topic, next, partition, filter, consistency, order, cancellationToken);
 
-        Task<FetchAnswer> fetching = IsLongPoll(page.Wait) && !start.IsLast && PoolRead(topic, partition, filter, order) is { } pooled
+        Task<FetchAnswer> fetching = IsLocalLongPoll(page.Wait, consistency) && !start.IsLast && PoolRead(topic, partition, filter, order) is { } pooled
             ? LongPollAsync(pooled, page, SendAsync, cancellationToken)
             : SendAsync(page);
         return ClientTelemetry.RecordsReceive ? ClientTelemetry.ReceiveAsync(fetching) : fetching;
@@ -364,7 +364,7 @@ public sealed partial class WiberClient
         CancellationToken cancellationToken = default)
     {
         TimeSpan waiting = wait ?? TimeSpan.Zero;
-        PooledRead? pooled = IsLongPoll(waiting) ? PoolRead(topic, partition) : null;
+        PooledRead? pooled = IsLocalLongPoll(waiting, consistency) ? PoolRead(topic, partition) : null;
         BatchFetchAnswer? page = null;
         await (pooled?.LongPollAsync(waiting, SendAsync, cancellationToken) ?? SendAsync(waiting)).ConfigureAwait(false);
         return page!;
