@@ -32,8 +32,11 @@ internal static class MessageVersion
     /// <summary>A node with this version reads the <see cref="TermHistory"/> in InstallSnapshot.</summary>
     public const ushort Terms = 7;
 
+    /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.Clocks"/>.</summary>
+    public const ushort Clocks = 8;
+
     /// <summary>The newest that this build knows.</summary>
-    public const ushort Newest = Terms;
+    public const ushort Newest = Clocks;
 
     /// <summary>What two nodes use of which one knows this.</summary>
     public static ushort With(ushort other) => Math.Min(other, Newest);
@@ -52,7 +55,6 @@ internal static class MessageVersion
 internal static class PeerFrame
 {
     public const int HeaderBytes = 64;
-
 
     /// <summary>The largest record there can be, alone in a frame.</summary>
     public const int PayloadBytesMax = LogRecordHeader.Bytes + LogRecordHeader.BodyBytesMax + 8;
