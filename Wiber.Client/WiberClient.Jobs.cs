@@ -13,6 +13,7 @@ public sealed partial class WiberClient
     internal const int JobsPerRequest = 1_000;
 
     private const int JobPollMsMax = 1_000;
+    private const int QueuePollMs = 250;
 
     /// <summary>Gets a page of a queue's jobs, ordered by topic, partition and offset.</summary>
     /// <param name="queue">The queue name.</param>
@@ -60,19 +61,46 @@ public sealed partial class WiberClient
         string queue, IEnumerable<JobRange> jobs, CancellationToken cancellationToken = default) =>
         SendJobsAsync(queue, "retry", jobs, cancellationToken);
 
-    /// <summary>Waits until the jobs have ended, and returns them in the given order. The wait outlasts an outage.</summary>
+    /// <summary>
+    /// Waits until the jobs have ended, and returns them in the given order. The wait outlasts an outage, and can begin before the first
+    /// worker has created the queue.
+    /// </summary>
     /// <param name="queue">The queue name.</param>
     /// <param name="jobs">The positions of the jobs' messages.</param>
     /// <param name="progress">Receives the current state of all the jobs after each poll.</param>
     /// <param name="cancellationToken">The token to cancel the wait. The jobs are not affected.</param>
     /// <exception cref="WiberApiException">A request was rejected, or the first one timed out.</exception>
-    public async Task<IReadOnlyList<QueueJob>> WaitForJobsAsync(
+    public Task<IReadOnlyList<QueueJob>> WaitForJobsAsync(
         string queue,
         IEnumerable<JobRange> jobs,
         IProgress<IReadOnlyList<QueueJob>>? progress = null,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default) => PollJobsAsync(queue, jobs, progress, () => { }, cancellationToken);
+
+    /// <summary>Waits until a queue reads a topic. Before that, it lists no jobs, however many are published.</summary>
+    internal Task WaitForFirstWorkerAsync(string queue, Action noteWaiting, CancellationToken cancellationToken)
     {
-        QueueJob[] states = [.. await SendJobsAsync(queue, "status", jobs, cancellationToken).ConfigureAwait(false)];
+        RequireQueues();
+        return PollUntilStartedAsync(
+            async () => IsUnstarted(await GetGroupAsync(queue, cancellationToken).ConfigureAwait(false)) ? null : queue,
+            noteWaiting,
+            cancellationToken);
+    }
+
+    internal static bool IsUnstarted(GroupDescription group) => group is { Jobs: not null, Partitions.Count: 0, Members.Count: 0 };
+
+    internal async Task<IReadOnlyList<QueueJob>> PollJobsAsync(
+        string queue,
+        IEnumerable<JobRange> jobs,
+        IProgress<IReadOnlyList<QueueJob>>? progress,
+        Action noteMissingQueue,
+        CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(jobs);
+        JobRange[] ranges = [.. jobs];
+        QueueJob[] states = await PollUntilStartedAsync<QueueJob[]>(
+            async () => [.. await SendJobsAsync(queue, "status", ranges, cancellationToken).ConfigureAwait(false)],
+            noteMissingQueue,
+            cancellationToken).ConfigureAwait(false);
         for (int pollMs = 25; ; pollMs = Math.Min(2 * pollMs, JobPollMsMax))
         {
             progress?.Report(states.ToArray());
@@ -134,6 +162,28 @@ public sealed partial class WiberClient
         }
 
         return states;
+    }
+
+    private async Task<T> PollUntilStartedAsync<T>(Func<Task<T?>> poll, Action noteWaiting, CancellationToken cancellationToken)
+        where T : class
+    {
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            try
+            {
+                if (await poll().ConfigureAwait(false) is { } result)
+                {
+                    return result;
+                }
+            }
+            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup || (error.IsTransient && !isFirst))
+            {
+                // The first worker creates the queue.
+            }
+
+            noteWaiting();
+            await Task.Delay(TimeSpan.FromMilliseconds(QueuePollMs), Time, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     private async Task<T> SendToQueueAsync<T>(

@@ -49,12 +49,17 @@ public sealed partial class WiberClient
             json.WriteString("missed", options.Missed.ToString().ToLowerInvariant());
             json.WriteBoolean("paused", options.Paused);
             json.WriteBoolean("replace", options.Replace);
+            if (options.SkipIfUnfinished)
+            {
+                json.WriteBoolean("skipIfUnfinished", true);
+            }
+
             json.WritePropertyName("message");
             json.WriteRawValue(PublishBody.Of(message).Bytes.Span, skipInputValidation: true);
             json.WriteEndObject();
         }
 
-        return ChangeScheduleAsync(HttpMethod.Put, SchedulePath(name), body.WrittenMemory, cancellationToken);
+        return PutScheduleAsync(SchedulePath(name), body.WrittenMemory, options, cancellationToken);
     }
 
     /// <summary>Pauses a schedule. It publishes no occurrence after the call has returned.</summary>
@@ -80,6 +85,19 @@ public sealed partial class WiberClient
         DeleteAsync(SchedulePath(name), WiberErrorCodes.UnknownSchedule, cancellationToken);
 
     private static string SchedulePath(string name) => "/v1/schedules/" + PathSegment(name, "schedule");
+
+    private async Task<Schedule> PutScheduleAsync(string path, ReadOnlyMemory<byte> body, ScheduleOptions options, CancellationToken token)
+    {
+        try
+        {
+            return await ChangeScheduleAsync(HttpMethod.Put, path, body, token).ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (options.SkipIfUnfinished && error.Code == "invalid_argument")
+        {
+            await ThrowIfOlderAsync(SkipIfUnfinishedVersion, "skipping occurrences", error, token).ConfigureAwait(false);
+            throw;
+        }
+    }
 
     private Task<Schedule> ChangeScheduleAsync(HttpMethod method, string path, ReadOnlyMemory<byte> body, CancellationToken cancellationToken) =>
         CallSchedulesAsync(Change(method, path, body), json => new Schedule(json), cancellationToken);

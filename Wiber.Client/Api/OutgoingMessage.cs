@@ -254,6 +254,13 @@ public sealed record PublishAnswer
     /// </summary>
     public bool Duplicate { get; init; }
 
+    /// <summary>
+    /// Gets a value indicating whether the message is a <see cref="Duplicate"/> of a job that a queue has cancelled. It will not run
+    /// unless you publish it with another ID.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Cancelled { get; init; }
+
     /// <summary>Gets the time at which the leader accepted the message, in UTC.</summary>
     public DateTimeOffset? Timestamp { get; init; }
 

@@ -63,6 +63,7 @@ internal sealed class PublishAnswerReader
 
         (string? topic, int? partition, long? offset, string? id, bool isDuplicate) = (null, null, null, null, false);
         (DateTimeOffset? timestamp, DateTimeOffset? deliverAt) = (null, null);
+        bool isCancelled = false;
         while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
         {
             if (TryEnter(ref json, "topic"u8))
@@ -93,6 +94,10 @@ internal sealed class PublishAnswerReader
             {
                 deliverAt = ReadTime(ref json);
             }
+            else if (TryEnter(ref json, "cancelled"u8))
+            {
+                isCancelled = json.GetBoolean();
+            }
             else
             {
                 json.Skip();
@@ -106,6 +111,7 @@ internal sealed class PublishAnswerReader
             Offset = offset,
             Id = id,
             Duplicate = isDuplicate,
+            Cancelled = isCancelled,
             Timestamp = timestamp,
             DeliverAt = deliverAt,
         };

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 
 namespace Wiber.Client.Api;
@@ -28,6 +29,22 @@ public sealed class Schedule
     /// <summary>Gets the next occurrence in UTC, or null if the schedule is paused.</summary>
     public DateTimeOffset? NextRun => Time("nextRun");
 
+    /// <summary>
+    /// Gets the next three occurrences in the schedule's time zone. It is empty in a list of schedules, for a paused schedule, and from an
+    /// older node.
+    /// </summary>
+    public IReadOnlyList<DateTimeOffset> NextRuns =>
+        Find("nextRuns")?.EnumerateArray().Select(each => each.GetDateTimeOffset()).ToArray() ?? [];
+
+    /// <inheritdoc cref="ScheduleOptions.SkipIfUnfinished"/>
+    public bool SkipIfUnfinished => Find("skipIfUnfinished")?.GetBoolean() ?? false;
+
+    /// <summary>Gets the number of occurrences that <see cref="SkipIfUnfinished"/> has skipped.</summary>
+    public long Skipped => Find("skipped")?.GetInt64() ?? 0;
+
+    /// <summary>Gets a warning if <see cref="Cron"/> has another meaning in Quartz or AWS, or null.</summary>
+    public string? Warning => Find("warning")?.GetString();
+
     /// <summary>Gets the time of the last message in UTC, or null if the schedule has not run yet.</summary>
     public DateTimeOffset? LastRun => Time("lastRun");
 
@@ -38,9 +55,13 @@ public sealed class Schedule
     public string? Error => Text("error");
 
     /// <summary>Gets the message in the form of the HTTP API, or null if the caller may not read the topic.</summary>
-    public JsonElement? Message => Json.TryGetProperty("message", out JsonElement message) ? message : null;
+    public JsonElement? Message => Find("message");
 
     internal JsonElement Json { get; }
+
+    /// <summary>Shows <see cref="NextRuns"/> in one line; null if there are none.</summary>
+    internal string? Preview => NextRuns.Count == 0 ? null : $"next runs of {Name} in {TimeZone}: "
+        + string.Join(", ", NextRuns.Select(run => run.ToString("ddd yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)));
 
     /// <summary>Reads the text of <see cref="Message"/>, which lacks only the position of a stored message.</summary>
     /// <exception cref="JsonException">The text is not such a message.</exception>
@@ -49,6 +70,8 @@ public sealed class Schedule
             is { Payload.ValueKind: not JsonValueKind.Undefined } message
             ? OutgoingMessage.Copy(message)
             : throw new JsonException();
+
+    private JsonElement? Find(string name) => Json.TryGetProperty(name, out JsonElement value) ? value : null;
 
     private string? Text(string name) => Json.GetProperty(name).GetString();
 
@@ -63,6 +86,9 @@ public sealed class ScheduleOptions
 
     /// <summary>Gets what is published after downtime. The default is <see cref="MissedRuns.Once"/>.</summary>
     public MissedRuns Missed { get; init; }
+
+    /// <summary>Gets a value indicating whether occurrences are skipped while the job of the previous run is unfinished.</summary>
+    public bool SkipIfUnfinished { get; init; }
 
     /// <summary>Gets a value indicating whether the schedule starts paused.</summary>
     public bool Paused { get; init; }

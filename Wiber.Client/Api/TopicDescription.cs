@@ -50,6 +50,17 @@ public sealed record TopicDescription
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool DeleteFinished { get; init; }
 
+    /// <summary>Gets the queue or group that keeps the most messages of a topic with <see cref="DeleteFinished"/>, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? HeldBy { get; init; }
+
+    /// <summary>
+    /// Gets the number of messages that no existing queue or group receives, in a topic with <see cref="DeleteFinished"/>. They stay,
+    /// and so do the later messages of their partitions.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long UnclaimedCount { get; init; }
+
     /// <summary>Gets the maximum payload size in bytes.</summary>
     public int MessageBytesMax { get; init; }
 

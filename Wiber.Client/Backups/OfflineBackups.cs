@@ -18,6 +18,9 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
 {
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Gets a value indicating whether a restore pauses the schedules of the backup.</summary>
+    public bool PauseSchedules { get; init; }
+
     /// <summary>Receives the warnings of a restore.</summary>
     internal Action<string> Warn { get; init; } = _ => { };
 
@@ -82,7 +85,7 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
     {
         ArgumentNullException.ThrowIfNull(node);
         ArgumentNullException.ThrowIfNull(target);
-        await RunAsync(node, "--backup", target, () => DescribeBackup(target), cancellationToken).ConfigureAwait(false);
+        await RunAsync(node, ["--backup"], target, () => DescribeBackup(target), cancellationToken).ConfigureAwait(false);
         return await target.VerifyAsync(cancellationToken).ConfigureAwait(false);
     }
 
@@ -109,7 +112,8 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         }
 
         NodeConfig first = config.Nodes[0];
-        string warnings = await RunAsync(first, "--restore", backup, () => DescribeRestore(backup, first), cancellationToken)
+        string[] work = PauseSchedules ? ["--pause-schedules", "--restore"] : ["--restore"];
+        string warnings = await RunAsync(first, work, backup, () => DescribeRestore(backup, first), cancellationToken)
             .ConfigureAwait(false);
         Array.ForEach(warnings.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries), Warn);
         return first;
@@ -153,12 +157,12 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
     }
 
     private async Task<string> RunAsync(
-        NodeConfig node, string work, BackupFile file, Func<ProgressReport> describe, CancellationToken cancellationToken)
+        NodeConfig node, string[] work, BackupFile file, Func<ProgressReport> describe, CancellationToken cancellationToken)
     {
         ProcessStartInfo start = NodeExecutable.StartOf(executablePath ?? NodeExecutable.Locate());
         config.PassVariablesTo(start);
         start.WorkingDirectory = Path.GetDirectoryName(config.FilePath) ?? "";
-        string[] arguments = ["--id", node.Id, "--config", config.FilePath, "--data-root", config.DataDirectory, work];
+        string[] arguments = ["--id", node.Id, "--config", config.FilePath, "--data-root", config.DataDirectory, .. work];
         try
         {
             return await RunAsync(start, arguments, file, describe, cancellationToken).ConfigureAwait(false);

@@ -156,6 +156,7 @@ internal sealed class OwnedPartition(AssignedPartition assigned, long joinedAt, 
     private TaskCompletionSource? _handedBack;
     private int _inHand;
     private long? _lastFetched;
+    private long? _skippedBefore;
     private int _toNote = assigned.Attempts > 0 ? SuspectsMax : 1;
 
     public PartitionId Id { get; } = PartitionId.Of(assigned);
@@ -204,8 +205,13 @@ internal sealed class OwnedPartition(AssignedPartition assigned, long joinedAt, 
     /// Where to begin was found out. If the group may never have committed here it is committed, so that the next owner does not
     /// begin elsewhere, such as at an end that is further on.
     /// </summary>
-    public void Begin(long offset)
+    public void Begin(long offset, bool isEarliest)
     {
+        if (!isEarliest && offset > 0 && (Start ?? Committed ?? Done) is null)
+        {
+            _skippedBefore = offset;
+        }
+
         if (Committed is null)
         {
             Done ??= offset;
@@ -266,6 +272,7 @@ internal sealed class OwnedPartition(AssignedPartition assigned, long joinedAt, 
             Origin = Origin,
             Committed = Committed,
             Done = Done,
+            _skippedBefore = _skippedBefore,
             _toNote = Math.Max(_toNote, 1),
         };
 
@@ -305,6 +312,7 @@ internal sealed class OwnedPartition(AssignedPartition assigned, long joinedAt, 
         TopicNumber = Id.TopicNumber,
         Partition = Partition.Partition,
         Offset = offset,
+        StartOffset = _skippedBefore <= offset ? _skippedBefore : null,
     };
 
     /// <summary>

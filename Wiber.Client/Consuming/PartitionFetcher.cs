@@ -51,7 +51,8 @@ internal sealed class PartitionFetcher(
                     Message[] messages = [.. answer.Messages.Where(message => message.Offset >= next).Select(DeadLetter.RestoreId)];
                     lock (partitions.Gate)
                     {
-                        owned.Begin(answer.Messages.Count > 0 ? answer.Messages[0].Offset : answer.NextOffset);
+                        owned.Begin(
+                            answer.Messages.Count > 0 ? answer.Messages[0].Offset : answer.NextOffset, firstStart == FetchStart.Earliest);
                         if (messages.Length > 0)
                         {
                             owned.NoteFetching(messages[^1].Offset);

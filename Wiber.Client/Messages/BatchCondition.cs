@@ -12,13 +12,25 @@ internal static class BatchCondition
         ? null
         : BinaryPrimitives.ReadInt64LittleEndian(batch[(FindMessages(batch) - sizeof(long))..]);
 
-    public static byte[] Add(ReadOnlySpan<byte> batch, long expectedOffset)
+    /// <summary>Identifies the messages of the key, in all partitions, against which the leader has checked the condition.</summary>
+    public static ulong? FindWitness(ReadOnlySpan<byte> batch) => (batch[MessageBatchFormat.FlagsOffset] & MessageBatchFormat.Witnessed) == 0
+        ? null
+        : BinaryPrimitives.ReadUInt64LittleEndian(batch[(FindMessages(batch) - sizeof(long) - sizeof(ulong))..]);
+
+    public static byte[] Add(ReadOnlySpan<byte> batch, long expectedOffset, ulong? witness = null)
     {
-        int messages = FindMessages(batch);
-        byte[] copy = new byte[batch.Length + sizeof(long)];
-        batch[..messages].CopyTo(copy);
-        BinaryPrimitives.WriteInt64LittleEndian(copy.AsSpan(messages), expectedOffset);
-        batch[messages..].CopyTo(copy.AsSpan(messages + sizeof(long)));
+        int start = FindMessages(batch);
+        int bytes = MeasureCondition(witness);
+        byte[] copy = new byte[batch.Length + bytes];
+        batch[..start].CopyTo(copy);
+        if (witness is { } value)
+        {
+            BinaryPrimitives.WriteUInt64LittleEndian(copy.AsSpan(start), value);
+            copy[MessageBatchFormat.FlagsOffset] |= MessageBatchFormat.Witnessed;
+        }
+
+        BinaryPrimitives.WriteInt64LittleEndian(copy.AsSpan(start + bytes - sizeof(long)), expectedOffset);
+        batch[start..].CopyTo(copy.AsSpan(start + bytes));
         copy[MessageBatchFormat.FlagsOffset] |= MessageBatchFormat.Conditional;
         return copy;
     }
@@ -26,10 +38,17 @@ internal static class BatchCondition
     public static byte[] Remove(ReadOnlySpan<byte> batch)
     {
         int messages = FindMessages(batch);
-        byte[] copy = [.. batch[..(messages - sizeof(long))], .. batch[messages..]];
-        copy[MessageBatchFormat.FlagsOffset] ^= MessageBatchFormat.Conditional;
+        byte[] copy = [.. batch[..(messages - MeasureCondition(FindWitness(batch)))], .. batch[messages..]];
+        copy[MessageBatchFormat.FlagsOffset] = RemoveFlags(copy[MessageBatchFormat.FlagsOffset]);
         return copy;
     }
+
+    /// <summary>A witness without a condition is invalid, so its flag stays.</summary>
+    public static byte RemoveFlags(byte flags) => (flags & MessageBatchFormat.Conditional) == 0
+        ? flags
+        : (byte)(flags & ~(MessageBatchFormat.Conditional | MessageBatchFormat.Witnessed));
+
+    private static int MeasureCondition(ulong? witness) => sizeof(long) + (witness is null ? 0 : sizeof(ulong));
 
     private static int FindMessages(ReadOnlySpan<byte> batch) => MessageBatchFormat.HeaderBytes
         + BinaryPrimitives.ReadUInt16LittleEndian(batch[MessageBatchFormat.TopicBytesOffset..])

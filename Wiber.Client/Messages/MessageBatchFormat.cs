@@ -10,6 +10,7 @@ namespace Wiber.Client.Messages;
 /// 28 topic, ASCII
 ///    with flag 1, u16 partitions of the topic
 ///    with flag 4, i32 number from which on all before those of the batch are settled
+///    with flag 16, which requires flag 8, u64 witness
 ///    with flag 8, i64 expected offset; see BatchCondition
 ///    the messages
 /// </code>
@@ -37,6 +38,7 @@ internal static class MessageBatchFormat
     public const byte NumberedByRecord = 2;
     public const byte SkipsSettled = 4;
     public const byte Conditional = 8;
+    public const byte Witnessed = 16;
     public const int PartitionCountBytes = sizeof(ushort);
 
     /// <summary>Bytes between the topic and the messages.</summary>
@@ -46,6 +48,8 @@ internal static class MessageBatchFormat
         NumberedByRecord | SkipsSettled => sizeof(int),
         Conditional => sizeof(long),
         Conditional | ChosenByLeader => PartitionCountBytes + sizeof(long),
+        Conditional | Witnessed => sizeof(ulong) + sizeof(long),
+        Conditional | Witnessed | ChosenByLeader => PartitionCountBytes + sizeof(ulong) + sizeof(long),
         _ => 0,
     };
 

@@ -83,6 +83,9 @@ public ref struct MessageBatchReader
     /// <summary>See <see cref="BatchCondition"/>.</summary>
     internal readonly long? ExpectedOffset => BatchCondition.Find(_body);
 
+    /// <inheritdoc cref="BatchCondition.FindWitness"/>
+    internal readonly ulong? Witness => BatchCondition.FindWitness(_body);
+
     internal readonly ReadOnlySpan<byte> CurrentBytes => _body[CurrentRange];
 
     /// <summary>
@@ -158,10 +161,11 @@ public ref struct MessageBatchReader
         }
 
         byte flags = body[MessageBatchFormat.FlagsOffset];
-        bool isChosenByLeader = (flags & ~MessageBatchFormat.Conditional) == MessageBatchFormat.ChosenByLeader;
+        byte plainFlags = BatchCondition.RemoveFlags(flags);
+        bool isChosenByLeader = plainFlags == MessageBatchFormat.ChosenByLeader;
         bool isNumbered = (flags & ~MessageBatchFormat.SkipsSettled) == MessageBatchFormat.NumberedByRecord
             && body[0] == MessageBatchFormat.SecondVersion;
-        if (!isChosenByLeader && !isNumbered && flags is not (0 or MessageBatchFormat.Conditional))
+        if (!isChosenByLeader && !isNumbered && plainFlags != 0)
         {
             return MessageBatchError.UnsupportedFlags;
         }

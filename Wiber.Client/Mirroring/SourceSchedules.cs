@@ -1,4 +1,6 @@
+using System.Text;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 
 namespace Wiber.Client.Mirroring;
 
@@ -26,7 +28,7 @@ internal static class SourceSchedules
 
             copies ??= await ListAsync(context.Target, cancellationToken).ConfigureAwait(false);
             string? difference = copies.FirstOrDefault(each => each.Name == name) is not { } copy ? "is missing"
-                : Describe(copy) != Describe(schedule) ? "has other settings"
+                : !AreEquivalent(copy, schedule) ? "has other settings"
                 : copy.Paused ? "is paused"
                 : null;
             if (difference is not null)
@@ -37,7 +39,10 @@ internal static class SourceSchedules
     }
 
     private static string Describe(Schedule schedule) =>
-        $"{schedule.Cron} {schedule.TimeZone} {schedule.Topic} {schedule.Missed} {schedule.Message}";
+        $"{schedule.Cron} {schedule.TimeZone} {schedule.Topic} {schedule.Missed} {schedule.SkipIfUnfinished}";
+
+    private static bool AreEquivalent(Schedule left, Schedule right) => Describe(left) == Describe(right)
+        && JsonEquivalence.Holds(Encoding.UTF8.GetBytes($"{left.Message}"), Encoding.UTF8.GetBytes($"{right.Message}"));
 
     private static async Task<IReadOnlyList<Schedule>> ListAsync(MirroredCluster cluster, CancellationToken cancellationToken)
     {

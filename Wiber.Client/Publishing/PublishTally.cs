@@ -16,7 +16,8 @@ internal readonly record struct PublishTally(long Acknowledged, long Duplicates)
     public static IReadOnlyList<PublishAnswer> HideRetries(IReadOnlyList<OutgoingMessage> messages, IReadOnlyList<PublishAnswer> results) =>
         CountDuplicates(results) == 0
             ? results
-            : results.Zip(messages, (result, message) => message.Id is null ? result with { Duplicate = false } : result).ToArray();
+            : results.Zip(messages, (result, message) => message.Id is null ? result with { Duplicate = false, Cancelled = false } : result)
+                .ToArray();
 
     public PublishTally Add(IReadOnlyList<PublishAnswer> results) =>
         new(Acknowledged + results.Count, Duplicates + CountDuplicates(results));

@@ -40,6 +40,11 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
     /// <exception cref="NodeStartException">The node failed to start.</exception>
     public async Task<InstalledNode> RunAsync(CancellationToken cancellationToken = default)
     {
+        if (request is { PauseSchedules: true, BackupPath: null })
+        {
+            throw new SetupException("only a restore can pause schedules; specify a backup, or use `wiber schedule pause`");
+        }
+
         HostBundle bundle = HostBundle.Read(request.BundlePath);
         ClusterConfig? existing = File.Exists(ConfigPath) ? ClusterConfig.Load(ConfigPath) : null;
         bundle = WithLocalData(bundle, existing);
@@ -71,7 +76,7 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
         tell($"installed {node.Id} of cluster {config.Name} in {Path.GetDirectoryName(config.FilePath)}");
         if (request.BackupPath is { } backup)
         {
-            await new OfflineBackups(config) { Warn = Warn ?? tell }
+            await new OfflineBackups(config) { Warn = Warn ?? tell, PauseSchedules = request.PauseSchedules }
                 .RestoreAsync(new BackupFile(backup), cancellationToken).ConfigureAwait(false);
             tell($"restored {backup} into {node.DataDirectory}");
         }
@@ -283,6 +288,9 @@ public sealed record InstallRequest(string BundlePath)
 
     /// <summary>Gets the path of a backup to restore before the node starts, or null. Only the first node can restore one.</summary>
     public string? BackupPath { get; init; }
+
+    /// <inheritdoc cref="OfflineBackups.PauseSchedules"/>
+    internal bool PauseSchedules { get; init; }
 }
 
 /// <summary>Represents a node that was installed and started.</summary>

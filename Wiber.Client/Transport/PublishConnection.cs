@@ -236,6 +236,7 @@ internal sealed class PublishConnection : IDisposable
                     Offset = place.Offset,
                     Id = id,
                     Duplicate = place.IsDuplicate,
+                    Cancelled = place.IsCancelled,
                     Timestamp = place.TimestampUs is { } us ? DateTimeOffset.UnixEpoch.AddMicroseconds(us) : null,
                 },
             };

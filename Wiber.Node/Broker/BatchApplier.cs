@@ -3,6 +3,7 @@ using System.Numerics;
 using System.Text;
 using Wiber.Client;
 using Wiber.Client.Messages;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Partitions;
@@ -66,17 +67,33 @@ internal sealed partial class BatchApplier(AppliedState state)
 
         if (ScheduledRun.IsIn(batch))
         {
-            return ScheduledRun.Read(batch).TryAdvance(state.Schedules, entry)
-                ? Store(step, batch, summary)
-                : Refuse(step, ApplyStatus.ScheduleConflict, batch.Count);
+            return ApplyRun(step, batch, summary);
         }
 
-        if (batch.ExpectedOffset is not null && !partition.HasKeyIndex)
+        if (batch.ExpectedOffset is not null
+            && !(batch.Witness is null ? partition.HasKeyIndex : topic.Partitions.All(each => each.HasKeyIndex)))
         {
             return Refuse(step, ApplyStatus.NotCompacted, batch.Count);
         }
 
         return batch.ProducerId == 0 ? Store(step, batch, summary) : ApplySequence(step, batch, summary);
+    }
+
+    private ApplyOutcome ApplyRun(ApplyStep step, MessageBatchReader batch, BatchSummary summary)
+    {
+        var run = ScheduledRun.Read(batch);
+        if (!run.TryAdvance(state.Schedules, step.Entry))
+        {
+            return Refuse(step, ApplyStatus.ScheduleConflict, batch.Count);
+        }
+
+        ApplyOutcome outcome = Store(step, batch, summary);
+        if (outcome.StoredCount > 0 && state.Schedules.Find(run.Name) is { Definition.SkipsIfUnfinished: true } schedule)
+        {
+            state.Schedules.Set(run.Name, schedule with { LastJob = new(new(step.Topic.Number, batch.Partition), outcome.BaseOffset) });
+        }
+
+        return outcome;
     }
 
     private ApplyOutcome ApplySequence(ApplyStep step, MessageBatchReader batch, BatchSummary summary)
@@ -185,7 +202,13 @@ internal sealed partial class BatchApplier(AppliedState state)
         batch.MoveNext();
         MessageView message = batch.Current;
         bool matches = state.Keys.Matches(step.Partition, message.Key, expectedOffset);
-        if (matches && expectedOffset < 0 && batch.ChosenOutOf > 0 && step.Topic.PartitionsAddedAt > step.Topic.Partitions[0].CreatedAt
+        if (batch.Witness is { } witness)
+        {
+            List<KeyPlace> latest = step.Topic.Partitions.Count > 1 ? state.Keys.FindAll(step.Topic.Partitions, message.Key) : [];
+            matches = latest.Exists(each => each.Partition != step.Partition.Partition) ? witness == KeyWitness.Of(latest) : matches;
+        }
+        else if (matches && expectedOffset < 0 && batch.ChosenOutOf > 0
+            && step.Topic.PartitionsAddedAt > step.Topic.Partitions[0].CreatedAt
             && state.Keys.FindLatest(step.Partition, message.Key) is null)
         {
             // The key may have its value in the partition that it was assigned to before partitions were added.

@@ -63,6 +63,7 @@ internal abstract record BrokerCommand
                 BrokerCommandType.ReportSilence => ReportSilence.Read(body[PrefixBytes..]),
                 BrokerCommandType.ReleasePartitions => ReleasePartitions.Read(body[PrefixBytes..]),
                 BrokerCommandType.CommitOffsets => CommitOffsets.Read(body[PrefixBytes..]),
+                BrokerCommandType.CommitWithStarts => CommitOffsets.Read(body[PrefixBytes..], hasStarts: true),
                 BrokerCommandType.ResetOffsets => ResetOffsets.Read(body[PrefixBytes..]),
                 BrokerCommandType.DeleteGroup => DeleteGroup.Read(body[PrefixBytes..]),
                 BrokerCommandType.RaiseVersion => RaiseVersion.Read(body[PrefixBytes..]),
@@ -88,7 +89,7 @@ internal abstract record BrokerCommand
                 BrokerCommandType.PauseGroup => PauseGroup.Read(body[PrefixBytes..]),
                 >= BrokerCommandType.InitTransactions and <= BrokerCommandType.AbortTransaction =>
                     TransactionCommand.Read((BrokerCommandType)body[1], body[PrefixBytes..]),
-                >= BrokerCommandType.PutSchedule and <= BrokerCommandType.RemoveSchedule =>
+                >= BrokerCommandType.PutSchedule and <= BrokerCommandType.SkipOccurrence =>
                     ScheduleCommand.Read((BrokerCommandType)body[1], body[PrefixBytes..]),
                 _ => null,
             }
@@ -134,6 +135,7 @@ internal enum BrokerCommandType : byte
     PauseGroup = 32,
     SteerJobs = 33,
     LimitQueue = 34,
+    CommitWithStarts = 35,
     PutToken = 60,
     RevokeToken = 61,
     ClaimResource = 62,
@@ -142,6 +144,7 @@ internal enum BrokerCommandType : byte
     PutSchedule = 70,
     PlanSchedule = 71,
     RemoveSchedule = 72,
+    SkipOccurrence = 73,
     InitTransactions = 85,
     AddToTransaction = 86,
     StageOffsets = 87,

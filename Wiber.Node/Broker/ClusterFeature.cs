@@ -77,6 +77,15 @@ internal readonly record struct ClusterFeature(int Since)
 
     public static ClusterFeature ConditionalPublish => new(ClusterVersion.Conditions);
 
+    /// <summary>A condition covers its key in all partitions, see <see cref="Broker.Compaction.KeyWitness"/>.</summary>
+    public static ClusterFeature TopicWideConditions => new(ClusterVersion.Clocks);
+
+    /// <summary>See <see cref="Groups.CommittedOffset.StartOffset"/>.</summary>
+    public static ClusterFeature StartOffsets => new(ClusterVersion.Clocks);
+
+    /// <summary>A schedule can skip occurrences while its previous run is unfinished.</summary>
+    public static ClusterFeature SkippedOccurrences => new(ClusterVersion.Clocks);
+
     /// <summary>One command stores a token and revokes the file tokens that it replaces.</summary>
     public static ClusterFeature TokenReplacement => new(ClusterVersion.Conditions);
 

@@ -96,6 +96,13 @@ internal sealed partial class MessageBroker
         return messages;
     }
 
+    /// <summary>Whether a message is a duplicate of a cancelled job. A value that compaction removed was only superseded.</summary>
+    public bool RepeatsCancelledJob(string topic, MessageOutcome message) =>
+        message.Duplicate
+        && _state.Topics.Find(topic)?.FindPartition(message.Partition) is { } partition
+        && !(partition.IsCompacted && partition.IsHole(message.Offset))
+        && Groups.IsCancelled(new JobId(new(partition.Topic, message.Partition), message.Offset));
+
     private static void AddToRuns(List<JobRun> runs, JobRun job)
     {
         if (runs is [.., var last] && job == last with { Offset = last.Offset + last.Count, Count = 1 })

@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
@@ -17,6 +18,11 @@ internal sealed partial class MessageBroker
     /// <inheritdoc cref="RetentionPlanner.PlanFinished"/>
     public PartitionBeginning[] PlanFinished(Func<long, long> findExpired, long defaultAgeMs) =>
         new RetentionPlanner(_state.Topics).PlanFinished(Groups, findExpired, defaultAgeMs);
+
+    /// <summary><see cref="ConsumerGroups.FindHolds"/> for those of the topics that delete finished messages.</summary>
+    public Dictionary<int, TopicHold> FindHolds(IEnumerable<TopicDescription> topics, Func<string, bool> isVisible) => Groups.FindHolds(
+        [.. topics.Where(each => each.Config.DeletesFinished).Select(each => _state.Topics.Find(each.Number)).OfType<TopicState>()],
+        isVisible);
 
     /// <summary>Returns the uncompressed size of a partition's messages, or null if it does not exist.</summary>
     public long? FindPartitionBytes(string topic, int partition) =>

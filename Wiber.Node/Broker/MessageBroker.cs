@@ -29,6 +29,7 @@ internal sealed partial class MessageBroker
     private readonly IBrokerStore _store;
     private readonly ILogReader _log;
     private readonly MessageLogReader _reader;
+    private readonly KeyExpiry _keyExpiry;
     private readonly ProgressWaiters<(string Topic, int Partition)> _waiters = new();
 
     // Replaced as a whole by a snapshot; readers go on with the one they have.
@@ -45,6 +46,7 @@ internal sealed partial class MessageBroker
         _store = store;
         _log = log;
         _reader = new MessageLogReader(log, store, () => AppliedIndex, FindUnavailable);
+        _keyExpiry = new KeyExpiry(this);
         Restore(store.Load());
     }
 
@@ -210,7 +212,7 @@ internal sealed partial class MessageBroker
     /// may go.
     /// </summary>
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
-    public TrimPartitions? PlanRetention(Func<long, long> findExpired) => new RetentionPlanner(_state.Topics).Plan(findExpired);
+    public TrimPartitions? PlanRetention(Func<long, long> findExpired) => new RetentionPlanner(_state.Topics).Plan(findExpired, _keyExpiry);
 
     /// <summary>The messages that the limits of the whole log remove, as a command; null if there are none.</summary>
     /// <param name="limits">The limits.</param>

@@ -11,6 +11,7 @@ internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? Da
     private const string Service = "--service";
     private const string Backup = "--backup";
     private const string Restore = "--restore";
+    private const string PauseSchedules = "--pause-schedules";
     private const string LogFormatName = "--log-format";
     private const string ClockOffset = "--test-clock-offset-ms";
     private const string ClockDrift = "--test-clock-drift-ppm";
@@ -31,6 +32,7 @@ internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? Da
           --service          run as a Windows service (used by `wiber service install`)
           --backup FILE      back up a stopped node to FILE and exit (used by `wiber backup --offline`)
           --restore FILE     create the node's data folder from a backup and exit (used by `wiber restore`)
+          --pause-schedules  with --restore, pause the schedules of the backup
           --salvage          back up the readable part of a data folder or backup (used by `wiber backup --salvage`)
           --version          print the version
           --help             print this help
@@ -59,6 +61,9 @@ internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? Da
     /// <summary>The backup to make the node's folder from, instead of running the node.</summary>
     public string? RestorePath { get; init; }
 
+    /// <summary>Whether a restore pauses the schedules of the backup.</summary>
+    public bool PausesSchedules { get; init; }
+
     /// <summary>True if there is work on the node's folder to do, and no node to run.</summary>
     public bool IsOffline => BackupPath is not null || RestorePath is not null;
 
@@ -84,13 +89,13 @@ internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? Da
             }
 
             if (name is not ("--id" or "--config" or "--data-root" or Detached or Service
-                or LogFormatName or Backup or Restore or ClockOffset or ClockDrift or ClockStep))
+                or LogFormatName or Backup or Restore or ClockOffset or ClockDrift or ClockStep or PauseSchedules))
             {
                 problem = $"unknown argument {name}; see wiber-node --help";
                 return false;
             }
 
-            if (name is not (Detached or Service) && value is null)
+            if (name is not (Detached or Service or PauseSchedules) && value is null)
             {
                 if (++i == arguments.Count)
                 {
@@ -117,6 +122,12 @@ internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? Da
         if (values.ContainsKey(Backup) && values.ContainsKey(Restore))
         {
             problem = $"{Backup} and {Restore} cannot be used together";
+            return false;
+        }
+
+        if (values.ContainsKey(PauseSchedules) && !values.ContainsKey(Restore))
+        {
+            problem = $"{PauseSchedules} requires {Restore}";
             return false;
         }
 
@@ -147,6 +158,7 @@ internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? Da
             LogFormat = format,
             BackupPath = values.GetValueOrDefault(Backup),
             RestorePath = values.GetValueOrDefault(Restore),
+            PausesSchedules = values.ContainsKey(PauseSchedules),
             TestClock = new ClockShift(offsetMs, driftPpm, stepMs),
         };
         return true;

@@ -3,6 +3,7 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
@@ -19,6 +20,9 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
 {
     private const int ReadBytesMax = 4 * 1024 * 1024;
 
+    /// <inheritdoc cref="NodeCommandLine.PausesSchedules"/>
+    public bool PausesSchedules { get; init; }
+
     /// <summary>Runs the backup or the restore of a command line, and returns one of <see cref="ExitCode"/>.</summary>
     public static async Task<int> RunAsync(NodeSetup setup)
     {
@@ -27,7 +31,7 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
         using var stopping = new CancellationTokenSource();
         using ILoggerFactory loggers = LoggerFactory.Create(logging => { });
         using SignalWatch signals = SignalWatch.Start(_ => stopping.Cancel());
-        var work = new OfflineWork(setup.Cluster, setup.Node, loggers);
+        var work = new OfflineWork(setup.Cluster, setup.Node, loggers) { PausesSchedules = setup.CommandLine.PausesSchedules };
         try
         {
             if (setup.CommandLine.BackupPath is { } target)
@@ -107,40 +111,47 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
         }
 
         ulong disk = RandomNumber.Next();
-        var restoration = new Restoration(new BackupFile(path), Recovery.LogOptionsOf(cluster, node, disk), node.DataDirectory);
-        BackupManifest manifest = await restoration.RunAsync(cancellationToken);
-        if (cluster.Security.Tokens is not null)
+        var schedules = new RestoredSchedules(PausesSchedules);
+        RestoredTokens? tokens = null;
+        var restoration = new Restoration(new BackupFile(path), Recovery.LogOptionsOf(cluster, node, disk), node.DataDirectory)
         {
-            new RestoredTokens(cluster, () => ReadTokens(new LogIndex(manifest.StateIndex)), new LogIndex(manifest.LastIndex))
-                .Review(warn);
+            Amend = (folder, log) =>
+            {
+                (TokenState tokenState, ScheduleTable table) = Replay(folder, log);
+                BrokerCommand[] commands = schedules.Review(table);
+                var restoredTo = new LogIndex(log.LastIndex.Value + (ulong)commands.Length);
+                tokens = cluster.Security.Tokens is null ? null : new RestoredTokens(cluster, tokenState, restoredTo);
+                return commands;
+            },
+        };
+        BackupManifest manifest = await restoration.RunAsync(cancellationToken);
+        tokens?.Review(warn);
+        if (schedules.Warning is { } warning)
+        {
+            warn(warning);
         }
 
         return manifest;
     }
 
-    /// <summary>The state store of a backup is older than its log, which may have further token commands.</summary>
-    private TokenState ReadTokens(LogIndex applied)
+    /// <summary>The state store of a backup is older than its log, so this applies the remaining entries in memory.</summary>
+    private (TokenState Tokens, ScheduleTable Schedules) Replay(PhysicalDisk folder, LogStore log)
     {
-        using LogStore log = LogStore.Open(new PhysicalDisk(node.DataDirectory), Recovery.LogOptionsOf(cluster, node, 0));
+        using ArchiveStore archive = ArchiveStore.Open(folder, logStart: log.PreviousIndex);
         using SqliteBrokerStore store = SqliteBrokerStore.Open(
-            Path.Combine(node.DataDirectory, StorageLayout.Broker),
+            Path.Combine(folder.Root, StorageLayout.Broker),
             new BrokerStoreIdentity(cluster.Name, node.Id),
             log.LastIndex,
             loggers.CreateLogger(node.Id));
-        TokenState tokens = store.Load().Tokens;
-        while (applied < log.LastIndex && log.Read(applied.Next, log.LastIndex, ReadBytesMax) is { Count: > 0 } entries)
+        var broker = new MessageBroker(store, new StoreLogReader(log, archive));
+        while (broker.AppliedIndex < log.LastIndex && log.Read(broker.AppliedIndex.Next, log.LastIndex, ReadBytesMax) is { Count: > 0 } entries)
         {
-            foreach (LogEntry entry in entries.Where(entry => entry.Kind == EntryKind.Command))
+            foreach (LogEntry entry in entries)
             {
-                if (BrokerCommand.TryDecode(entry.Body.Span, out BrokerCommand? command) && command is TokenCommand change)
-                {
-                    tokens = tokens.Apply(change, entry.Index).State;
-                }
+                broker.Apply(entry);
             }
-
-            applied = entries[^1].Index;
         }
 
-        return tokens;
+        return (broker.Tokens, broker.Schedules);
     }
 }

@@ -10,9 +10,9 @@ namespace Wiber.Node.Host;
 
 /// <summary>Reports the tokens that a restore makes valid, and creates a login if the operator's is not among them.</summary>
 /// <param name="cluster">The new cluster, which requires tokens.</param>
-/// <param name="readState">Reads the tokens at the end of the backup.</param>
+/// <param name="state">The tokens at the end of the backup.</param>
 /// <param name="restoredTo">The last entry of the backup.</param>
-internal sealed class RestoredTokens(ClusterConfig cluster, Func<TokenState> readState, LogIndex restoredTo)
+internal sealed class RestoredTokens(ClusterConfig cluster, TokenState state, LogIndex restoredTo)
 {
     private readonly string _tokenFile = cluster.Security.Tokens!;
 
@@ -23,11 +23,9 @@ internal sealed class RestoredTokens(ClusterConfig cluster, Func<TokenState> rea
         string? login;
         try
         {
-            TokenState state = readState();
-
             // If the token file is unusable, the warning still names the tokens of the backup.
-            valid = FindValid(state, []);
-            valid = FindValid(state, File.Exists(_tokenFile) ? TokenFile.Read(_tokenFile) : []);
+            valid = FindValid([]);
+            valid = FindValid(File.Exists(_tokenFile) ? TokenFile.Read(_tokenFile) : []);
             var admins = new TokenTable([.. valid.Where(token => token.Rights.IsUnrestricted)]);
             login = admins.Find(ApiToken.FromEnvironment() ?? ClientLogin.Find(cluster)) is not null ? null
                 : admins.Find(ClientLogin.Find(cluster)) is not null ? $"the admin login is in {ClientLogin.PathOf(cluster)}"
@@ -56,7 +54,7 @@ internal sealed class RestoredTokens(ClusterConfig cluster, Func<TokenState> rea
         }
     }
 
-    private static TokenEntry[] FindValid(TokenState state, IReadOnlyList<TokenEntry> file) =>
+    private TokenEntry[] FindValid(IReadOnlyList<TokenEntry> file) =>
     [
         .. state.Merge(file).Where(token => !(token.ExpiresAt <= DateTimeOffset.UtcNow))
             .OrderBy(token => token.Name, StringComparer.Ordinal),

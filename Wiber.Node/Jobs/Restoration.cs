@@ -3,6 +3,7 @@ using Wiber.Client.Backups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 
@@ -28,6 +29,12 @@ internal sealed class Restoration(BackupFile backup, LogStoreOptions options, st
     ];
 
     private readonly string _work = Path.Combine(folder, WorkFolder);
+
+    /// <summary>
+    /// Inspects the new folder before it is installed, and returns commands to append to its log. They take effect before the new
+    /// cluster does anything.
+    /// </summary>
+    public Func<PhysicalDisk, LogStore, IEnumerable<BrokerCommand>> Amend { get; init; } = (_, _) => [];
 
     /// <summary>Checks all of the backup, then makes the folder.</summary>
     /// <returns>What the backup is of.</returns>
@@ -97,6 +104,7 @@ internal sealed class Restoration(BackupFile backup, LogStoreOptions options, st
 
         entries.Complete();
         AdoptState(manifest);
+        entries.Extend(Amend(disk, log));
         RestoredMark.Create(disk, log.LastIndex);
     }
 
@@ -144,6 +152,7 @@ internal sealed class RestoredLog
     private readonly string _name;
     private readonly BackupChain _chain;
     private ulong _sequence;
+    private EntryTime _lastTime;
 
     /// <param name="log">An empty log.</param>
     /// <param name="manifest">What is to come.</param>
@@ -176,6 +185,7 @@ internal sealed class RestoredLog
             }
 
             entries.Add(entry!);
+            _lastTime = entry!.Header.Time;
             rest = rest[bytes..];
         }
 
@@ -191,6 +201,24 @@ internal sealed class RestoredLog
             throw new BackupException(
                 $"{_name}: corrupt: its log ends with {_chain.Last}, "
                 + $"but its manifest specifies entry {_manifest.LastIndex} of term {_manifest.LastTerm}");
+        }
+    }
+
+    /// <summary>Appends commands to the complete log, as its last leader could have done.</summary>
+    public void Extend(IEnumerable<BrokerCommand> commands)
+    {
+        var entries = new List<LogEntry>();
+        foreach (BrokerCommand command in commands)
+        {
+            Proposal proposal = Proposal.Of(EntryKind.Command, command.Encode());
+            proposal.Time = _lastTime = _lastTime with { HybridTime = _lastTime.HybridTime + 1 };
+            entries.Add(LogEntry.Seal(proposal, _chain.Last.Index.Next, _chain.Last.Term, PeerProtocol.Group, _chain.Last.Checksum));
+            Invariant.Require(_chain.TryAdd(entries[^1]));
+        }
+
+        if (entries.Count > 0)
+        {
+            Persist(entries, null);
         }
     }
 

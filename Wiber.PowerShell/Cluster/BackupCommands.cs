@@ -188,13 +188,17 @@ public sealed class RestoreWiberClusterCommand : ClusterCommand
     [NoScriptBlock]
     public string Path { get; set; } = "";
 
+    /// <summary>Pauses the schedules of the backup. Otherwise, a warning names those that will run.</summary>
+    [Parameter]
+    public SwitchParameter SuspendSchedules { get; set; }
+
     internal override void ProcessInput()
     {
         ClusterConfig config = Connect().RequireConfig();
         BackupFile file = new BackupFile(ResolvePath(Path)).WithProgress(ProgressOf("Restoring"));
         if (ShouldProcess($"cluster of {config.FilePath}", $"Restore from {file.Path}"))
         {
-            Await(token => new OfflineBackups(config) { Warn = Warn }.RestoreAsync(file, token));
+            Await(token => new OfflineBackups(config) { Warn = Warn, PauseSchedules = SuspendSchedules }.RestoreAsync(file, token));
             WriteObject(new WiberBackup(Await(file.VerifyAsync)) { RestoreTested = true });
         }
     }

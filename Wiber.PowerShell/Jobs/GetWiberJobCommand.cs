@@ -1,4 +1,5 @@
 using System.Management.Automation;
+using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
@@ -95,10 +96,18 @@ public sealed class GetWiberJobCommand : ClusterCommand
 
     private void WriteJobs(ClusterConnection connection, string queue)
     {
+        long before = _count;
         foreach (QueueJob job in Find(connection, queue))
         {
             _count++;
             WriteObject(new WiberJob(job, connection.ConfigOrAddresses));
+        }
+
+        // In a pipeline to Wait-WiberJob, the empty list would look like finished work.
+        if (_count == before && Queue?.Contains(queue) == true
+            && WiberClient.IsUnstarted(Await(token => connection.Client.GetGroupAsync(queue, token))))
+        {
+            WriteWarning($"Queue {queue} lists no jobs until its first worker starts. To wait for them, use Wait-WiberJob -All.");
         }
     }
 

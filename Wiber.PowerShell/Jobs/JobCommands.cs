@@ -72,7 +72,7 @@ public sealed class RestartWiberJobCommand : JobCommand
 /// <remarks>
 /// Pipe in jobs, or the results of Send-WiberMessage -PassThru. The cmdlet shows its progress, and continues through node failures. Each
 /// returned job is Done, Dead, Cancelled or Expired, or Unknown if the queue has no record of it. A delayed message is not a job until
-/// it is delivered.
+/// it is delivered. If the queue has not had a worker yet, the cmdlet waits for one.
 /// </remarks>
 /// <example>
 /// <code>'a.mp4', 'b.mp4' | Send-WiberMessage videos -PassThru | Wait-WiberJob render | Where-Object State -ne Done</code>
@@ -93,6 +93,10 @@ public sealed class WaitWiberJobCommand : JobCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public new object? Timeout { get; set; }
 
+    /// <summary>Selects all jobs that are unfinished or dead.</summary>
+    [Parameter(Mandatory = true, ParameterSetName = nameof(All))]
+    public SwitchParameter All { get; set; }
+
     internal override void ProcessInput()
     {
         HandlerList.Watch(Queue);
@@ -101,6 +105,18 @@ public sealed class WaitWiberJobCommand : JobCommand
 
     internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
         control.WaitAsync(jobs, (TimeSpan?)Timeout, token);
+
+    private protected override void ProcessMatches(ClusterConnection connection)
+    {
+        JobControl control = CreateControl(connection, Queue);
+        IReadOnlyList<QueueJob>? ended = null;
+        Guard(Queue, () => ended = Await(token => control.WaitAsync(new JobFilter(State: null, Key, Id), (TimeSpan?)Timeout, token)));
+        if (ended is not null)
+        {
+            RequireMatch(ended.Count);
+            WriteObject(ended.Select(job => new WiberJob(job, connection.ConfigOrAddresses)), enumerateCollection: true);
+        }
+    }
 }
 
 /// <summary>The base class of the cmdlets that act on given jobs. It collects them first, so that they share requests.</summary>
@@ -161,9 +177,14 @@ public abstract class JobCommand : ClusterCommand
     internal override void ProcessInput()
     {
         ClusterConnection connection = ConnectToLeader();
-        if ((Id ?? Key) is not null)
+        if (ParameterSetName != ByPosition)
         {
-            AddMatches(connection);
+            if (Piped?.Message is { } piped)
+            {
+                throw piped.Reject($"-{ParameterSetName} would search its queue");
+            }
+
+            ProcessMatches(connection);
             return;
         }
 
@@ -186,23 +207,25 @@ public abstract class JobCommand : ClusterCommand
         }
     }
 
-    private void AddMatches(ClusterConnection connection)
-    {
-        if (Piped?.Message is { } piped)
-        {
-            throw piped.Reject($"-{ParameterSetName} would search its queue");
-        }
+    private protected JobControl CreateControl(ClusterConnection connection, string queue) =>
+        new(connection.Client, queue, ProgressOf($"Waiting for queue {queue}"));
 
-        QueueJob[] jobs = [.. JobList.Read(this, Queue, state: null, Key, Id, long.MaxValue)];
-        if (jobs.Length == 0 && Id is not null)
+    private protected void RequireMatch(int count)
+    {
+        if (count == 0 && Id is not null)
         {
             throw new CommandException(
                 new Failure("UnknownMessage", ErrorCategory.ObjectNotFound, "Run Get-WiberJob to list the jobs."),
                 $"queue {Queue} has no job with the ID \"{Id}\"",
                 Id);
         }
+    }
 
-        foreach (QueueJob job in jobs.Where(each => Operation is null || Id is not null
+    private protected virtual void ProcessMatches(ClusterConnection connection)
+    {
+        QueueJob[] jobs = [.. JobList.Read(this, Queue, state: null, Key, Id, long.MaxValue)];
+        RequireMatch(jobs.Length);
+        foreach (QueueJob job in jobs.Where(each => Id is not null
             || WiberJob.StateOf(each) is not (WiberJobState.Done or WiberJobState.Cancelled or WiberJobState.Expired)))
         {
             Add(connection, job.ToRange());
@@ -220,7 +243,7 @@ public abstract class JobCommand : ClusterCommand
 
     private void Apply(ClusterConnection connection, string queue, JobRange[] jobs)
     {
-        var control = new JobControl(connection.Client, queue, ProgressOf($"Waiting for queue {queue}"));
+        JobControl control = CreateControl(connection, queue);
         foreach (QueueJob state in Await(token => ApplyAsync(control, jobs, token)))
         {
             var job = new WiberJob(state, connection.ConfigOrAddresses);

@@ -37,6 +37,7 @@ namespace Wiber.PowerShell.Messages;
 /// A rejected message causes a non-terminating error, and the other messages are still sent. If the cluster does not acknowledge in time, a
 /// terminating error reports how many messages were stored. If another command in the pipeline fails, the messages already passed to this
 /// cmdlet are still sent. Ctrl+C does not wait for messages in flight, which may or may not be stored.
+/// If an ID belongs to a cancelled job, the error JobCancelled occurs after the other messages are sent.
 /// </remarks>
 /// <example>
 /// <code>Send-WiberMessage chat "hello" -Sender ana -PassThru</code>
@@ -99,6 +100,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     private readonly Dictionary<(string Cluster, string Topic), bool> _isWanted = [];
     private readonly HashSet<string> _warned = [];
     private readonly IdCollisions _ids = new();
+    private readonly CancelledDuplicates _cancelled = new();
     private SendLanes? _lanes;
     private MessageArguments _given = MessageArguments.None;
     private MessageTemplate? _template;
@@ -311,6 +313,12 @@ public sealed class SendWiberMessageCommand : ClusterCommand
                 $"{tally}. A duplicate has the ID of an earlier message, even if its content differs, or was resent after a failover. To "
                 + "store another copy, add -Id { New-Guid }.");
         }
+
+        if (_cancelled.Problem is { } problem)
+        {
+            var failure = new Failure("JobCancelled", ErrorCategory.ResourceExists, "Publish again with a new ID.", EndsPipeline: false);
+            Tell(new CommandException(failure, problem), failure, Topic);
+        }
     }
 
     internal override void DisposeConnections()
@@ -440,10 +448,13 @@ public sealed class SendWiberMessageCommand : ClusterCommand
             if (outcome.Error is { } error)
             {
                 Guard(outcome.Input, () => throw Refused(error));
+                continue;
             }
-            else if (PassThru)
+
+            PublishAnswer answer = outcome.Answer!;
+            _cancelled.Add(answer);
+            if (PassThru)
             {
-                PublishAnswer answer = outcome.Answer!;
                 WriteObject(answer.DeliverAt is null
                     ? new WiberSendResult(answer, lane.Cluster)
                     : new WiberDelayedResult(answer, lane.Cluster));

@@ -225,6 +225,9 @@ public class WiberSendResult
     /// <summary>True if a message with this id was there before; nothing new is stored.</summary>
     public bool Duplicate => _answer.Duplicate;
 
+    /// <summary>Whether it is a duplicate of a cancelled job, and therefore will not run.</summary>
+    public bool Cancelled => _answer.Cancelled;
+
     /// <summary>When the leader accepted it.</summary>
     public DateTimeOffset? Timestamp => _answer.Timestamp;
 

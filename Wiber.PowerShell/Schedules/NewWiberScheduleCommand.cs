@@ -13,7 +13,7 @@ namespace Wiber.PowerShell.Schedules;
 /// <remarks>
 /// The cluster publishes the message exactly once per occurrence, with the ID NAME@TIME. The cmdlet also succeeds if the schedule
 /// exists with the same settings. A piped schedule is copied to the connected cluster, or to that of -Config. It keeps the
-/// settings and message parts that you do not specify.
+/// settings and message parts that you do not specify. The cmdlet shows the next three runs in the time zone of the schedule.
 /// </remarks>
 /// <example>
 /// <code>New-WiberSchedule nightly '0 2 * * *' imports start -TimeZone Europe/Berlin</code>
@@ -83,6 +83,10 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [Parameter]
     public SwitchParameter AsJson { get; set; }
 
+    /// <summary>Skips occurrences while the job of the previous run is unfinished, and counts them in Skipped.</summary>
+    [Parameter]
+    public SwitchParameter SkipIfUnfinished { get; set; }
+
     /// <summary>Creates the schedule paused.</summary>
     [Parameter]
     public SwitchParameter Paused { get; set; }
@@ -95,15 +99,34 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     {
         OutgoingMessage message = Make("", AsJson, (MessageTemplate.PayloadParameter, Payload), (nameof(Key), Key))!;
         message = ReadPipedMessage() is { } piped ? Merge(piped, message) : message;
-        bool paused = Piped?.IsArgument(nameof(Paused)) == false ? $"{Piped.Find(nameof(Paused))}" is "True" or "true" or "TRUE" : Paused.IsPresent;
         ClusterConnection connection = Connect();
         if (ShouldProcess($"schedule {Name}, cluster of {connection.ConfigOrAddresses}", "Create"))
         {
-            var options = new ScheduleOptions { TimeZone = Time ?? TimeZone, Missed = Missed, Paused = paused, Replace = Force };
+            var options = new ScheduleOptions
+            {
+                TimeZone = Time ?? TimeZone,
+                Missed = Missed,
+                SkipIfUnfinished = ReadSwitch(nameof(SkipIfUnfinished), SkipIfUnfinished),
+                Paused = ReadSwitch(nameof(Paused), Paused),
+                Replace = Force,
+            };
             Schedule schedule = Await(token => connection.Client.CreateScheduleAsync(Name, Cron, Topic, message, options, token));
+            if (schedule.Warning is { } warning)
+            {
+                WriteWarning(warning);
+            }
+
+            if (schedule.Preview is { } preview)
+            {
+                Say(preview);
+            }
+
             WriteObject(new WiberSchedule(schedule, connection.ConfigOrAddresses));
         }
     });
+
+    private bool ReadSwitch(string name, SwitchParameter argument) =>
+        Piped?.IsArgument(name) == false ? $"{Piped.Find(name)}" is "True" or "true" or "TRUE" : argument.IsPresent;
 
     private OutgoingMessage Merge(OutgoingMessage piped, OutgoingMessage specified)
     {

@@ -24,6 +24,12 @@ public sealed class WiberSchedule
     /// <summary>What is published after downtime.</summary>
     public MissedRuns Missed => _schedule.Missed;
 
+    /// <summary>Whether occurrences are skipped while the previous run is unfinished.</summary>
+    public bool SkipIfUnfinished => _schedule.SkipIfUnfinished;
+
+    /// <summary>The number of occurrences that were skipped for that reason.</summary>
+    public long Skipped => _schedule.Skipped;
+
     /// <summary>Whether the schedule is paused.</summary>
     public bool Paused => _schedule.Paused;
 

@@ -185,6 +185,7 @@ public sealed class InstallWiberNodeCommand : WiberCommand
 
     /// <summary>Runs the node as a system service. Requires root or an elevated session.</summary>
     [Parameter]
+    [Alias("S")]
     public SwitchParameter Service { get; set; }
 
     /// <summary>Runs the node as a per-user systemd unit.</summary>
@@ -198,6 +199,10 @@ public sealed class InstallWiberNodeCommand : WiberCommand
     [ValidateNotNullOrEmpty]
     public string? Restore { get; set; }
 
+    /// <summary>With -Restore, pauses the schedules of the backup.</summary>
+    [Parameter]
+    public SwitchParameter SuspendSchedules { get; set; }
+
     internal override void ProcessInput()
     {
         var request = new InstallRequest(ResolvePath(Path))
@@ -207,6 +212,7 @@ public sealed class InstallWiberNodeCommand : WiberCommand
             AsService = Service || User,
             ForUser = User,
             BackupPath = string.IsNullOrEmpty(Restore) ? null : ResolvePath(Restore),
+            PauseSchedules = SuspendSchedules,
         };
         var installation = new NodeInstallation(request, Detail) { Warn = Warn };
         if (ShouldProcess($"{request.BundlePath} as {installation.ConfigPath}", "Install"))

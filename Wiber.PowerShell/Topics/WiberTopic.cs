@@ -28,6 +28,8 @@ public sealed class WiberTopic
         CompactionLag = topic.CompactionLagMs is { } lagMs ? ToTimeSpan(lagMs) : null;
         KeyHash = topic.KeyHash is null ? KeyHashKind.Crc32C : Enum.Parse<KeyHashKind>(topic.KeyHash, ignoreCase: true);
         DeleteFinished = topic.DeleteFinished;
+        HeldBy = topic.HeldBy;
+        UnclaimedCount = topic.UnclaimedCount;
         Config = config;
     }
 
@@ -83,6 +85,12 @@ public sealed class WiberTopic
 
     /// <summary>Whether messages are deleted once every queue and group has finished them, and not before.</summary>
     public bool DeleteFinished { get; }
+
+    /// <summary>With <see cref="DeleteFinished"/>, the queue or group that keeps the most messages, or null.</summary>
+    public string? HeldBy { get; }
+
+    /// <summary>With <see cref="DeleteFinished"/>, the messages that stay because no existing queue or group receives them.</summary>
+    public long UnclaimedCount { get; }
 
     /// <summary>The cluster, as -Config takes it: its file, or the addresses of its nodes.</summary>
     public string Config { get; }

@@ -18,6 +18,17 @@ internal static class TopicText
                 + $"{Quantity.RoughBytes(reclaimable)} reclaimable";
         }
 
+        if (topic.HeldBy is { } group)
+        {
+            yield return $"held back by group {TerminalText.Escape(group)}";
+        }
+
+        if (topic.UnclaimedCount > 0)
+        {
+            yield return $"held back by {topic.UnclaimedCount} {(topic.UnclaimedCount == 1 ? "message" : "messages")} that no group "
+                + "receives; start a consumer at the earliest offset, or reset a group past that point";
+        }
+
         var table = new TextTable(">partition", ">first", ">end", ">messages");
         foreach (PartitionDescription partition in topic.Partitions)
         {

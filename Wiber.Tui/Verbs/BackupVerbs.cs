@@ -127,6 +127,7 @@ internal static class BackupVerbs
             The command fails if a node in cluster.toml already has data on this machine.
             The backup's tokens become valid again, even those revoked since, and the command lists them. Tokens created after the
             backup are lost. If this machine would have no admin login, a new one is saved as login.token next to cluster.toml.
+            The command also names the schedules that will run.
             With --json: {"node", "dataDirectory", "manifest"}.
 
             Examples:
@@ -135,13 +136,15 @@ internal static class BackupVerbs
             """);
         Argument<string> source = FileArgument();
         verb.Arguments.Add(source);
+        var pause = new Option<bool>("--pause-schedules") { Description = "Pause the schedules of the backup." };
+        verb.Options.Add(pause);
         runner.Bind(verb, async context =>
         {
             ClusterConfig config = context.LoadConfig();
             var file = new BackupFile(Path.GetFullPath(context.Arguments.GetRequiredValue(source)));
             var warnings = new List<string>();
-            NodeConfig made = await WithProgressAsync(
-                context, file, shown => new OfflineBackups(config) { Warn = warnings.Add }.RestoreAsync(shown, context.CancellationToken));
+            var backups = new OfflineBackups(config) { Warn = warnings.Add, PauseSchedules = context.Arguments.GetValue(pause) };
+            NodeConfig made = await WithProgressAsync(context, file, shown => backups.RestoreAsync(shown, context.CancellationToken));
             warnings.ForEach(warning => context.Error.WriteLine($"wiber: {warning}"));
             BackupManifest manifest = await file.ReadManifestAsync(context.CancellationToken);
             context.Output.WriteLine(context.IsJson

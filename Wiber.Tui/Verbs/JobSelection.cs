@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.RegularExpressions;
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Verbs;
@@ -70,13 +71,33 @@ internal sealed partial class JobSelection
         JobRange[] jobs = context.Arguments.GetValue(_positions) is [_, ..] positions
             ? [.. positions.Select(Parse).Distinct()]
             : await ListAsync(client, context, queue, long.MaxValue).Select(job => job.ToRange()).ToArrayAsync();
-        return jobs.Length == 0 && context.Arguments.GetValue(_id) is { } id
-            ? throw new CommandException(ExitCode.Failed, $"queue {queue} has no matching job with the ID \"{id}\"")
-            : jobs;
+        RequireMatch(context.Arguments, queue, jobs.Length);
+        return jobs;
+    }
+
+    /// <summary>Waits for the selected jobs.</summary>
+    /// <exception cref="CommandException">A position is invalid, or no job has the specified ID.</exception>
+    public async Task<IReadOnlyList<QueueJob>> WaitAsync(JobControl control, CommandContext context, string queue, TimeSpan? timeout)
+    {
+        ParseResult arguments = context.Arguments;
+        var filter = new JobFilter(arguments.GetValue(_state), arguments.GetValue(_key), arguments.GetValue(_id));
+        IReadOnlyList<QueueJob> ended = arguments.GetValue(_positions) is [_, ..] positions
+            ? await control.WaitAsync([.. positions.Select(Parse).Distinct()], timeout, context.CancellationToken)
+            : await control.WaitAsync(filter, timeout, context.CancellationToken);
+        RequireMatch(arguments, queue, ended.Count);
+        return ended;
     }
 
     /// <summary>Whether the command names single jobs.</summary>
     public bool IsExact(ParseResult arguments) => arguments.GetValue(_positions) is [_, ..] || arguments.GetValue(_id) is not null;
+
+    private void RequireMatch(ParseResult arguments, string queue, int count)
+    {
+        if (count == 0 && arguments.GetValue(_id) is { } id)
+        {
+            throw new CommandException(ExitCode.Failed, $"queue {queue} has no matching job with the ID \"{id}\"");
+        }
+    }
 
     private static JobRange Parse(string text) => Position().Match(text) is { Success: true, Groups: var parts }
         ? new JobRange { Topic = parts[1].Value, Partition = int.Parse($"0{parts[2]}", null), Offset = long.Parse(parts[3].Value, null) }

@@ -16,6 +16,8 @@ internal static class JobsVerb
 
     private delegate Task<int> JobAction(CommandContext context, WiberClient client, string queue, JobRange[] jobs, bool isExact);
 
+    private delegate Task<int> SelectionAction(CommandContext context, WiberClient client, string queue, JobSelection selection);
+
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("jobs", "List, cancel, retry and wait for the jobs of queues.", """
@@ -88,7 +90,7 @@ internal static class JobsVerb
               wiber jobs show render videos@41
               wiber jobs show render --state retrying
             """);
-        Add(runner, parent, verb, needsSelection: true, async (context, client, queue, jobs, _) =>
+        AddForJobs(runner, parent, verb, async (context, client, queue, jobs, _) =>
         {
             foreach (QueueJob job in await client.SendJobsAsync(queue, "status", jobs, context.CancellationToken))
             {
@@ -118,7 +120,7 @@ internal static class JobsVerb
             """);
         foreach (Verb verb in (Verb[])[cancel, retry])
         {
-            Add(runner, parent, verb, needsSelection: true, async (context, client, queue, jobs, isExact) =>
+            AddForJobs(runner, parent, verb, async (context, client, queue, jobs, isExact) =>
             {
                 var control = new JobControl(client, queue, _ => { });
                 IReadOnlyList<QueueJob> states = verb == cancel
@@ -143,8 +145,9 @@ internal static class JobsVerb
     private static void AddWait(CommandRunner runner, Verb parent)
     {
         var verb = new Verb("wait", "Wait until jobs have ended, and show the progress.", """
-            Without positions or filters, waits for the jobs that are unfinished now. Prints the counts and the jobs that did not
-            succeed, or with --json every job. Exits with 0 if all are done, 1 if not, and 3 after --within.
+            Without positions or filters, waits for the jobs that are unfinished now, and also counts the dead jobs until you retry or
+            cancel them. If the queue has not had a worker yet, waits for one. Prints the counts and the jobs that did not succeed,
+            or with --json every job. Exits with 0 if all are done, 1 if not, and 3 after --within.
 
             Examples:
               wiber jobs wait render
@@ -157,11 +160,11 @@ internal static class JobsVerb
             CustomParser = QuantityRule.Time("--within", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
         };
         verb.Options.Add(within);
-        Add(runner, parent, verb, needsSelection: false, async (context, client, queue, jobs, _) =>
+        Add(runner, parent, verb, needsSelection: false, async (context, client, queue, selection) =>
         {
             TimeSpan? timeout = context.Arguments.GetValue(within) is > 0 and { } ms ? TimeSpan.FromMilliseconds(ms) : null;
             IReadOnlyList<QueueJob> ended = await ProgressLine.RunAsync(
-                context.Streams, show => new JobControl(client, queue, show).WaitAsync(jobs, timeout, context.CancellationToken));
+                context.Streams, show => selection.WaitAsync(new JobControl(client, queue, show), context, queue, timeout));
             QueueJob[] unsuccessful = [.. ended.Where(job => job.State != "done")];
             if (!context.IsJson)
             {
@@ -177,7 +180,20 @@ internal static class JobsVerb
         });
     }
 
-    private static void Add(CommandRunner runner, Verb parent, Verb verb, bool needsSelection, JobAction run)
+    private static void AddForJobs(CommandRunner runner, Verb parent, Verb verb, JobAction run) =>
+        Add(runner, parent, verb, needsSelection: true, async (context, client, queue, selection) =>
+        {
+            JobRange[] jobs = await selection.FindAsync(client, context, queue);
+            if (jobs.Length == 0)
+            {
+                context.Error.WriteLine($"wiber: queue {queue} has no matching job");
+                return ExitCode.Done;
+            }
+
+            return await run(context, client, queue, jobs, selection.IsExact(context.Arguments));
+        });
+
+    private static void Add(CommandRunner runner, Verb parent, Verb verb, bool needsSelection, SelectionAction run)
     {
         var queue = new Argument<string>("QUEUE") { Description = "The queue." };
         verb.Arguments.Add(queue);
@@ -196,14 +212,7 @@ internal static class JobsVerb
         {
             string name = context.Arguments.GetRequiredValue(queue);
             using WiberClient client = await context.ConnectToLeaderAsync();
-            JobRange[] jobs = await selection.FindAsync(client, context, name);
-            if (needsSelection && jobs.Length == 0)
-            {
-                context.Error.WriteLine($"wiber: queue {name} has no matching job");
-                return ExitCode.Done;
-            }
-
-            return await run(context, client, name, jobs, selection.IsExact(context.Arguments));
+            return await run(context, client, name, selection);
         });
         parent.Subcommands.Add(verb);
     }

@@ -21,7 +21,7 @@ internal static class ScheduleVerb
             """);
         var list = new Verb("list", "List the schedules with their next and last runs.", """
             Times are in UTC. With --json: {"schedules": [{"name", "cron", "timeZone", "topic", "missed", "paused", "nextRun",
-            "lastRun", "owner", "error", "message"}]}.
+            "lastRun", "owner", "error", "message"}]}, plus "skipIfUnfinished", "skipped" and "warning" where they apply.
 
             Examples:
               wiber schedule list
@@ -52,7 +52,7 @@ internal static class ScheduleVerb
     {
         var verb = new Verb("create", "Create a schedule.", """
             The command also succeeds if the schedule exists with the same settings. Each message has the ID NAME@TIME, and the
-            headers wiber-schedule and wiber-schedule-time.
+            headers wiber-schedule and wiber-schedule-time. The command prints the next three runs in the time zone of the schedule.
 
             Examples:
               wiber schedule create nightly "0 2 * * *" imports start --time-zone Europe/Berlin
@@ -75,11 +75,12 @@ internal static class ScheduleVerb
             Description = "What to publish after downtime: the latest missed run (once), all of them, or none. Default: once.",
         };
         missed.AcceptOnlyFromAmong("once", "all", "none");
+        var skip = new Option<bool>("--skip-if-unfinished") { Description = "Skip occurrences while the previous run is unfinished." };
         var paused = new Option<bool>("--paused") { Description = "Create the schedule paused." };
         var force = new Option<bool>("--force") { Description = "Replace a schedule that has the same name and other settings." };
         var send = new SendOptions();
         Array.ForEach<Argument>([name, cron, topic, text], verb.Arguments.Add);
-        Array.ForEach<Option>([zone, missed, send.Key, send.ContentType, send.Headers, paused, force], verb.Options.Add);
+        Array.ForEach<Option>([zone, missed, skip, send.Key, send.ContentType, send.Headers, paused, force], verb.Options.Add);
         runner.Bind(verb, async context =>
         {
             ParseResult given = context.Arguments;
@@ -94,6 +95,7 @@ internal static class ScheduleVerb
             {
                 TimeZone = given.GetValue(zone),
                 Missed = Enum.Parse<MissedRuns>(given.GetValue(missed) ?? "once", ignoreCase: true),
+                SkipIfUnfinished = given.GetValue(skip),
                 Paused = given.GetValue(paused),
                 Replace = given.GetValue(force),
             };
@@ -166,22 +168,37 @@ internal static class ScheduleVerb
         context.Output.WriteLine(context.IsJson ? JsonLine.Of(run) : $"{run.Topic}[{run.Partition}]@{run.Offset}");
     }
 
-    private static void Print(CommandContext context, Schedule schedule) =>
+    private static void Print(CommandContext context, Schedule schedule)
+    {
         context.Output.WriteLine(context.IsJson ? schedule.Json.GetRawText() : ToTable(context, [schedule]));
+        if (!context.IsJson && schedule.Preview is { } preview)
+        {
+            context.Output.WriteLine(preview);
+        }
+
+        if (schedule.Warning is { } warning)
+        {
+            context.Error.WriteLine($"wiber: warning: {warning}");
+        }
+    }
 
     private static string ToTable(CommandContext context, IReadOnlyList<Schedule> schedules)
     {
-        var table = new TextTable("name", "cron", "time zone", "topic", "missed", "next run", "last run");
+        string[] skipped = schedules.Any(each => each.SkipIfUnfinished) ? [">skipped"] : [];
+        var table = new TextTable(["name", "cron", "time zone", "topic", "missed", "next run", "last run", .. skipped]);
         foreach (Schedule schedule in schedules)
         {
             table.Add(
+            [
                 new Cell(schedule.Name),
                 new Cell(schedule.Cron),
                 new Cell(schedule.TimeZone),
                 new Cell(schedule.Topic),
                 new Cell(schedule.Missed.ToString().ToLowerInvariant()),
                 new Cell(schedule.NextRun?.ToString("u", CultureInfo.InvariantCulture) ?? "paused"),
-                new Cell(schedule.LastRun?.ToString("u", CultureInfo.InvariantCulture) ?? "-"));
+                new Cell(schedule.LastRun?.ToString("u", CultureInfo.InvariantCulture) ?? "-"),
+                .. skipped.Select(_ => Cell.Of(schedule.SkipIfUnfinished ? schedule.Skipped : null)),
+            ]);
         }
 
         IEnumerable<string> errors =

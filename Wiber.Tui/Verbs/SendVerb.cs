@@ -25,7 +25,7 @@ internal static class SendVerb
             number and exits with code 1. A summary is written to standard error.
 
             With --json, prints one line per message: {"topic", "partition", "offset", "id", "duplicate", "timestamp"}, plus
-            "deliverAt" for a delayed message.
+            "deliverAt" for a delayed message. If an ID belongs to a cancelled job, the line has "cancelled", and the exit code is 1.
 
             Examples:
               wiber send chat "hello" --sender alice
@@ -81,8 +81,11 @@ internal static class SendVerb
 
         IReadOnlyList<PublishAnswer> answers =
             await client.PublishAsync(topic, [single], import.Acks, import.Partition, context.CancellationToken);
-        Print(context, PublishTally.HideRetries([single], answers)[0]);
-        return ExitCode.Done;
+        PublishAnswer result = PublishTally.HideRetries([single], answers)[0];
+        Print(context, result);
+        var cancelled = new CancelledDuplicates();
+        cancelled.Add(result);
+        return Finish(cancelled);
     }
 
     private static async Task<int> SendLinesAsync(CommandContext context, WiberClient client, MessageImport import, bool isJson)
@@ -95,9 +98,11 @@ internal static class SendVerb
         long start = Stopwatch.GetTimestamp();
         PublishAnswer? last = null;
         PublishTally tally = default;
+        var cancelled = new CancelledDuplicates();
         async Task AcknowledgedAsync(IReadOnlyList<PublishAnswer> answers)
         {
             tally = tally.Add(answers);
+            cancelled.Add(answers);
             last = answers[^1];
             if (context.IsJson)
             {
@@ -138,8 +143,12 @@ internal static class SendVerb
             context.Error.WriteLine($"{tally} in {seconds:0.0} s ({count / seconds:0}/s){where}");
         }
 
-        return ExitCode.Done;
+        return Finish(cancelled);
     }
+
+    private static int Finish(CancelledDuplicates cancelled) => cancelled.Problem is { } problem
+        ? throw new CommandException(ExitCode.Failed, $"{problem}; publish again with a new ID")
+        : ExitCode.Done;
 
     private static void Print(CommandContext context, PublishAnswer answer) => context.Output.WriteLine(
         context.IsJson ? JsonLine.Of(answer) : MessageLine.Of(answer, context.Streams.IsOutputTerminal));

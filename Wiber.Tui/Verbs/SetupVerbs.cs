@@ -136,8 +136,9 @@ internal static class SetupVerbs
             Description = "Restore a backup before starting. Only for the first node, with an empty data directory.",
             HelpName = "FILE",
         };
+        var pause = new Option<bool>("--pause-schedules") { Description = "With --restore, pause the schedules of the backup." };
         verb.Arguments.Add(bundle);
-        foreach (Option option in (Option[])[service, user, restore])
+        foreach (Option option in (Option[])[service, user, restore, pause])
         {
             verb.Options.Add(option);
         }
@@ -150,6 +151,7 @@ internal static class SetupVerbs
                 AsService = context.Arguments.GetValue(service) || context.Arguments.GetValue(user),
                 ForUser = context.Arguments.GetValue(user),
                 BackupPath = context.Arguments.GetValue(restore),
+                PauseSchedules = context.Arguments.GetValue(pause),
             };
             InstalledNode node = await new NodeInstallation(request, MemberVerbs.ProgressOf(context)).RunAsync(context.CancellationToken);
             if (context.IsJson)

@@ -278,6 +278,29 @@ Describe 'A job' {
         Unregister-WiberHandler steered
     }
 
+    It 'is no success before the first worker, when dead, or when sent again after a cancel' {
+        $sent = Send-WiberMessage early x -Id first -PassThru
+        { $sent | Wait-WiberJob early -Timeout 300ms -ErrorAction Stop } | Should -Throw '*did not end*'
+        Set-WiberConsumerGroup early -MaxRunning 1 -WarningAction Ignore
+        { Wait-WiberJob early -Id first -Timeout 300ms -ErrorAction Stop } | Should -Throw '*did not end*'
+        Get-WiberJob early 3>&1 | Should -BeLike '*until its first worker*'
+
+        Register-WiberHandler early -Queue early -Attempts 1 { throw 'no' } | Out-Null
+        (Wait-WiberJob early -All -Timeout 60).State | Should -Be Dead
+        Unregister-WiberHandler early
+        Wait-WiberJob early -All -Timeout 60 | Stop-WiberJob
+
+        { 'first', 'second' | Send-WiberMessage early -Id { $_ } -ErrorAction Stop } | Should -Throw -ErrorId 'JobCancelled,*'
+        (Get-WiberJob early).Id | Should -Be second
+        (Get-WiberJob early | Stop-WiberJob -PassThru).State | Should -Be Cancelled
+    }
+
+    It 'comes from a schedule that warns about its expression and shows its next runs' {
+        $warning, $runs, $schedule = New-WiberSchedule quartz '0 0 9 ? 2 2#5' quartz -SkipIfUnfinished 3>&1 6>&1
+        "$warning $runs" | Should -BeLike '*Quartz*next runs of quartz in UTC: Tue *09:00:00, *, *'
+        ($schedule | New-WiberSchedule -WarningAction Ignore 6>$null).SkipIfUnfinished | Should -BeTrue
+    }
+
     It 'selects only itself, is found by -Id and -Key, and shows its error in 80 columns' {
         Register-WiberHandler single -Queue single -Attempts 1 { if ("$_" -ne 1) { throw "no account for row $_" } } | Out-Null
         $job = (1..4 | Send-WiberMessage single -Id { "id$_" } -Key { $_ % 2 } -PassThru | Wait-WiberJob single -Timeout 60)[1]

@@ -36,7 +36,7 @@ public static class JobSampleData
         WiberClient client = cluster.Client;
         QueueJobs jobs = (await client.GetGroupAsync(Name)).Jobs!;
         QueueJob waiting = (await client.GetJobsAsync(Name, "waiting")).Jobs.Single();
-        Schedule schedule = (await client.GetSchedulesAsync()).Single();
+        Schedule schedule = (await client.GetSchedulesAsync()).Single(each => each.Name == Name);
         using HttpClient http = cluster.CreateHttpClient();
         var report = await http.GetFromJsonAsync<JsonElement>(new Uri(cluster.Address("n1").ClientUri, "/v1/quotas"));
         LimitUsage quota = report.GetProperty("usage").Deserialize(WiberJsonContext.Default.IReadOnlyListLimitUsage)!

@@ -33,6 +33,13 @@ public sealed record CommitOffset
     /// <summary>Gets the offset of the first unprocessed message. After processing offset 41, commit 42.</summary>
     public required long Offset { get; init; }
 
+    /// <summary>
+    /// Gets the offset at which the group started, if it skipped the earlier messages. These do not count as finished for
+    /// <see cref="TopicSettings.DeleteFinished"/>.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? StartOffset { get; init; }
+
     /// <summary>Gets up to 256 bytes of text to store with the offset.</summary>
     public string? Metadata { get; init; }
 }

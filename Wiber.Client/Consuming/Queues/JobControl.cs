@@ -43,28 +43,34 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
             if ((before[i].HasEnded && job.HasEnded && job.Offset == before[i].Offset) || job.State == "cancelling")
             {
                 Errors[job] = $"cannot retry job {PositionOf(job)}, because "
-                    + (job.State == "dead" ? "its dead letter was removed" : $"its state is {job.State}") + "; publish it again";
+                    + (job.State == "dead" ? "its dead letter was removed" : $"its state is {job.State}") + "; publish it again with a new ID";
             }
         }
 
         return states;
     }
 
+    /// <summary>Waits for given jobs.</summary>
     /// <exception cref="TimeoutException">A job has not ended within the timeout.</exception>
-    public async Task<IReadOnlyList<QueueJob>> WaitAsync(
-        IReadOnlyList<JobRange> jobs, TimeSpan? timeout, CancellationToken cancellationToken)
-    {
-        using var limit = new LinkedTimeout(client.Time, cancellationToken);
-        limit.Restart(timeout ?? Timeout.InfiniteTimeSpan);
-        try
+    public Task<IReadOnlyList<QueueJob>> WaitAsync(IReadOnlyList<JobRange> jobs, TimeSpan? timeout, CancellationToken cancellationToken) =>
+        LimitAsync(token => client.PollJobsAsync(queue, jobs, this, NoteNoWorker, token), timeout, cancellationToken);
+
+    /// <summary>
+    /// Waits for the first worker, and then for the jobs that match. Without a filter, these are the unfinished and the dead jobs, so
+    /// that the result does not depend on whether a job died before the wait or during it.
+    /// </summary>
+    /// <exception cref="TimeoutException">A job has not ended within the timeout.</exception>
+    public Task<IReadOnlyList<QueueJob>> WaitAsync(JobFilter filter, TimeSpan? timeout, CancellationToken cancellationToken) => LimitAsync(
+        async token =>
         {
-            return await client.WaitForJobsAsync(queue, jobs, this, limit.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            throw new TimeoutException($"the jobs of queue {queue} did not end within {timeout?.TotalSeconds:0.###} s: {_summary}");
-        }
-    }
+            await client.WaitForFirstWorkerAsync(queue, NoteNoWorker, token).ConfigureAwait(false);
+            _summary = "the jobs are still being listed";
+            List<JobRange> jobs = await ListAsync(filter, token).ConfigureAwait(false);
+            List<JobRange> dead = filter == default ? await ListAsync(filter with { State = "dead" }, token).ConfigureAwait(false) : [];
+            return await client.PollJobsAsync(queue, jobs.Union(dead), this, NoteNoWorker, token).ConfigureAwait(false);
+        },
+        timeout,
+        cancellationToken);
 
     public void Report(IReadOnlyList<QueueJob> value)
     {
@@ -72,4 +78,41 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         _summary = Summarize(value);
         progress(new ProgressReport($"{ended} of {value.Count} jobs ended: {_summary}", (int)(100L * ended / Math.Max(1, value.Count))));
     }
+
+    private void NoteNoWorker()
+    {
+        _summary = "the queue has not had a worker yet";
+        progress(new ProgressReport($"waiting for the first worker of queue {queue}"));
+    }
+
+    private async Task<List<JobRange>> ListAsync(JobFilter filter, CancellationToken token)
+    {
+        var jobs = new List<JobRange>();
+        for (JobPage? page = null; page is not { Next: null };)
+        {
+            page = await client.GetJobsAsync(queue, filter.State, filter.Key, filter.Id, page?.Next, WiberClient.JobsPerRequest, token)
+                .ConfigureAwait(false);
+            jobs.AddRange(page.Jobs.Select(job => job.ToRange()));
+        }
+
+        return jobs;
+    }
+
+    private async Task<IReadOnlyList<QueueJob>> LimitAsync(
+        Func<CancellationToken, Task<IReadOnlyList<QueueJob>>> wait, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        using var limit = new LinkedTimeout(client.Time, cancellationToken);
+        limit.Restart(timeout ?? Timeout.InfiniteTimeSpan);
+        try
+        {
+            return await wait(limit.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new TimeoutException($"the jobs of queue {queue} did not end within {timeout?.TotalSeconds:0.###} s: {_summary}");
+        }
+    }
 }
+
+/// <summary>The conditions of <see cref="WiberClient.GetJobsAsync"/>.</summary>
+internal readonly record struct JobFilter(string? State, string? Key, string? Id);

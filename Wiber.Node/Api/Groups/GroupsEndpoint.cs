@@ -76,7 +76,7 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
             new LogIndex((ulong)(wanted.JoinedAt ?? 0)),
             [
                 .. byPresence[true]
-                    .Select(each => new PartitionOffset(partitions.Find(each)!.Value, each.Offset, AttemptCount.Write(0, each.Metadata ?? "")))
+                    .Select(each => ToOffset(partitions.Find(each)!.Value, each))
                     .OrderBy(each => each.Partition),
             ]);
         bool isEmpty = commit.Offsets.Count == 0;
@@ -203,6 +203,15 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
         long end = topic.Partitions.First(each => each.Partition == partition).EndOffset;
         long offset = offsets.First(each => each.Partition.Partition == partition).Offset;
         return $"offset {offset} is past the end of partition {partition} of topic \"{topic.Name}\" (end offset {end})";
+    }
+
+    private PartitionOffset ToOffset(TopicPartition partition, CommitOffset wanted)
+    {
+        GroupProblems.RequireRange(wanted.StartOffset, "startOffset", 0, wanted.Offset);
+        return new PartitionOffset(partition, wanted.Offset, AttemptCount.Write(0, wanted.Metadata ?? ""))
+        {
+            StartOffset = broker.Supports(ClusterFeature.StartOffsets) ? wanted.StartOffset ?? 0 : 0,
+        };
     }
 
     private long FindOffset(GroupReset wanted, string topic, PartitionDescription partition)

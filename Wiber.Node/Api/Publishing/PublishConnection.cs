@@ -252,7 +252,8 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
 
     private void AnswerStored(PipelinedMessage message, ApplyOutcome outcome, long? timestampUs)
     {
-        output.Add((message, outcome, timestampUs), static (target, told) =>
+        bool isCancelled = node.Broker.RepeatsCancelledJob(outcome.Topic, outcome[0]);
+        output.Add((message, outcome, timestampUs, isCancelled), static (target, told) =>
         {
             MessageOutcome place = told.outcome[0];
             MessageBatchReader batch = told.outcome.OpenBatch();
@@ -261,7 +262,7 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
                 target,
                 told.message.Number,
                 StatusCodes.Status200OK,
-                new PublishFramePlace(place.Partition, place.Offset, told.timestampUs, place.Duplicate),
+                new PublishFramePlace(place.Partition, place.Offset, told.timestampUs, place.Duplicate) { IsCancelled = told.isCancelled },
                 MessageId.Of(batch.Current, told.outcome.IdIndex, 0, stackalloc byte[MessageId.BytesMax]));
         });
         message.End(StatusCodes.Status200OK);

@@ -183,6 +183,11 @@ internal static class PublishAnswer
             ApplyOutcome outcome = outcomes[place.Part];
             MessageOutcome message = outcome[place.Position];
             WriteFields(json, outcome, message, ids[place.Part][place.Position], times.Of(outcome, message));
+            if (broker.RepeatsCancelledJob(outcome.Topic, message))
+            {
+                json.WriteBoolean("cancelled"u8, true);
+            }
+
             if (place.DeliverAt is { } deliverAt)
             {
                 json.WriteString("deliverAt"u8, TimestampConverter.ToText(deliverAt));

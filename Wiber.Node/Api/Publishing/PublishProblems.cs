@@ -144,12 +144,13 @@ internal static class PublishProblems
     private static Problem ConditionFailed(ApplyOutcome outcome)
     {
         long? expected = outcome.OpenBatch().ExpectedOffset;
-        string conflict =
-            expected == OutgoingMessage.NoValue ? "the key already has a value" : $"the key's current offset is not {expected}";
+        string conflict = expected == OutgoingMessage.NoValue
+            ? $"the key already has a value in {outcome.Topic}"
+            : $"the key's current offset is not {expected} in {outcome.Topic}/{outcome.Partition}";
         return new Problem(
             StatusCodes.Status409Conflict,
             ProblemCode.ConditionFailed,
-            $"{conflict} in {outcome.Topic}/{outcome.Partition}, so nothing was stored; read the current value before you retry");
+            $"{conflict}, so nothing was stored; read the current value before you retry");
     }
 
     private static Problem PartlyStored(ApplyOutcome rejected, Problem cause) => new(

@@ -1,4 +1,3 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
@@ -8,7 +7,7 @@ using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Publishing;
 
-// Conditional publishing. The leader only adds the condition to the entry; BatchApplier evaluates it.
+// Conditional publishing. The leader adds the condition to the entry; BatchApplier evaluates it.
 internal sealed partial class Publisher
 {
     /// <summary>Finds the topic of a conditional message. It is never created, because it would not be compacted.</summary>
@@ -55,7 +54,7 @@ internal sealed partial class Publisher
 
         EncodedBatch plain = batch.Seal(0);
         EncodedBatch conditional =
-            plain with { Proposal = Proposal.Of(EntryKind.Messages, BatchCondition.Add(plain.Body, expectedOffset)) };
+            plain with { Proposal = Proposal.Of(EntryKind.Messages, broker.AddCondition(plain.Body, expectedOffset)) };
         PendingBatch[] parts = [new(AdmittedBatch.Admit(admission, caller, topic, conditional)) { IsAnsweredAtOnce = true }];
         return proposer.ProposeAsync(parts);
     }

@@ -3,6 +3,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Schedules;
@@ -12,6 +13,7 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
 {
     private const int SchedulesPerFlush = 32;
     private const int BlockedMax = 20;
+    private const int PreviewRuns = 3;
 
     /// <summary>Streams the list, which can have many megabytes.</summary>
     public async Task WriteAllAsync(HttpResponse response)
@@ -25,7 +27,7 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
             .OrderBy(each => each.Name, StringComparer.Ordinal)
             .Chunk(SchedulesPerFlush))
         {
-            Array.ForEach(chunk, schedule => Write(json, schedule));
+            Array.ForEach(chunk, schedule => Write(json, schedule, hasPreview: false));
             await json.FlushAsync(response.HttpContext.RequestAborted);
         }
 
@@ -33,7 +35,7 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         json.WriteEndObject();
     }
 
-    public void Write(Utf8JsonWriter json, StoredSchedule schedule)
+    public void Write(Utf8JsonWriter json, StoredSchedule schedule, bool hasPreview)
     {
         ScheduleDefinition definition = schedule.Definition;
         json.WriteStartObject();
@@ -48,6 +50,28 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         bool showsOwner = definition.Owner == caller.Grant?.Name || caller.May(ClientAction.ManageTopic, definition.Topic);
         json.WriteString("owner"u8, showsOwner && definition.Owner.Length > 0 ? definition.Owner : null);
         json.WriteString("error"u8, FindError(schedule));
+        if (definition.SkipsIfUnfinished)
+        {
+            json.WriteBoolean("skipIfUnfinished"u8, true);
+            json.WriteNumber("skipped"u8, schedule.SkippedCount);
+        }
+
+        if (CronDialects.FindWarning(definition.Cron) is { } warning)
+        {
+            json.WriteString("warning"u8, warning);
+        }
+
+        if (hasPreview && schedule.IsActive)
+        {
+            json.WriteStartArray("nextRuns"u8);
+            foreach (DateTimeOffset run in new CronCalendar(definition.Cron, definition.TimeZone).ListFrom(schedule.NextUs).Take(PreviewRuns))
+            {
+                json.WriteStringValue(run);
+            }
+
+            json.WriteEndArray();
+        }
+
         if (caller.May(ClientAction.ReadTopic, definition.Topic))
         {
             json.WriteStartObject("message"u8);

@@ -21,8 +21,8 @@ internal static class ScheduleProblems
             ? $"schedule \"{name}\" exists with other settings; replace it (--force), or choose another name"
             : $"the schedule name \"{name}\" is taken; choose another name"));
 
-    public static ProblemException NotUpgraded() => new(Problem.NotReady(
-        "schedules are not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry"));
+    public static ProblemException NotUpgraded(string feature = "schedules") => new(Problem.NotReady(
+        $"{feature} are not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry"));
 
     /// <exception cref="ProblemException">The command or the run was rejected.</exception>
     public static void RequireDone(string name, ApplyOutcome outcome)

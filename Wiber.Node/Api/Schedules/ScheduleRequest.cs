@@ -30,6 +30,8 @@ internal sealed class ScheduleRequest
 
     public string? Missed { get; init; }
 
+    public bool SkipIfUnfinished { get; init; }
+
     public bool Paused { get; init; }
 
     public bool Replace { get; init; }
@@ -39,8 +41,8 @@ internal sealed class ScheduleRequest
         request,
         SchedulesJsonContext.Default.ScheduleRequest,
         detail => Problem.InvalidArgument(
-            $"{detail}; expected {{\"cron\", \"topic\", \"message\", \"timeZone\"?, \"missed\"?, \"paused\"?, \"replace\"?}}, "
-            + "where ? marks an optional field"),
+            $"{detail}; expected {{\"cron\", \"topic\", \"message\", \"timeZone\"?, \"missed\"?, \"paused\"?, \"replace\"?, "
+            + "\"skipIfUnfinished\"?}, where ? marks an optional field"),
         BytesMax);
 
     /// <summary>Validates the request. The topic name must have been admitted.</summary>
@@ -66,7 +68,10 @@ internal sealed class ScheduleRequest
             _ => throw Invalid($"missed must be once, all or none, not \"{Missed}\""),
         };
         string cron = string.Join(' ', Cron.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries));
-        var definition = new ScheduleDefinition(cron, TimeZone ?? "UTC", missed, Topic, EncodeMessage(), owner);
+        var definition = new ScheduleDefinition(cron, TimeZone ?? "UTC", missed, Topic, EncodeMessage(), owner)
+        {
+            SkipsIfUnfinished = SkipIfUnfinished,
+        };
         if (definition.OpenMessage().Headers.ToArray().Any(header => header.Name is DeadLetterHeaders.Topic or DeadLetterHeaders.SentBackTo))
         {
             // Runs do not pass the admission step, which checks these headers.

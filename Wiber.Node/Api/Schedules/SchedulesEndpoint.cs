@@ -49,14 +49,15 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
 
             // Authorized first, because the comparison reveals the message.
             node.Admission.Require(CommandRules.OperationOn(caller, old));
-            if (!wanted.Replace && !(old.Definition.HasEffectOf(definition) && !(wanted.Paused && old.IsActive)))
+            if (!wanted.Replace && !old.Definition.HasEffectOf(definition))
             {
                 throw ScheduleProblems.Exists(name, isVisible: true);
             }
         }
 
-        // A deployment that declares its schedules again must not undo an operator's pause.
-        ScheduleState state = wanted.Paused || old?.State == ScheduleState.Paused ? ScheduleState.Paused : ScheduleState.Active;
+        // A deployment that declares its schedules again must not undo an operator's pause or resumption.
+        bool pauses = wanted.Paused && (wanted.Replace || old is not { IsActive: true });
+        ScheduleState state = pauses || old?.State == ScheduleState.Paused ? ScheduleState.Paused : ScheduleState.Active;
         await PutAsync(context, new PutSchedule(name, old?.Version ?? LogIndex.Zero, state, FindNext(definition, old), definition));
         context.Response.StatusCode = old is null ? StatusCodes.Status201Created : StatusCodes.Status200OK;
         await RespondAsync(context, name);
@@ -158,6 +159,11 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
     {
         var caller = Caller.Of(context.Request);
         node.Proposer.Validate(command, caller);
+        if (command.Definition.SkipsIfUnfinished && !node.Broker.Supports(ClusterFeature.SkippedOccurrences))
+        {
+            throw ScheduleProblems.NotUpgraded("schedules with skipIfUnfinished");
+        }
+
         TopicDescription topic = await publisher.FindTopicAsync(command.Definition.Topic, caller);
         if (ScheduledRun.FindProblem(command.Definition, topic.Config) is { } problem)
         {
@@ -175,7 +181,7 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
     {
         var caller = Caller.Of(context.Request);
         return node.Broker.Schedules.Find(name) is { } schedule && IsVisible(caller, schedule)
-            ? JsonAnswer.WriteAsync(context.Response, json => new ScheduleJsonWriter(node, caller).Write(json, schedule))
+            ? JsonAnswer.WriteAsync(context.Response, json => new ScheduleJsonWriter(node, caller).Write(json, schedule, hasPreview: true))
             : throw ScheduleProblems.Unknown(name);
     }
 }

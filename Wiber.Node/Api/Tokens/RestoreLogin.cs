@@ -8,7 +8,7 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Api.Tokens;
 
 /// <summary>
-/// The admin token that a restore creates. A restore must not change the log, so it writes the token to the first node's file. That
+/// The admin token that a restore creates. The backup may predate replicated tokens, so it writes the token to the first node's file. That
 /// node then replicates it, and recognizes it by its name.
 /// </summary>
 internal static class RestoreLogin

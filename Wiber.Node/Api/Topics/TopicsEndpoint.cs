@@ -9,6 +9,7 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Jobs.Archiving;
 using PartitionDescription = Wiber.Node.Broker.Topics.PartitionDescription;
@@ -49,7 +50,7 @@ internal sealed class TopicsEndpoint(
         }
 
         TopicDescription topic = broker.FindTopic(name) ?? throw new ProblemException(Problem.UnknownTopic(name));
-        await JsonAnswer.WriteAsync(context.Response, json => Write(json, topic, usage.Topics));
+        await RespondAsync(context, topic);
     }
 
     public async Task HandleCreateAsync(HttpContext context)
@@ -61,7 +62,7 @@ internal sealed class TopicsEndpoint(
         CompactionSettings.RequireEffective(TopicConfig.Default, wanted);
         (TopicDescription topic, bool isNew) = await changes.CreateAsync(caller, wanted);
         context.Response.StatusCode = isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK;
-        await JsonAnswer.WriteAsync(context.Response, json => Write(json, topic, usage.Topics));
+        await RespondAsync(context, topic);
     }
 
     public async Task HandleAlterAsync(HttpContext context)
@@ -74,7 +75,7 @@ internal sealed class TopicsEndpoint(
         }
 
         TopicDescription topic = await changes.AlterAsync(Caller.Of(context.Request), name, wanted, context.RequestAborted);
-        await JsonAnswer.WriteAsync(context.Response, json => Write(json, topic, usage.Topics));
+        await RespondAsync(context, topic);
     }
 
     public async Task HandleDeleteAsync(HttpContext context)
@@ -103,23 +104,43 @@ internal sealed class TopicsEndpoint(
         + $"\"messageBytesMax\"?, \"acks\"?, \"cleanupPolicy\"?, \"tombstoneRetentionMs\"?, \"compactionLagMs\"?, "
         + "\"keyHash\"?, \"deleteFinished\"?}, where ? marks an optional field");
 
+    private Task RespondAsync(HttpContext context, TopicDescription topic) => JsonAnswer.WriteAsync(
+        context.Response, json => Write(json, topic, usage.Topics, FindHolds([topic], Caller.Of(context.Request))));
+
+    private Dictionary<int, TopicHold> FindHolds(TopicDescription[] topics, Caller caller) =>
+        broker.FindHolds(topics, group => caller.May(ClientAction.DescribeGroup, group));
+
     private void WriteAll(Utf8JsonWriter json, Caller caller)
     {
+        TopicDescription[] topics = [.. broker.ListTopics().Where(each => caller.May(ClientAction.DescribeTopic, each.Name))];
+        Dictionary<int, TopicHold> holds = FindHolds(topics, caller);
         IReadOnlyDictionary<int, SpaceUsage> spaces = usage.Topics;
         json.WriteStartObject();
         json.WriteStartArray("topics"u8);
-        foreach (TopicDescription topic in broker.ListTopics()
-            .Where(each => caller.May(ClientAction.DescribeTopic, each.Name))
-            .OrderBy(each => each.Name, StringComparer.Ordinal))
+        foreach (TopicDescription topic in topics.OrderBy(each => each.Name, StringComparer.Ordinal))
         {
-            Write(json, topic, spaces);
+            Write(json, topic, spaces, holds);
         }
 
         json.WriteEndArray();
         json.WriteEndObject();
     }
 
-    private void Write(Utf8JsonWriter json, TopicDescription topic, IReadOnlyDictionary<int, SpaceUsage> spaces)
+    private static void WriteHold(Utf8JsonWriter json, TopicHold hold)
+    {
+        if (hold.Group is not null)
+        {
+            json.WriteString("heldBy"u8, hold.Group);
+        }
+
+        if (hold.UnclaimedCount > 0)
+        {
+            json.WriteNumber("unclaimedCount"u8, hold.UnclaimedCount);
+        }
+    }
+
+    private void Write(
+        Utf8JsonWriter json, TopicDescription topic, IReadOnlyDictionary<int, SpaceUsage> spaces, Dictionary<int, TopicHold> holds)
     {
         json.WriteStartObject();
         json.WriteString("topic"u8, topic.Name);
@@ -161,6 +182,7 @@ internal sealed class TopicsEndpoint(
         if (topic.Config.DeletesFinished)
         {
             json.WriteBoolean("deleteFinished"u8, true);
+            WriteHold(json, holds.GetValueOrDefault(topic.Number));
         }
 
         if (topic.Config.KeyHash != KeyHashKind.Crc32C)

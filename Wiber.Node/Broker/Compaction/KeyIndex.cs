@@ -109,6 +109,22 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<KeyHash, KeyPlace>
             : expectsNoValue;
     }
 
+    /// <summary>The latest message of a key in each partition that has one, even if an open transaction hides it.</summary>
+    public List<KeyPlace> FindAll(IReadOnlyList<PartitionState> partitions, ReadOnlySpan<byte> key)
+    {
+        var found = new List<KeyPlace>();
+        foreach (PartitionState partition in partitions)
+        {
+            KeyHash hash = KeyHash.Of(partition.Topic, partition.Partition, key);
+            if ((partition.FindHeld(hash, out _) ?? Find(hash)) is { } latest && partition.IsLatest(latest.Offset))
+            {
+                found.Add(latest);
+            }
+        }
+
+        return found;
+    }
+
     private KeyPlace? Find(KeyHash key) =>
         _current.TryGetValue(key, out KeyPlace place) || (_writing is not null && _writing.TryGetValue(key, out place))
             ? place

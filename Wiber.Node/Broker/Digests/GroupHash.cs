@@ -22,12 +22,19 @@ internal static class GroupHash
             .Add(DigestHash.Sum(group.Members.Values, Of))
             .Add(DigestHash.Sum(
                 group.Ownerships, each => Of(each.Key).Add(each.Value.RevokedGeneration).Add(each.Value.Owner).Add(each.Value.Target)))
-            .Add(DigestHash.Sum(group.Offsets, each => Of(each.Key).Add(each.Value.Offset, each.Value.ScanOffset).Add(each.Value.Metadata)))
+            .Add(DigestHash.Sum(group.Offsets, each => Of(each.Key, each.Value)))
             .Add(DigestHash.Sum(group.Queue?.All ?? [], job => Of(job.Id, job.State)))
             .Add(DigestHash.Sum(group.Queue?.Ended.Records.AsEnumerable() ?? [], each => Of(each.Key, each.Value)));
     }
 
     private static DigestHash Of(TopicPartition partition) => DigestHash.Of(partition.Topic, partition.Partition);
+
+    /// <summary>Without a start offset, the hash equals that of older nodes.</summary>
+    private static DigestHash Of(TopicPartition partition, CommittedOffset committed)
+    {
+        DigestHash hash = Of(partition).Add(committed.Offset, committed.ScanOffset).Add(committed.Metadata);
+        return committed.StartOffset == 0 ? hash : hash.Add(committed.StartOffset);
+    }
 
     private static DigestHash Of(GroupMember member)
     {

@@ -214,6 +214,9 @@ internal readonly record struct CommittedOffset(long Offset, string Metadata)
     /// </summary>
     public long ScanOffset { get; init; }
 
+    /// <summary>The group has not received the messages before this offset, because it started there. A reset clears it.</summary>
+    public long StartOffset { get; init; }
+
     /// <summary>The offset at which a queue continues to scan.</summary>
     public long NextToScan => Math.Max(Offset, ScanOffset);
 

@@ -35,19 +35,20 @@ internal sealed partial class ConsumerGroups
 
     /// <summary>
     /// By topic number and partition, the offset before which every group that reads the topic has finished all messages; 0 if there
-    /// is no such group, or if one has no offset in the partition.
+    /// is no such group, if one has no offset in the partition, or if all of them started after its first message.
     /// </summary>
-    public Dictionary<int, long[]> FindFinished(IReadOnlyList<TopicState> topics)
-    {
-        lock (_gate)
-        {
-            ILookup<string, ConsumerGroup> subscribers = (topics.Count == 0 ? [] : _table.Active)
-                .SelectMany(ListTopics, (group, topic) => (group, topic))
-                .ToLookup(each => each.topic, each => each.group);
-            return topics.ToDictionary(
-                topic => topic.Number, topic => FindFinished(topic, [.. _table.ReadersOf(topic.Number).Union(subscribers[topic.Name])]));
-        }
-    }
+    public Dictionary<int, long[]> FindFinished(IReadOnlyList<TopicState> topics) => ReadByTopic<long[]>(
+        topics, (topic, readers) => [.. topic.Partitions.Select(each => FindFinished(each, readers))]);
+
+    /// <summary>By topic number, why messages are not finished. Only the visible groups are named.</summary>
+    public Dictionary<int, TopicHold> FindHolds(IReadOnlyList<TopicState> topics, Func<string, bool> isVisible) => ReadByTopic(
+        topics,
+        (topic, readers) => new TopicHold(
+            readers.Select(group => (group.Name, Count: topic.Partitions.Sum(each => CountHeld(each, group))))
+                .Where(each => each.Count > 0 && isVisible(each.Name))
+                .OrderByDescending(each => each.Count).ThenBy(each => each.Name, StringComparer.Ordinal)
+                .FirstOrDefault().Name,
+            topic.Partitions.Sum(each => CountUnclaimed(each, readers))));
 
     /// <summary>Counts the unfinished messages that a trim is about to remove from one topic, and returns a digest of the changes.</summary>
     public ulong Expire(TopicState topic, (PartitionState Partition, long FirstOffset)[] cuts, LogEntry entry, GroupChanges changes)
@@ -76,11 +77,29 @@ internal sealed partial class ConsumerGroups
         (group.Classic?.Members ?? []).SelectMany(member => ConsumerProtocol.ReadPartitions(member.Assignment.Span) ?? [])
             .Select(assigned => assigned.Topic));
 
-    private static long[] FindFinished(TopicState topic, ConsumerGroup[] readers) =>
-    [
-        .. topic.Partitions.Select(each => new TopicPartition(each.Topic, each.Partition))
-            .Select(partition => readers.Length == 0 ? 0 : readers.Min(group => group.FindOffset(partition)?.Offset ?? 0)),
-    ];
+    private static CommittedOffset OffsetOf(ConsumerGroup group, PartitionState partition) =>
+        group.FindOffset(new TopicPartition(partition.Topic, partition.Partition)) ?? default;
+
+    private static long FindFinished(PartitionState partition, ConsumerGroup[] readers) =>
+        readers.Length == 0 || CountUnclaimed(partition, readers) > 0 ? 0 : readers.Min(group => OffsetOf(group, partition).Offset);
+
+    private static long CountHeld(PartitionState partition, ConsumerGroup group) =>
+        Math.Max(0, partition.StableOffset - Math.Max(partition.Bounds.FirstOffset, OffsetOf(group, partition).Offset));
+
+    private static long CountUnclaimed(PartitionState partition, ConsumerGroup[] readers) =>
+        partition.CountRetained(0, readers.Min(group => (long?)OffsetOf(group, partition).StartOffset) ?? partition.StableOffset);
+
+    private Dictionary<int, T> ReadByTopic<T>(IReadOnlyList<TopicState> topics, Func<TopicState, ConsumerGroup[], T> read)
+    {
+        lock (_gate)
+        {
+            ILookup<string, ConsumerGroup> subscribers = (topics.Count == 0 ? [] : _table.Active)
+                .SelectMany(ListTopics, (group, topic) => (group, topic))
+                .ToLookup(each => each.topic, each => each.group);
+            return topics.ToDictionary(
+                topic => topic.Number, topic => read(topic, [.. _table.ReadersOf(topic.Number).Union(subscribers[topic.Name])]));
+        }
+    }
 
     /// <summary>Changes no replicated state, so the sample may differ between nodes.</summary>
     private void ReportSkipped(IEnumerable<ConsumerGroup> sample, string topic, (PartitionState Partition, long FirstOffset)[] cuts)
@@ -132,3 +151,8 @@ internal sealed partial class ConsumerGroups
         }
     }
 }
+
+/// <summary>Why a topic that deletes finished messages keeps some.</summary>
+/// <param name="Group">The group that keeps the most messages, or null.</param>
+/// <param name="UnclaimedCount">The messages before the start of every group.</param>
+internal readonly record struct TopicHold(string? Group, long UnclaimedCount);

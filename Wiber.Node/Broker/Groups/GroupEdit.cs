@@ -137,9 +137,15 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
 
     /// <summary>
     /// Sets or removes an offset. Without a scan offset, a queue forgets its jobs in the partition and scans it again.
+    /// Except in a reset, the partition keeps its <see cref="CommittedOffset.StartOffset"/>.
     /// </summary>
-    public void SetOffset(TopicPartition partition, CommittedOffset? committed)
+    public void SetOffset(TopicPartition partition, CommittedOffset? committed, bool isReset = false)
     {
+        if (!isReset && committed is { } next && Group.FindOffset(partition) is { StartOffset: > 0 } before)
+        {
+            committed = next with { StartOffset = Math.Min(before.StartOffset, next.Offset) };
+        }
+
         while (committed is not { ScanOffset: > 0 } && Group.Queue?.FindInPartition(partition)?.Last!.Value is { } job)
         {
             RemoveJob(job);

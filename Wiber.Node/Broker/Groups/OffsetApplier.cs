@@ -44,7 +44,7 @@ internal sealed class OffsetApplier(GroupStep step)
         foreach (PartitionOffset offset in offsets)
         {
             CommittedOffset? before = edit.Group.FindOffset(offset.Partition);
-            var after = new CommittedOffset(offset.Offset, offset.Metadata);
+            var after = new CommittedOffset(offset.Offset, offset.Metadata) { StartOffset = offset.StartOffset };
             int moreMetadata = after.MetadataBytes - (before?.MetadataBytes ?? 0);
             GroupStatus? problem = !isOwner(offset.Partition) ? GroupStatus.NotOwner
                 : before is null && room <= 0 ? GroupStatus.TooManyOffsets
@@ -103,7 +103,7 @@ internal sealed class OffsetApplier(GroupStep step)
         step.AddIfNew(edit.Group);
         foreach (PartitionOffset offset in command.Offsets)
         {
-            edit.SetOffset(offset.Partition, new CommittedOffset(offset.Offset, offset.Metadata));
+            edit.SetOffset(offset.Partition, new CommittedOffset(offset.Offset, offset.Metadata), isReset: true);
         }
 
         if (edit.Group.Queue is not null)
@@ -126,11 +126,15 @@ internal sealed class OffsetApplier(GroupStep step)
             .. from partition in ListPartitions(topics)
                where edit.Group.FindOffset(partition) is not { ScanOffset: > 0 }
                let fallback = atLatest ? step.Topics.FindBounds(partition)!.Value.EndOffset : 0
-               select new PartitionOffset(partition, reader.FindStart(edit.Group, partition)?.Offset ?? fallback),
+               let known = reader.FindStart(edit.Group, partition)
+               select new PartitionOffset(partition, known?.Offset ?? fallback)
+               {
+                   StartOffset = known?.StartOffset ?? (step.Table.Supports(ClusterFeature.StartOffsets) ? fallback : 0),
+               },
         ];
         foreach (PartitionOffset start in starts)
         {
-            var committed = new CommittedOffset(start.Offset, "");
+            var committed = new CommittedOffset(start.Offset, "") { StartOffset = start.StartOffset };
             if (edit.Group.FindOffset(start.Partition) != committed)
             {
                 edit.SetOffset(start.Partition, committed);

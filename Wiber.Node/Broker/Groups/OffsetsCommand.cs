@@ -47,7 +47,7 @@ internal abstract record OffsetsCommand(string Group, IReadOnlyList<PartitionOff
 /// A consumer is done with messages. It counts for each partition on its own, and never goes back: an offset before the one that
 /// is committed, as of a retry that comes late, leaves that as it is.
 /// <code>
-/// text group, text member (empty for none), u64 joined at, offsets
+/// text group, text member (empty for none), u64 joined at, offsets; if any has a start offset, an i64 for each
 /// </code>
 /// </summary>
 /// <param name="Group">The group's name; without a member it is made if it is not there.</param>
@@ -57,17 +57,26 @@ internal abstract record OffsetsCommand(string Group, IReadOnlyList<PartitionOff
 internal sealed record CommitOffsets(
     string Group, string? Member, LogIndex JoinedAt, IReadOnlyList<PartitionOffset> Offsets) : OffsetsCommand(Group, Offsets)
 {
-    public override bool IsValid => base.IsValid && (Member is null || GroupName.IsPlain(Member));
+    public override bool IsValid => base.IsValid && (Member is null || GroupName.IsPlain(Member))
+        && Offsets.All(each => each.StartOffset == 0 || (each.StartOffset > 0 && each.StartOffset <= each.Offset));
 
-    private protected override BrokerCommandType Type => BrokerCommandType.CommitOffsets;
+    private protected override BrokerCommandType Type => HasStarts ? BrokerCommandType.CommitWithStarts : BrokerCommandType.CommitOffsets;
+
+    private bool HasStarts => Offsets.Any(each => each.StartOffset != 0);
 
     /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static CommitOffsets? Read(ReadOnlySpan<byte> fields)
+    public static CommitOffsets? Read(ReadOnlySpan<byte> fields, bool hasStarts = false)
     {
         var reader = new FieldReader(fields);
         (string group, string member, LogIndex joinedAt) = (reader.ReadText(), reader.ReadText(), reader.ReadIndex());
         PartitionOffset[] offsets = ReadOffsets(ref reader);
-        return Accept(new CommitOffsets(group, member.Length == 0 ? null : member, joinedAt, offsets), reader);
+        for (int i = 0; hasStarts && i < offsets.Length; i++)
+        {
+            offsets[i] = offsets[i] with { StartOffset = reader.ReadInt64() };
+        }
+
+        var command = new CommitOffsets(group, member.Length == 0 ? null : member, joinedAt, offsets);
+        return command.HasStarts == hasStarts ? Accept(command, reader) : null;
     }
 
     private protected override void WriteRest(ref FieldWriter writer)
@@ -75,6 +84,10 @@ internal sealed record CommitOffsets(
         writer.Write(Member ?? "");
         writer.Write(JoinedAt);
         WriteOffsets(ref writer);
+        foreach (PartitionOffset offset in HasStarts ? Offsets : [])
+        {
+            writer.Write(offset.StartOffset);
+        }
     }
 }
 
@@ -105,4 +118,8 @@ internal sealed record ResetOffsets(string Group, IReadOnlyList<PartitionOffset>
 /// <param name="Partition">Of which partition.</param>
 /// <param name="Offset">The first message that is not done.</param>
 /// <param name="Metadata">What the consumer keeps with it; may be empty.</param>
-internal readonly record struct PartitionOffset(TopicPartition Partition, long Offset, string Metadata = "");
+internal readonly record struct PartitionOffset(TopicPartition Partition, long Offset, string Metadata = "")
+{
+    /// <summary>See <see cref="CommittedOffset.StartOffset"/>. Requires <see cref="ClusterFeature.StartOffsets"/>.</summary>
+    public long StartOffset { get; init; }
+}

@@ -16,6 +16,8 @@ internal sealed class SqliteGroupWriter : IDisposable
     private readonly SqliteStatement _removeMember;
     private readonly SqliteStatement _removeOwnership;
     private readonly SqliteStatement _removeOffset;
+    private readonly SqliteStatement _start;
+    private readonly SqliteStatement _removeStart;
     private readonly SqliteKafkaMembers _kafka;
     private readonly SqliteClassicGroups _classic;
     private readonly SqliteQueues _queues;
@@ -30,6 +32,8 @@ internal sealed class SqliteGroupWriter : IDisposable
         _removeMember = new SqliteStatement(connection, "DELETE FROM group_member WHERE group_name = ? AND member = ?");
         _removeOwnership = new SqliteStatement(connection, $"DELETE FROM group_partition {OfPartition}");
         _removeOffset = new SqliteStatement(connection, $"DELETE FROM group_offset {OfPartition}");
+        _start = new SqliteStatement(connection, "INSERT OR REPLACE INTO group_start VALUES (?, ?, ?, ?)");
+        _removeStart = new SqliteStatement(connection, $"DELETE FROM group_start {OfPartition}");
         _kafka = new SqliteKafkaMembers(connection);
         _classic = new SqliteClassicGroups(connection);
         _queues = new SqliteQueues(connection);
@@ -65,6 +69,8 @@ internal sealed class SqliteGroupWriter : IDisposable
         {
             Bind(_offset, row.Group, row.Partition).Bind(row.Committed.Offset).Bind(row.Committed.Metadata).Run();
             _queues.WriteScanOffset(row.Group, row.Partition, row.Committed.ScanOffset);
+            long start = row.Committed.StartOffset;
+            (start == 0 ? Bind(_removeStart, row.Group, row.Partition) : Bind(_start, row.Group, row.Partition).Bind(start)).Run();
         }
     }
 
@@ -72,7 +78,7 @@ internal sealed class SqliteGroupWriter : IDisposable
     {
         SqliteStatement[] all =
         [
-            _group, _member, _ownership, _offset, _removeGroup, _removeMember, _removeOwnership, _removeOffset,
+            _group, _member, _ownership, _offset, _removeGroup, _removeMember, _removeOwnership, _removeOffset, _start, _removeStart,
         ];
         foreach (SqliteStatement statement in all)
         {
@@ -110,6 +116,7 @@ internal sealed class SqliteGroupWriter : IDisposable
         foreach ((string group, TopicPartition partition) in keys.Offsets)
         {
             Bind(_removeOffset, group, partition).Run();
+            Bind(_removeStart, group, partition).Run();
             _queues.WriteScanOffset(group, partition, 0);
         }
     }

@@ -106,6 +106,7 @@ internal static class SqliteSchema
         connection.Execute(SqliteIds.Tables);
         connection.Execute(SqliteTopicOptions.Tables);
         connection.Execute(SqliteQueues.Tables);
+        connection.Execute(SqliteGroupTables.StartTable);
         SqliteKeyWriter.Migrate(connection);
     }
 }
@@ -126,6 +127,13 @@ internal static class SqliteGroupTables
         CREATE TABLE group_offset (
             group_name TEXT NOT NULL, topic INTEGER NOT NULL, partition INTEGER NOT NULL,
             offset INTEGER NOT NULL, metadata TEXT NOT NULL,
+            PRIMARY KEY (group_name, topic, partition)) WITHOUT ROWID;
+        """;
+
+    /// <summary>Has a row for each <see cref="CommittedOffset.StartOffset"/> other than 0.</summary>
+    public const string StartTable = """
+        CREATE TABLE IF NOT EXISTS group_start (
+            group_name TEXT NOT NULL, topic INTEGER NOT NULL, partition INTEGER NOT NULL, start_offset INTEGER NOT NULL,
             PRIMARY KEY (group_name, topic, partition)) WITHOUT ROWID;
         """;
 
@@ -161,12 +169,12 @@ internal static class SqliteGroupTables
                 ReadPartition(row),
                 new PartitionOwnership(row.GetString(3), ReadTarget(row), row.GetInt64(5)))),
         connection.ReadAll(
-            "SELECT group_name, topic, partition, offset, metadata, ifnull(scan_offset, 0) FROM group_offset "
-                + "LEFT JOIN queue_scan USING (group_name, topic, partition)",
+            "SELECT group_name, topic, partition, offset, metadata, ifnull(scan_offset, 0), ifnull(start_offset, 0) FROM group_offset "
+                + "LEFT JOIN queue_scan USING (group_name, topic, partition) LEFT JOIN group_start USING (group_name, topic, partition)",
             row => new CommittedOffsetRow(
                 row.GetString(0),
                 ReadPartition(row),
-                new CommittedOffset(row.GetInt64(3), row.GetString(4)) { ScanOffset = row.GetInt64(5) })))
+                new CommittedOffset(row.GetInt64(3), row.GetString(4)) { ScanOffset = row.GetInt64(5), StartOffset = row.GetInt64(6) })))
     {
         Jobs = SqliteQueues.LoadJobs(connection),
     };

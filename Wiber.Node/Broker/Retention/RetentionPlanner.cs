@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 
@@ -7,7 +8,8 @@ namespace Wiber.Node.Broker.Retention;
 
 /// <summary>
 /// Finds what the retention of topics lets go, by their offset indexes alone; so by age and by bytes it is as exact as the
-/// distance of their items. May be asked while entries are applied: then what it finds is only a little late.
+/// distance of their items, except for <see cref="KeyExpiry"/>.
+/// May be asked while entries are applied: then what it finds is only a little late.
 /// </summary>
 internal sealed class RetentionPlanner(TopicTable topics)
 {
@@ -15,10 +17,11 @@ internal sealed class RetentionPlanner(TopicTable topics)
     /// The command for what may go, or null if nothing may. Delayed messages stay, because they were not delivered yet.
     /// </summary>
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
+    /// <param name="keys">Refines the result for compacted topics.</param>
     /// <remarks>What is over <see cref="BrokerLimits.PartitionsPerTrim"/> is found the next time.</remarks>
-    public TrimPartitions? Plan(Func<long, long> findExpired) => TrimPartitions.Of(topics.ToArray()
+    public TrimPartitions? Plan(Func<long, long> findExpired, KeyExpiry keys) => TrimPartitions.Of(topics.ToArray()
         .Where(topic => topic.Config is { HasRetention: true, DeletesFinished: false } && topic.Name != PlannedDelivery.WaitingTopic)
-        .SelectMany(topic => topic.Partitions.Select(partition => (partition, partition.FindRetained(topic.Config, findExpired)))));
+        .SelectMany(topic => topic.Partitions.Select(partition => (partition, FindRetained(partition, topic.Config, findExpired, keys)))));
 
     /// <summary>The partitions of topics with <see cref="TopicConfig.DeletesFinished"/> that can be trimmed, and how far.</summary>
     /// <remarks>The default age applies to topics without retention limits; 0 keeps no finished messages.</remarks>
@@ -45,4 +48,12 @@ internal sealed class RetentionPlanner(TopicTable topics)
         .SelectMany(topic => topic.Partitions)
         .Select(partition => partition.FirstEntry?.Previous ?? applied)
         .Aggregate(applied, LogIndex.Min);
+
+    private static long FindRetained(PartitionState partition, TopicConfig config, Func<long, long> findExpired, KeyExpiry keys)
+    {
+        long first = partition.FindRetained(config, findExpired);
+        return config is { Compaction: not null, RetentionMs: > 0 }
+            ? keys.FindRetained(partition, first, config.RetentionMs, findExpired(config.RetentionMs))
+            : first;
+    }
 }

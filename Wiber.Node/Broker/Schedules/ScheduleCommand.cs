@@ -35,6 +35,7 @@ internal abstract record ScheduleCommand(string Name, LogIndex ExpectedVersion) 
             BrokerCommandType.PutSchedule =>
                 new PutSchedule(name, version, (ScheduleState)reader.ReadByte(), reader.ReadInt64(), ScheduleDefinition.Read(ref reader)),
             BrokerCommandType.PlanSchedule => new PlanSchedule(name, version, (ScheduleState)reader.ReadByte(), reader.ReadInt64()),
+            BrokerCommandType.SkipOccurrence => new SkipOccurrence(name, version, reader.ReadInt64()),
             _ => new RemoveSchedule(name, version),
         };
         return reader.IsWhole && command.IsValid ? command : null;
@@ -104,13 +105,37 @@ internal sealed record PutSchedule(string Name, LogIndex ExpectedVersion, Schedu
     private protected override StoredSchedule? Change(StoredSchedule? old, LogIndex index)
     {
         long nextUs = old is { IsActive: true } && old.Definition.HasTimesOf(Definition) ? old.NextUs : NextUs;
-        return new StoredSchedule(Name, Definition, index, State, nextUs, old?.LastUs ?? 0);
+        var schedule = new StoredSchedule(Name, Definition, index, State, nextUs, old?.LastUs ?? 0);
+        return Definition.SkipsIfUnfinished && old?.Definition.Topic == Definition.Topic
+            ? schedule with { LastJob = old.LastJob, SkippedCount = old.SkippedCount }
+            : schedule;
     }
 
     private protected override void Write(ref FieldWriter writer)
     {
         base.Write(ref writer);
         Definition.Write(ref writer);
+    }
+}
+
+/// <summary>
+/// Counts an occurrence instead of publishing it. Like a <see cref="ScheduledRun"/>, it keeps the version, and has no effect a second time.
+/// </summary>
+internal sealed record SkipOccurrence(string Name, LogIndex ExpectedVersion, long NextUs) : ScheduleCommand(Name, ExpectedVersion)
+{
+    public override bool IsValid => base.IsValid && NextUs is >= 0 and <= StoredSchedule.NeverUs;
+
+    private protected override BrokerCommandType Type => BrokerCommandType.SkipOccurrence;
+
+    private protected override StoredSchedule? Change(StoredSchedule? old, LogIndex index) =>
+        old is { Definition.SkipsIfUnfinished: true } && NextUs > old.NextUs
+            ? old with { NextUs = NextUs, SkippedCount = old.SkippedCount + 1 }
+            : old;
+
+    private protected override void Write(ref FieldWriter writer)
+    {
+        base.Write(ref writer);
+        writer.Write(NextUs);
     }
 }
 

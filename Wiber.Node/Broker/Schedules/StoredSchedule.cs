@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Schedules;
@@ -22,6 +23,12 @@ internal sealed record StoredSchedule(
 
     public bool IsActive => State == ScheduleState.Active;
 
+    /// <summary>The message of the last run, or null. Only kept with <see cref="ScheduleDefinition.SkipsIfUnfinished"/>.</summary>
+    public JobId? LastJob { get; init; }
+
+    /// <summary>The occurrences that were skipped because <see cref="LastJob"/> was unfinished.</summary>
+    public long SkippedCount { get; init; }
+
     /// <summary>Reads the result of <see cref="Encode"/>; null if it is corrupt.</summary>
     public static StoredSchedule? Decode(ReadOnlySpan<byte> bytes)
     {
@@ -33,6 +40,15 @@ internal sealed record StoredSchedule(
             (ScheduleState)reader.ReadByte(),
             reader.ReadInt64(),
             reader.ReadInt64());
+        if (schedule.Definition.SkipsIfUnfinished)
+        {
+            schedule = schedule with
+            {
+                SkippedCount = reader.ReadInt64(),
+                LastJob = reader.ReadFlag() ? new JobId(new(reader.ReadInt32(), reader.ReadInt32()), reader.ReadInt64()) : null,
+            };
+        }
+
         return reader.IsWhole && schedule.Definition.IsValid ? schedule : null;
     }
 
@@ -56,6 +72,18 @@ internal sealed record StoredSchedule(
         writer.Write((byte)State);
         writer.Write(NextUs);
         writer.Write(LastUs);
+        if (Definition.SkipsIfUnfinished)
+        {
+            writer.Write(SkippedCount);
+            writer.Write((byte)(LastJob is null ? 0 : 1));
+        }
+
+        if (LastJob is { } job)
+        {
+            writer.Write(job.Partition.Topic);
+            writer.Write(job.Partition.Partition);
+            writer.Write(job.Offset);
+        }
     }
 }
 
@@ -87,6 +115,12 @@ internal sealed record ScheduleDefinition(string Cron, string TimeZone, MissedRu
 
     public const int HeadersMax = MessageBatchLimits.WideHeadersMax - ScheduledRun.HeaderCount;
 
+    /// <summary>Shares the byte of <see cref="Missed"/>, so that other schedules keep their encoding.</summary>
+    private const byte SkipFlag = 0x80;
+
+    /// <summary>Requires <see cref="ClusterFeature.SkippedOccurrences"/>.</summary>
+    public bool SkipsIfUnfinished { get; init; }
+
     public bool IsValid => Math.Max(Math.Max(Cron.Length, TimeZone.Length), Owner.Length) <= TextCharsMax
         && Enum.IsDefined(Missed)
         && TopicName.TryValidate(Topic, out _)
@@ -94,8 +128,14 @@ internal sealed record ScheduleDefinition(string Cron, string TimeZone, MissedRu
         && MessageBatchValidator.TryValidate(Batch, out _, out _)
         && OpenMessage().Headers.Remaining <= HeadersMax;
 
-    public static ScheduleDefinition Read(ref FieldReader reader) =>
-        new(reader.ReadText(), reader.ReadText(), (MissedRuns)reader.ReadByte(), reader.ReadText(), reader.ReadBytes(), reader.ReadText());
+    public static ScheduleDefinition Read(ref FieldReader reader)
+    {
+        (string cron, string zone, byte policy) = (reader.ReadText(), reader.ReadText(), reader.ReadByte());
+        return new ScheduleDefinition(cron, zone, (MissedRuns)(policy & ~SkipFlag), reader.ReadText(), reader.ReadBytes(), reader.ReadText())
+        {
+            SkipsIfUnfinished = (policy & SkipFlag) != 0,
+        };
+    }
 
     public MessageView OpenMessage()
     {
@@ -106,15 +146,35 @@ internal sealed record ScheduleDefinition(string Cron, string TimeZone, MissedRu
     public bool HasTimesOf(ScheduleDefinition other) => Cron == other.Cron && TimeZone == other.TimeZone;
 
     public bool HasEffectOf(ScheduleDefinition other) =>
-        HasTimesOf(other) && Missed == other.Missed && Topic == other.Topic && Batch.AsSpan().SequenceEqual(other.Batch);
+        HasTimesOf(other) && Missed == other.Missed && Topic == other.Topic && SkipsIfUnfinished == other.SkipsIfUnfinished
+        && AreEquivalent(OpenMessage(), other.OpenMessage());
 
     public void Write(ref FieldWriter writer)
     {
         writer.Write(Cron);
         writer.Write(TimeZone);
-        writer.Write((byte)Missed);
+        writer.Write((byte)((byte)Missed | (SkipsIfUnfinished ? SkipFlag : 0)));
         writer.Write(Topic);
         writer.Write(Batch);
         writer.Write(Owner);
+    }
+
+    /// <summary>Ignores the order of headers and JSON properties, because a hash table has another one in each process.</summary>
+    private static bool AreEquivalent(in MessageView left, in MessageView right) =>
+        left.Fields == right.Fields && left.IsPayloadNull == right.IsPayloadNull && left.Key.SequenceEqual(right.Key)
+        && left.Sender.SequenceEqual(right.Sender) && left.Recipient.SequenceEqual(right.Recipient)
+        && left.ContentType.SequenceEqual(right.ContentType) && SortHeaders(left.Headers).SequenceEqual(SortHeaders(right.Headers))
+        && JsonEquivalence.Holds(left.Payload.ToArray(), right.Payload.ToArray());
+
+    /// <summary>Headers of the same name keep their order, because the last one counts.</summary>
+    private static IEnumerable<(string Name, string? Value)> SortHeaders(MessageHeaderReader reader)
+    {
+        var headers = new List<(string Name, string? Value)>();
+        while (reader.MoveNext())
+        {
+            headers.Add((Convert.ToHexString(reader.Name), reader.IsNull ? null : Convert.ToHexString(reader.Value)));
+        }
+
+        return headers.OrderBy(each => each.Name, StringComparer.Ordinal);
     }
 }

@@ -85,6 +85,15 @@ internal sealed class CronCalendar
         return firstUs;
     }
 
+    /// <summary>Lists the occurrences from a given one on, with the offsets of the zone.</summary>
+    public IEnumerable<DateTimeOffset> ListFrom(long firstUs)
+    {
+        for (long us = firstUs; us < StoredSchedule.NeverUs; us = FindNext(us))
+        {
+            yield return Instant.FromUnixTimeTicks(us * TimeSpan.TicksPerMicrosecond).InZone(_zone).ToDateTimeOffset();
+        }
+    }
+
     private static long ToUs(Instant time) => time.ToUnixTimeTicks() / TimeSpan.TicksPerMicrosecond;
 
     private static long ToUs(Offset offset) => offset.Seconds * TimeSpan.MicrosecondsPerSecond;

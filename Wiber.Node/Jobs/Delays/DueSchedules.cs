@@ -80,6 +80,8 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<S
 
         return nowUs - dueUs > StoredSchedule.MissedAfterUs && definition.Missed == MissedRuns.None
             ? Encode(schedule, ScheduleState.Active, calendar.FindNext(dueUs))
+            : schedule.LastJob is { } job && broker.Groups.IsUnfinished(job)
+            ? Proposal.Of(EntryKind.Command, new SkipOccurrence(schedule.Name, schedule.Version, calendar.FindNext(dueUs)).Encode())
             : ScheduledRun.Encode(schedule, config, dueUs, calendar.FindNext(dueUs));
     }
 

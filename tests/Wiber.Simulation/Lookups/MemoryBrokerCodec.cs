@@ -337,6 +337,7 @@ internal static class MemoryGroupCodec
             writer.Write(row.Committed.Offset);
             writer.Write(row.Committed.Metadata);
             writer.Write(row.Committed.ScanOffset);
+            writer.Write(row.Committed.StartOffset);
         });
         writer.WriteAll(rows.Jobs, row => Write(writer, row));
     }
@@ -360,7 +361,7 @@ internal static class MemoryGroupCodec
         reader.ReadAll(() => new CommittedOffsetRow(
             reader.ReadString(),
             ReadPartition(reader),
-            new CommittedOffset(reader.ReadInt64(), reader.ReadString()) { ScanOffset = reader.ReadInt64() })))
+            new CommittedOffset(reader.ReadInt64(), reader.ReadString()) { ScanOffset = reader.ReadInt64(), StartOffset = reader.ReadInt64() })))
     {
         Jobs = reader.ReadAll(() => ReadJob(reader)),
     };

@@ -323,6 +323,40 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     }
 
     [Fact]
+    public async Task Unstarted_dead_and_cancelled_jobs_are_no_success()
+    {
+        Task<ConsoleRun> RunAsync(params string[] args) => ConsoleRun.OfAsync([.. args, "-c", _config]);
+
+        OutgoingMessage job = OutgoingMessage.Text("exit 1") with { Id = "bad" };
+        await _client.PublishAsync("early", job);
+        Task<ConsoleRun> byPosition = RunAsync("jobs", "wait", "early", "early@0", "--within", "2m");
+        Assert.Equal(ExitCode.NoLeader, (await RunAsync("jobs", "wait", "early", "--within", "300ms")).ExitCode);
+        await _client.LimitQueueAsync("early", 1);
+        Assert.Equal(ExitCode.NoLeader, (await RunAsync("jobs", "wait", "early", "--within", "300ms")).ExitCode);
+
+        await ConsoleRun.OfAsync(["run", "early", "-c", _config, "--queue", "early", "--max", "1", "--attempts", "1", "--", "sh"]);
+        Assert.StartsWith("1 dead", (await byPosition).Output, StringComparison.Ordinal);
+        Assert.Equal(ExitCode.Failed, (await RunAsync("jobs", "wait", "early")).ExitCode);
+        Assert.False((await _client.PublishAsync("early", job)).Cancelled);
+
+        await SucceedAsync("jobs", "cancel", "early", "early@0");
+        await SucceedAsync("jobs", "wait", "early");
+        Assert.Equal(ExitCode.Failed, (await RunAsync("send", "early", "x", "--id", "bad")).ExitCode);
+        Assert.True((await _client.PublishAsync("early", job)).Cancelled);
+        Assert.Equal([true, false], (await _client.PublishAsync("early", [job, job with { Id = "new" }])).Select(each => each.Cancelled));
+    }
+
+    [Fact]
+    public async Task A_topic_description_names_what_holds_it_back()
+    {
+        await SucceedAsync("topics", "create", "watched", "--delete-finished");
+        await _client.PublishAsync("watched", [OutgoingMessage.Text("a"), OutgoingMessage.Text("b"), OutgoingMessage.Text("c")]);
+        await SucceedAsync("receive", "watched", "--group", "watch", "--from", "1", "--max", "1");
+
+        Assert.Matches("held back by group watch\nheld back by 1 message that", await SucceedAsync("topics", "describe", "watched"));
+    }
+
+    [Fact]
     public async Task A_postponement_that_is_too_long_fails_the_job()
     {
         await _client.PublishAsync("too-late", OutgoingMessage.Text("echo 999d > $WIBER_MESSAGE_POSTPONE_FILE"));

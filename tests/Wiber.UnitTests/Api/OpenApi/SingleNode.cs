@@ -97,7 +97,8 @@ public class SingleNode : IAsyncLifetime
     /// <summary>Stops the node and starts it again at the same addresses.</summary>
     /// <param name="keepsData">False to start with an empty folder.</param>
     /// <param name="backup">A backup to restore into the empty folder.</param>
-    internal async Task RestartAsync(bool keepsData, string? backup = null)
+    /// <param name="pausesSchedules">Whether the restore pauses the schedules.</param>
+    internal async Task RestartAsync(bool keepsData, string? backup = null, bool pausesSchedules = false)
     {
         ClusterConfig cluster = Context.Cluster;
         await StopAsync();
@@ -110,7 +111,7 @@ public class SingleNode : IAsyncLifetime
 
         if (backup is not null)
         {
-            await new OfflineWork(cluster, cluster.Nodes[0], NullLoggerFactory.Instance)
+            await new OfflineWork(cluster, cluster.Nodes[0], NullLoggerFactory.Instance) { PausesSchedules = pausesSchedules }
                 .RestoreAsync(backup, RestoreWarnings.Add, CancellationToken.None);
         }
 

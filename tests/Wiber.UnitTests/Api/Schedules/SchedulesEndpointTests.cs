@@ -114,6 +114,42 @@ public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<Tw
         }
     }
 
+    [Fact]
+    public async Task Order_and_a_later_resumption_are_no_difference()
+    {
+        Task<Schedule> DeclareAsync(string json, params string[] headers) => _admin.CreateScheduleAsync(
+            "same", Rarely, "same", OutgoingMessage.Text(json) with { Headers = headers.ToDictionary(each => each) }, new() { Paused = true });
+
+        await DeclareAsync("""{"a":[1,2],"b":{"x":1,"y":"z"}}""", "h", "i");
+        await _admin.ResumeScheduleAsync("same");
+
+        Assert.False((await DeclareAsync("""{"b": {"y":"z", "x":1}, "a":[1,2]}""", "i", "h")).Paused);
+        await FailsAsync("schedule_exists", DeclareAsync("""{"a":[2,1],"b":{"x":1,"y":"z"}}""", "h", "i"));
+        await FailsAsync("schedule_exists", DeclareAsync("""{"a":[1,2],"b":{"x":1,"y":"z"}}""", "h", "j"));
+        await FailsAsync("schedule_exists", DeclareAsync("""{"a":"\ud800"}""", "h", "i"));
+    }
+
+    [Fact]
+    public async Task Creation_returns_the_next_runs_in_the_zone()
+    {
+        Schedule created = await _admin.CreateScheduleAsync(
+            "preview", "0 0 9 ? 2 2#5", "preview", "x", new() { TimeZone = "Asia/Tokyo", SkipIfUnfinished = true });
+
+        Assert.Equal((true, created.NextRun), (created.SkipIfUnfinished, created.NextRuns[0]));
+        Assert.Equal([(9, 9), (9, 9), (9, 9)], created.NextRuns.Distinct().Select(run => (run.Hour, run.Offset.Hours)));
+        Assert.Empty(new SchemaCheck(node.Document).FindProblems(created.Json, node.Document.AnswerSchema("PUT /v1/schedules/{schedule}", 201)));
+    }
+
+    [Theory]
+    [InlineData("0 12 * * ? *", "use \"0 12 . . .\"$")]
+    [InlineData("0 12 ? * 2 *", "ends with the year.*Sunday")]
+    [InlineData("0 0 12 ? * 2-6", "Sunday in Quartz")]
+    [InlineData("0 0 12 ? * TUE#2", "^$")]
+    [InlineData("0 0 12 * * ?", "^$")]
+    [InlineData("0 12 * * 1", "^$")]
+    public async Task An_expression_with_another_meaning_elsewhere_gets_a_warning(string cron, string pattern) => Assert.Matches(
+        pattern, (await _admin.CreateScheduleAsync("dialect", cron, "dialect", "x", new() { Paused = true, Replace = true })).Warning ?? "");
+
     private static async Task<string> FailsAsync(string code, Task call)
     {
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => call);

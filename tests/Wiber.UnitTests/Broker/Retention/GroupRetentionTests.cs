@@ -1,3 +1,4 @@
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
@@ -118,6 +119,53 @@ public sealed class GroupRetentionTests : IDisposable
         Assert.Equal(0, _bench.Apply(trim with { IsForLimits = true }).RemovedCount);
         Assert.Equal(5, _bench.Apply(trim).RemovedCount);
     }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Messages_before_the_start_of_every_group_are_not_finished(bool isQueue)
+    {
+        _bench.Apply(new AlterTopic("t", Finished));
+        _bench.Apply(isQueue
+            ? new JoinGroup("watch", "m", "", 1_000, ["t"]) { IsQueue = true, StartsAtLatest = true }
+            : new CommitOffsets("watch", null, default, [new(default, 10) { StartOffset = 10 }]));
+        _bench.Apply(isQueue
+            ? new JoinGroup("watch", "n", "", 1_000, ["t"]) { IsQueue = true }
+            : new CommitOffsets("watch", null, default, [new(default, 10)]));
+        _bench.Restart();
+
+        Assert.Equal(0, _bench.Apply(new TrimPartitions([new(0, 0, 10)]) { KeepsUnfinished = true }).RemovedCount);
+        Assert.Equal(new TopicHold(null, 10), FindHold(_ => true));
+
+        MoveTo("work", 4);
+        Assert.Equal(4, _bench.Apply(Plan()!).RemovedCount);
+        Assert.Equal((new TopicHold("work", 0), default), (FindHold(_ => true), FindHold(name => name != "work")));
+    }
+
+    [Fact]
+    public void A_reset_declares_skipped_messages_finished()
+    {
+        _bench.Apply(new AlterTopic("t", Finished));
+        _bench.Apply(new CommitOffsets("watch", null, default, [new(default, 10) { StartOffset = 10 }]));
+        _bench.Restart();
+        Assert.Null(Plan());
+
+        MoveTo("watch", 10);
+        _bench.Restart();
+        Assert.Equal(10, _bench.Apply(Plan()!).RemovedCount);
+    }
+
+    [Fact]
+    public void An_older_cluster_records_no_start()
+    {
+        using var old = new SqliteBench(ClusterVersion.Schedules);
+        old.Publish(new TestMessage("job"));
+        old.Apply(new JoinGroup("watch", "m", "", 1_000, ["t"]) { IsQueue = true, StartsAtLatest = true });
+
+        Assert.Equal(new CommittedOffset(1, ""), old.Broker.Groups.FindOffsets("watch")![default]);
+    }
+
+    private TopicHold FindHold(Func<string, bool> isVisible) => _bench.Broker.FindHolds(_bench.Broker.ListTopics(), isVisible)[0];
 
     private TrimPartitions? Plan() =>
         _bench.Broker.PlanFinished(_ => 0, 0) is [_, ..] due ? new TrimPartitions(due) { KeepsUnfinished = true } : null;

@@ -45,6 +45,9 @@ internal sealed class DeliveryBench
 
     public bool IsOverQuota { get; set; }
 
+    /// <summary>Sets the option of new schedules, and keeps their messages.</summary>
+    public bool SkipsIfUnfinished { get; init; }
+
     public static long ToUs(DateTimeOffset time) => (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
     public static DateTimeOffset ToTime(long us) => DateTimeOffset.UnixEpoch.AddTicks(us * TimeSpan.TicksPerMicrosecond);
@@ -61,7 +64,7 @@ internal sealed class DeliveryBench
             Broker.Schedules.Find(name)?.Version ?? LogIndex.Zero,
             ScheduleState.Active,
             new CronCalendar(cron, zone).FindNext(ToUs(Now)),
-            new ScheduleDefinition(cron, zone, missed, Topic, writer.Body.ToArray(), "ana")));
+            new ScheduleDefinition(cron, zone, missed, Topic, writer.Body.ToArray(), "ana") { SkipsIfUnfinished = SkipsIfUnfinished }));
     }
 
     public ApplyStatus Apply(BrokerCommand command) => Broker.Apply(Log.AppendCommand(command)).Status;
@@ -79,7 +82,7 @@ internal sealed class DeliveryBench
             Assert.True(time <= Now, $"the run of {time} was published at {Now}");
             _runs.Add((name.FindText()!, time));
             TopicDescription topic = Broker.FindTopic(Topic)!;
-            Apply(new TrimPartitions([new PartitionBeginning(topic.Number, 0, topic.Partitions[0].EndOffset)]));
+            Apply(new TrimPartitions([new PartitionBeginning(topic.Number, 0, SkipsIfUnfinished ? 0 : topic.Partitions[0].EndOffset)]));
         }
 
         return outcome;

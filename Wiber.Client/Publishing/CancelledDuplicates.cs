@@ -1,0 +1,35 @@
+using Wiber.Client.Api;
+
+namespace Wiber.Client.Publishing;
+
+/// <summary>Collects the messages that repeat cancelled jobs, so that a command can publish the others before it fails.</summary>
+internal sealed class CancelledDuplicates
+{
+    private string? _firstId;
+    private long _count;
+
+    /// <summary>The error, or null if there is no such message.</summary>
+    public string? Problem => _count switch
+    {
+        0 => null,
+        1 => $"the message \"{_firstId}\" was not stored and will not run, because a cancelled job has its ID",
+        _ => $"{_count} messages were not stored and will not run, because cancelled jobs have their IDs, such as \"{_firstId}\"",
+    };
+
+    public void Add(PublishAnswer result)
+    {
+        if (result.Cancelled)
+        {
+            _firstId ??= result.Id;
+            _count++;
+        }
+    }
+
+    public void Add(IReadOnlyList<PublishAnswer> results)
+    {
+        foreach (PublishAnswer result in PublishTally.CountDuplicates(results) > 0 ? results : [])
+        {
+            Add(result);
+        }
+    }
+}

@@ -1,0 +1,30 @@
+using Wiber.Node.Broker.Groups.Queues;
+
+namespace Wiber.Node.Broker.Groups;
+
+// The state of one message in all groups of its topic.
+internal sealed partial class ConsumerGroups
+{
+    /// <summary>Whether a queue has cancelled the job of a message.</summary>
+    public bool IsCancelled(JobId id) => Read(_ => FindJobs(id).Any(job => job.Status is JobStatus.Cancelling or JobStatus.Cancelled));
+
+    /// <summary>
+    /// Whether a queue has yet to end the job of a message. Other groups count only if the topic has no queue, because they may just
+    /// watch it. A message without any group waits for the first one.
+    /// </summary>
+    public bool IsUnfinished(JobId id) => Read(_ =>
+    {
+        bool Exists(JobId job) => _topics.CountRetained(job.Partition, job.Offset, job.Offset + 1) > 0;
+
+        return FindJobs(id).ToArray() is [_, ..] jobs
+            ? jobs.Any(job => job.Status < JobStatus.Done && (job.State is not null || Exists(job.Id)))
+            : Exists(id) && _table.ReadersOf(id.Partition.Topic)
+                .Select(group => group.FindOffset(id.Partition)?.Offset ?? 0).DefaultIfEmpty().Any(offset => offset <= id.Offset);
+    });
+
+    /// <summary>Either collection can have many thousand groups, so this searches the smaller one.</summary>
+    private IEnumerable<FoundJob> FindJobs(JobId id) =>
+        from each in _table.ReadersOf(id.Partition.Topic).Count < _table.Queues.Count ? _table.ReadersOf(id.Partition.Topic) : _table.Queues
+        where each.Queue is not null && each.FindOffset(id.Partition) is not null
+        select new JobFinder(each, each.Queue!).Find(id);
+}
