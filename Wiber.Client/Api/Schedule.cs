@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 
 namespace Wiber.Client.Api;
@@ -58,10 +57,6 @@ public sealed class Schedule
     public JsonElement? Message => Find("message");
 
     internal JsonElement Json { get; }
-
-    /// <summary>Shows <see cref="NextRuns"/> in one line; null if there are none.</summary>
-    internal string? Preview => NextRuns.Count == 0 ? null : $"next runs of {Name} in {TimeZone}: "
-        + string.Join(", ", NextRuns.Select(run => run.ToString("ddd yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)));
 
     /// <summary>Reads the text of <see cref="Message"/>, which lacks only the position of a stored message.</summary>
     /// <exception cref="JsonException">The text is not such a message.</exception>

@@ -116,11 +116,6 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
                 WriteWarning(warning);
             }
 
-            if (schedule.Preview is { } preview)
-            {
-                Say(preview);
-            }
-
             WriteObject(new WiberSchedule(schedule, connection.ConfigOrAddresses));
         }
     });

@@ -36,6 +36,9 @@ public sealed class WiberSchedule
     /// <summary>The next occurrence, or null if the schedule is paused.</summary>
     public DateTimeOffset? NextRun => _schedule.NextRun;
 
+    /// <summary>The next three occurrences in the schedule's time zone. Only creating or resuming a schedule returns them.</summary>
+    public IReadOnlyList<DateTimeOffset> NextRuns => _schedule.NextRuns;
+
     /// <summary>The time of the last message, or null.</summary>
     public DateTimeOffset? LastRun => _schedule.LastRun;
 

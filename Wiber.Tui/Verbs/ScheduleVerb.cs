@@ -171,9 +171,10 @@ internal static class ScheduleVerb
     private static void Print(CommandContext context, Schedule schedule)
     {
         context.Output.WriteLine(context.IsJson ? schedule.Json.GetRawText() : ToTable(context, [schedule]));
-        if (!context.IsJson && schedule.Preview is { } preview)
+        if (!context.IsJson && schedule.NextRuns is [_, ..] runs)
         {
-            context.Output.WriteLine(preview);
+            context.Output.WriteLine($"next runs in {schedule.TimeZone}: "
+                + string.Join(", ", runs.Select(run => run.ToString("ddd yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture))));
         }
 
         if (schedule.Warning is { } warning)

@@ -296,9 +296,10 @@ Describe 'A job' {
     }
 
     It 'comes from a schedule that warns about its expression and shows its next runs' {
-        $warning, $runs, $schedule = New-WiberSchedule quartz '0 0 9 ? 2 2#5' quartz -SkipIfUnfinished 3>&1 6>&1
-        "$warning $runs" | Should -BeLike '*Quartz*next runs of quartz in UTC: Tue *09:00:00, *, *'
-        ($schedule | New-WiberSchedule -WarningAction Ignore 6>$null).SkipIfUnfinished | Should -BeTrue
+        $warning, $schedule = New-WiberSchedule quartz '0 0 9 ? 2 2#5' quartz -TimeZone Asia/Tokyo -SkipIfUnfinished 3>&1 6>&1
+        "$warning" | Should -BeLike '*Quartz*'
+        $schedule | Out-String -Width 80 | Should -Match '([\d-]+ 09:00:00\+09:00\s+){3}'
+        ($schedule | New-WiberSchedule -WarningAction Ignore).SkipIfUnfinished | Should -BeTrue
     }
 
     It 'selects only itself, is found by -Id and -Key, and shows its error in 80 columns' {

@@ -1,6 +1,8 @@
 namespace Wiber.Node.Api.Schedules;
 
-/// <summary>Recognizes valid expressions that have another meaning in Quartz or AWS. Both require a <c>?</c> as the day or the weekday.</summary>
+/// <summary>
+/// Recognizes valid expressions that have another meaning in Quartz or AWS. Both require a <c>?</c> as the day or the weekday.
+/// </summary>
 internal static class CronDialects
 {
     private const string Weekdays = "weekday 1 is Monday here, but Sunday in Quartz and AWS; use names such as MON";
