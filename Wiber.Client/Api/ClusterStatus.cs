@@ -243,6 +243,10 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? BlockedSchedules { get; init; }
 
+    /// <summary>Gets how late delayed messages may be that were published before the clocks were set back, or null if none waits.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? DelaysLateMs { get; init; }
+
     /// <summary>Gets up to 20 queues that are <see cref="Groups.QueueJobs.Failing"/>, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? FailingQueues { get; init; }

@@ -4,10 +4,13 @@ using Wiber.Client.Text;
 
 namespace Wiber.Client.Diagnostics;
 
-/// <summary>Checks the nodes' clocks. A wrong clock affects only timestamps.</summary>
+/// <summary>Checks the nodes' clocks, and reports what a wrong clock still affects.</summary>
 internal sealed class ClockCheck(ClusterSurvey cluster, IClusterAdvice advice)
 {
     private const long UsPerMs = 1_000;
+
+    /// <summary>Timestamps that are ahead lose a tenth of the elapsed time.</summary>
+    private const int CatchUpFactor = 10;
 
     /// <summary>A larger offset is shown in seconds or larger units.</summary>
     private const long RoughMsMin = 10_000;
@@ -22,7 +25,8 @@ internal sealed class ClockCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 "Clock",
                 cluster.Name,
                 $"cluster time is {Distance(errorUs, "ahead of", "behind")} most wall clocks, and so are new timestamps",
-                $"If those clocks are correct, stop all nodes and run {advice.StartCluster} to reset cluster time to them.");
+                "Schedules and delayed messages do not follow cluster time, but retention and reads by time do. "
+                    + $"If those clocks are correct, stop all nodes and run {advice.StartCluster} to reset cluster time to them.");
             wrong = [];
         }
 
@@ -42,8 +46,18 @@ internal sealed class ClockCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 "Clock",
                 cluster.Name,
                 $"new messages are stamped {Quantity.RoughTime(aheadMs)} ahead of the clock until "
-                    + $"{DateTimeOffset.UtcNow.AddMilliseconds(aheadMs):yyyy-MM-dd HH:mm} UTC, because a clock was ahead earlier",
-                "No action is needed; the messages still expire by their true age.");
+                    + $"{DateTimeOffset.UtcNow.AddMilliseconds(aheadMs * CatchUpFactor):yyyy-MM-dd HH:mm} UTC, because a clock was ahead earlier",
+                "Until then, reads by time are off, and backoffs take 11% longer. Messages still expire by their true age. "
+                    + "Delayed messages that were published while the clock was ahead are late: cancel them, and publish them again.");
+        }
+
+        if (known.Max(node => node.DelaysLateMs) is { } lateMs)
+        {
+            yield return ClusterFinding.Warning(
+                "Clock",
+                cluster.Name,
+                $"the clocks were set back, so delayed messages that were published while they were ahead are {Quantity.RoughTime(lateMs)} late",
+                $"Check the due times in topic {PlannedDelivery.WaitingTopic}; cancel the late messages, and publish them again.");
         }
 
         foreach (NodeStatus node in known.Where(node => node.Clock!.State == "unsynchronized" && cluster.Status.Leader is not null))

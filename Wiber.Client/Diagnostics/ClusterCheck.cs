@@ -53,7 +53,10 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
 
     private IEnumerable<ClusterFinding> CheckSchedules() => answers.SelectMany(node => node.BlockedSchedules ?? []).Select(name =>
         ClusterFinding.Warning(
-            "Schedule", name, "the schedule is late, or the cluster has paused it", "wiber schedule and Get-WiberSchedule show the cause."));
+            "Schedule",
+            name,
+            "the schedule is late, has run ahead of the clock, or the cluster has paused it",
+            "wiber schedule and Get-WiberSchedule show the cause."));
 
     private IEnumerable<ClusterFinding> CheckQueues() =>
         (answers.MaxBy(node => node.AppliedIndex)?.FailingQueues ?? []).Select(queue => ClusterFinding.Warning(

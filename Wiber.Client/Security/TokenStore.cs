@@ -82,7 +82,8 @@ public sealed class TokenStore : IAsyncDisposable
                 Reload();
             }
 
-            if (_current.NextExpiry <= DateTimeOffset.UtcNow)
+            // A token that expired by a clock that was ahead is valid again once the clock is corrected.
+            if (_current.NextExpiry <= DateTimeOffset.UtcNow || _current.LastExpiry > DateTimeOffset.UtcNow)
             {
                 Update(null, null);
             }
@@ -151,6 +152,7 @@ public sealed class TokenStore : IAsyncDisposable
             File = file;
             Table = new TokenTable(entries);
             NextExpiry = valid.Min(entry => entry.ExpiresAt);
+            LastExpiry = entries.Where(entry => entry.ExpiresAt <= now).Max(entry => entry.ExpiresAt);
             _byName = valid.ToLookup(entry => entry.Name, entry => (entry, before?.Keep(entry) ?? new Grant(entry)));
         }
 
@@ -159,6 +161,8 @@ public sealed class TokenStore : IAsyncDisposable
         public TokenTable Table { get; }
 
         public DateTimeOffset? NextExpiry { get; }
+
+        public DateTimeOffset? LastExpiry { get; }
 
         public IEnumerable<Grant> Grants => _byName.SelectMany(same => same).Select(each => each.Grant);
 

@@ -123,7 +123,7 @@ internal static class NodeWebServer
         app.Use(StalledReads.MarkResponses(node.Stall));
         app.UseMiddleware<PackedBody>();
         var routes = new ClientRoutes(node, proposer, gate, kinds, forwarder);
-        var horizon = new LogHorizon(node.Loop, node.Broker, node.Cluster.Raft.ElectionTimeoutMsMax, node.Clocks.Clock.Read);
+        var horizon = new LogHorizon(node.Loop, node.Broker, node.Cluster.Raft.ElectionTimeoutMsMax, node.Clocks);
         var ordered = new OrderedReads(horizon, node.Limits.OrderedBytes);
         node.Metrics.Add(
             [.. kinds.Metrics, .. KafkaMeter.MetricsOf(kafka?.Meters ?? []), .. LimitMetrics.Of(node.Limits, node.Admission.Limits)]);

@@ -91,6 +91,9 @@ internal readonly record struct ClusterFeature(int Since)
 
     public static ClusterFeature Schedules => new(ClusterVersion.Schedules);
 
+    /// <summary>A schedule records which occurrences it has published.</summary>
+    public static ClusterFeature RunHistories => new(ClusterVersion.Clocks);
+
     /// <summary>The limit on groups is 100,000 instead of 1,000.</summary>
     public static ClusterFeature ManyGroups => new(ClusterVersion.Schedules);
 

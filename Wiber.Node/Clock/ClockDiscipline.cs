@@ -16,6 +16,7 @@ internal sealed class ClockDiscipline
     private readonly DisciplineOptions _options;
     private readonly LeaderRule _leader;
     private readonly FollowerRule _follower;
+    private readonly CalendarRule _calendar;
 
     private ClockVerdict _verdict = new(ClockState.Unsynchronized);
     private ClusterTimeRange? _reference;
@@ -29,6 +30,7 @@ internal sealed class ClockDiscipline
         _options = options;
         _leader = new LeaderRule(self, options, clock.Drift);
         _follower = new FollowerRule(self, clock.Drift);
+        _calendar = new CalendarRule(self);
     }
 
     /// <summary>The names of the peers that are measured.</summary>
@@ -92,15 +94,22 @@ internal sealed class ClockDiscipline
             _clock.Set(setting);
         }
 
+        DecideCalendar(now, view);
         return _verdict;
     }
 
     /// <summary>A round begins.</summary>
-    public void BeginRound() => _attempts++;
+    public void BeginRound(ClockMoment now)
+    {
+        _attempts++;
+        _calendar.BeginRound(now);
+    }
 
     /// <summary>A round is over, and was decided upon.</summary>
     public void EndRound(ClockMoment now, ClusterView view)
     {
+        _calendar.EndRound();
+        DecideCalendar(now, view);
         bool isSuccess = _verdict.State == ClockState.Following
             || (_verdict.State == ClockState.Leading && _peers.Values.Count(IsHeardVoter) + 1 >= view.Majority);
         if (!isSuccess)
@@ -149,6 +158,16 @@ internal sealed class ClockDiscipline
             OutsideUs = _verdict.OwnOutsideUs,
             Peers = [.. _peers.Values.Select(peer => Describe(peer, now, setting))],
         };
+    }
+
+    private void DecideCalendar(ClockMoment now, ClusterView view)
+    {
+        long nowUs = now.MonotonicUs;
+        if (_clock.Setting is { } setting
+            && _calendar.Decide(nowUs, view, setting.Line, _peers.Values, _reference?.At(nowUs, _clock.Drift)) is { } stepUs)
+        {
+            _clock.SetCalendarStep(stepUs);
+        }
     }
 
     private PeerClockStatus Describe(PeerClock peer, ClockMoment now, ClockSetting? setting)

@@ -6,7 +6,10 @@ namespace Wiber.Node.Clock;
 /// </summary>
 internal sealed class SynchronizedClock(IClockSource source, DriftLimit drift)
 {
+    private const long NotAgreed = long.MinValue;
+
     private ClockSetting? _setting;
+    private long _calendarStepUs = NotAgreed;
     private long _latestUs = long.MinValue;
 
     /// <summary>What it goes by; nothing before the first synchronization.</summary>
@@ -29,6 +32,15 @@ internal sealed class SynchronizedClock(IClockSource source, DriftLimit drift)
         long boundUs = setting.IsLeading ? setting.TakeoverBoundUs : setting.BoundUs(monotonicUs, drift);
         return new ClockReading(timeUs, Math.Max(1, boundUs + timeUs - shownUs));
     }
+
+    /// <summary>Calendar time minus this clock; null until <see cref="CalendarRule"/> has decided.</summary>
+    public long? CalendarStepUs => Volatile.Read(ref _calendarStepUs) is not NotAgreed and var stepUs ? stepUs : null;
+
+    public CalendarReading ReadCalendar() => CalendarStepUs is { } stepUs
+        ? new CalendarReading(new CalendarTime(Read().TimeUs + stepUs), IsAgreed: true)
+        : new CalendarReading(new CalendarTime(source.WallUs), IsAgreed: false);
+
+    public void SetCalendarStep(long stepUs) => Volatile.Write(ref _calendarStepUs, stepUs);
 
     /// <summary>Goes by something else from now on. Only its owner does this, one at a time.</summary>
     public void Set(ClockSetting setting) => Volatile.Write(ref _setting, setting);

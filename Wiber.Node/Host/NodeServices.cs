@@ -119,10 +119,10 @@ internal sealed class NodeServices : IAsyncDisposable
 
         var output = new NodeOutput(log, _snapshots, Applier, Peers, _roles, _logger, onFatal);
         var synchronized = new SynchronizedClock(clockSource, new DriftLimit(cluster.Clock.DriftPpmMax));
-        HybridClock clock = Recovery.CreateClock(log, synchronized.Read);
+        HybridClock clock = Recovery.CreateClock(log, synchronized.Read, () => ElapsedTime.Of(clockSource));
         Clocks = CreateClocks(cluster, self, synchronized, clock, addresses);
         var delaySignal = new JobSignal();
-        var delays = new DelayedDelivery(synchronized.Read, delaySignal.Set);
+        var delays = new DelayedDelivery(synchronized.ReadCalendar, delaySignal.Set);
         var digestParts = new DigestParts(self, broker)
         {
             Status = () => Loop!.Status,
@@ -238,7 +238,7 @@ internal sealed class NodeServices : IAsyncDisposable
             .. StorageMetrics.Of(log, _storage, Context.IsDiskFull),
             .. DiskMetrics.Of(space, budget, node.DataDirectory),
             .. UsageMetrics.Of(Context.Usage, Context.Archiver, broker),
-            .. BrokerMetrics.Of(broker, Applier, () => Clocks.Clock.Read().TimeUs),
+            .. BrokerMetrics.Of(broker, Applier, () => clock.Now),
             .. TransactionMetrics.Of(broker, transactions),
             .. ScheduleMetrics.Of(broker, delays),
             .. ClockMetrics.Of(Clocks),
@@ -246,7 +246,7 @@ internal sealed class NodeServices : IAsyncDisposable
             JobMetrics.Of(_jobs),
             HealthMetrics.Of(() => Context.Health),
         ]);
-        _ages = new EntryAgeWatch(disk, broker, log, clock, synchronized.Read, () => synchronized.Source.MonotonicUs);
+        _ages = new EntryAgeWatch(disk, broker, log, clock, synchronized.Read, () => Clocks.Elapsed);
         var retention = new RetentionParts(broker, log, _snapshots, backups.Hold, _ages, _logger)
         {
             Status = () => Loop.Status,

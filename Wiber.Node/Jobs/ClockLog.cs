@@ -9,6 +9,7 @@ internal sealed class ClockLog(string self, ILogger logger)
     private readonly HashSet<string> _outside = [];
     private (ClockState State, string? Source, ulong Reign) _followed = (ClockState.Unsynchronized, null, 0);
     private bool _isInBound = true;
+    private long _calendarStepUs;
 
     public void Write(ClockStatus status)
     {
@@ -26,6 +27,15 @@ internal sealed class ClockLog(string self, ILogger logger)
     public void WriteJump(string peer, long jumpUs) => logger.LogWarning(
         "[{Node}] CLOCK: the monotonic clock of {Peer} jumped relative to this node's by {Jump} more than drift_ppm_max allows",
         self, peer, Ms(jumpUs));
+
+    public void WriteCalendar(long stepUs)
+    {
+        if (Math.Abs(stepUs - _calendarStepUs) > 2 * CalendarRule.StepUsMin)
+        {
+            _calendarStepUs = stepUs;
+            logger.LogWarning("[{Node}] CLOCK: calendar time stepped, and is now {Step} from cluster time", self, Ms(stepUs));
+        }
+    }
 
     public void WriteWallJump(long jumpUs) =>
         logger.LogInformation("[{Node}] CLOCK: the wall clock jumped by {Jump}", self, Ms(jumpUs));

@@ -15,7 +15,7 @@ internal sealed class ClockPeers(NodeAddresses addresses, PeerClient peers, IClo
     /// <summary>Asks a member several times.</summary>
     /// <returns>The exchange with the shortest way and what came with it; nothing if there was no usable answer.</returns>
     public async Task<(ClockExchange Sample, ClockAnnouncement Announcement)?> MeasureAsync(
-        Member member, CancellationToken cancellationToken)
+        Member member, bool hasWallJumped, CancellationToken cancellationToken)
     {
         (ClockExchange Sample, ClockAnnouncement Announcement)? best = null;
         try
@@ -23,7 +23,7 @@ internal sealed class ClockPeers(NodeAddresses addresses, PeerClient peers, IClo
             for (int i = 0; i < Burst; i++)
             {
                 (PeerTime answer, long sentUs, long receivedUs) =
-                    await peers.ExchangeTimeAsync(addresses.PeerUri(member), clock, cancellationToken);
+                    await peers.ExchangeTimeAsync(addresses.PeerUri(member), clock, hasWallJumped && i == 0, cancellationToken);
                 var sample = new ClockExchange(sentUs, answer.ReceivedUs, answer.SentUs, receivedUs);
                 bool isBetter = best is not { } before
                     || sample.DelayUs < before.Sample.DelayUs || answer.Clock.Epoch != before.Announcement.Epoch;
@@ -51,6 +51,11 @@ internal sealed class PeerTimeEndpoint(NodeId self, ClockSynchronizer clocks)
     public Task HandleAsync(HttpContext context)
     {
         long receivedUs = clocks.Clock.Source.MonotonicUs;
+        if (context.Request.Headers.ContainsKey(PeerProtocol.WallJumpHeader))
+        {
+            clocks.RequestRound();
+        }
+
         ClockMoment now = ClockMoment.Of(clocks.Clock.Source);
         var answer = new PeerTime
         {

@@ -11,15 +11,6 @@ namespace Wiber.Node.Jobs;
 /// </summary>
 internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
 {
-    private const long WallJumpUsMin = 10_000;
-    private const long SearchIntervalUs = 250_000;
-    private const long SettlingIntervalUs = 2_000_000;
-    private const long SettledLookIntervalUs = 1_000_000;
-    private const int LookIntervalMs = 250;
-
-    /// <summary>A round during a failover would take CPU time from the election and the clients' retries, and get worse samples.</summary>
-    private const int ElectionDelayMs = 100;
-
     private readonly ulong _epoch = RandomNumber.Next();
     private readonly CancellationTokenSource _stop = new();
     private readonly JobRequests _round = new();
@@ -30,7 +21,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     private readonly ClockLog _log;
     private readonly NodeId _self;
     private readonly HybridClock _times;
-    private readonly long _intervalUs;
+    private readonly ClockRounds _rounds;
     private readonly long _skewUsMax;
     private readonly PeerNetwork _network;
     private readonly ClockPeers _peers;
@@ -39,13 +30,6 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     // Replaced as a whole by the replica's loop, which must not wait.
     private volatile StrongBox<RoleChange>? _role;
     private TaskCompletionSource<ClockStatus>? _requested;
-    private (NodeId? Leader, Term Term) _leader;
-    private HashSet<NodeId> _connected = [];
-    private long? _wallOffsetUs;
-    private long? _roundBeganUs;
-    private long? _leaderChangedUs;
-    private bool _isRoundDue = true;
-    private bool _isSettled;
 
     public ClockSynchronizer(ClockSynchronizerParts parts, ClockLog log)
     {
@@ -55,13 +39,18 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         _peers = parts.Peers;
         _ntp = parts.Ntp;
         _times = parts.Times;
-        _intervalUs = parts.Options.IntervalUs;
         _skewUsMax = parts.Options.SkewUsMax;
         _discipline = new ClockDiscipline(parts.Self.Value, parts.Clock, parts.Options);
+        _rounds = new ClockRounds(parts.Clock, _discipline, parts.Options.IntervalUs, log.WriteWallJump);
         _log = log;
     }
 
     public SynchronizedClock Clock { get; }
+
+    /// <inheritdoc cref="HybridClock.Now"/>
+    public Timestamp Timestamp => _times.Now;
+
+    public ElapsedTime Elapsed => ElapsedTime.Of(Clock.Source);
 
     public JobSignal Signal { get; } = new();
 
@@ -76,8 +65,10 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         {
             lock (_sync)
             {
+                // Read first, so that a pause of this thread does not look like a lead.
+                Timestamp timestamp = Timestamp;
                 ClockStatus status = _discipline.Describe(Now());
-                long aheadUs = _times.LatestUs - status.TimeUs;
+                long aheadUs = timestamp.Us - status.TimeUs;
                 return status with { NtpServers = _ntp.Servers, TimestampsAheadUs = aheadUs > _skewUsMax ? aheadUs : 0 };
             }
         }
@@ -89,15 +80,29 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         bool isDue = Look();
-        IntervalMs = _leaderChangedUs is not null ? ElectionDelayMs / 2
-            : _isSettled ? (int)(Math.Min(SettledLookIntervalUs, _intervalUs) / 1_000)
-            : LookIntervalMs;
         if (_round.IsIdle() && isDue)
         {
             _round.Start(RunRoundAsync());
         }
 
         return [];
+    }
+
+    /// <summary>Converts a pending deadline for display. The result is exactly the deadline while the clocks agree.</summary>
+    public CalendarTime ToCalendar(Timestamp deadline)
+    {
+        long aheadUs = Timestamp.Us - Clock.Read().TimeUs;
+        return new CalendarTime(deadline.Us - (aheadUs > _skewUsMax ? aheadUs : 0) + (Clock.CalendarStepUs ?? 0));
+    }
+
+    public void RequestRound()
+    {
+        lock (_sync)
+        {
+            _rounds.Request();
+        }
+
+        Signal.Set();
     }
 
     /// <summary>Hears of elections. Called by the replica's loop, and returns at once.</summary>
@@ -139,13 +144,12 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         lock (_sync)
         {
             ClockMoment now = Now();
-            _isRoundDue |= IsDueAfterElection(now) | HasWallJumped(now) | HasConnected();
             Decide(now);
-            long intervalUs = Clock.Setting is null ? SearchIntervalUs
-                : _discipline.IsSettled ? _intervalUs
-                : Math.Min(_intervalUs, SettlingIntervalUs);
-            _isSettled = Clock.Setting is not null && _discipline.IsSettled;
-            return _isRoundDue || _requested is not null || !(now.MonotonicUs - _roundBeganUs < intervalUs);
+            RoleChange? role = _role?.Value;
+            bool isDue = _rounds.IsDue(
+                now, (role?.Leader, role?.Term ?? Term.Zero), [.. Others().Select(member => member.Id).Where(_network.IsConnected)]);
+            IntervalMs = _rounds.LookIntervalMs;
+            return isDue || _requested is not null;
         }
     }
 
@@ -157,42 +161,6 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     {
         Invariant.Require(_sync.IsHeldByCurrentThread);
         return ClockMoment.Of(Clock.Source);
-    }
-
-    private bool IsDueAfterElection(ClockMoment now)
-    {
-        RoleChange? role = _role?.Value;
-        (NodeId?, Term) leader = (role?.Leader, role?.Term ?? Term.Zero);
-        if (leader != _leader)
-        {
-            (_leader, _leaderChangedUs) = (leader, now.MonotonicUs);
-        }
-
-        long delayUs = Clock.Setting is null ? 0 : ElectionDelayMs * 1_000L;
-        bool isDue = now.MonotonicUs - _leaderChangedUs >= delayUs;
-        _leaderChangedUs = isDue ? null : _leaderChangedUs;
-        return isDue;
-    }
-
-    private bool HasWallJumped(ClockMoment now)
-    {
-        long jumpUs = now.DifferenceUs - (_wallOffsetUs ?? now.DifferenceUs);
-        _wallOffsetUs = now.DifferenceUs;
-        if (Math.Abs(jumpUs) < WallJumpUsMin)
-        {
-            return false;
-        }
-
-        _log.WriteWallJump(jumpUs);
-        return true;
-    }
-
-    private bool HasConnected()
-    {
-        HashSet<NodeId> connected = [.. Others().Select(member => member.Id).Where(_network.IsConnected)];
-        bool isNews = !connected.IsSubsetOf(_connected);
-        _connected = connected;
-        return isNews;
     }
 
     private IEnumerable<Member> Others() => _network.Members.Members.Where(member => member.Id != _self);
@@ -211,23 +179,24 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         _discipline.SetPeers([.. Others().Select(member => member.Id.Value)]);
         _discipline.Decide(now, View());
         _log.Write(_discipline.Describe(now));
+        _log.WriteCalendar(Clock.CalendarStepUs ?? 0);
     }
 
     /// <summary>Measures all other members side by side, so that one that does not answer holds up nobody.</summary>
     private async Task RunRoundAsync()
     {
         TaskCompletionSource<ClockStatus>? requested;
+        (Member Member, bool MustNotify)[] others;
         lock (_sync)
         {
             (requested, _requested) = (_requested, null);
-            _isRoundDue = false;
-            _roundBeganUs = Clock.Source.MonotonicUs;
-            _discipline.BeginRound();
+            _rounds.Begin(Now());
+            others = [.. Others().Select(member => (member, _rounds.MustNotify(member.Id)))];
         }
 
         try
         {
-            await Task.WhenAll([MeasureReferenceAsync(), .. Others().Select(MeasureAsync)]);
+            await Task.WhenAll([MeasureReferenceAsync(), .. others.Select(other => MeasureAsync(other.Member, other.MustNotify))]);
             lock (_sync)
             {
                 ClockMoment now = Now();
@@ -248,9 +217,9 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         }
     }
 
-    private async Task MeasureAsync(Member member)
+    private async Task MeasureAsync(Member member, bool hasWallJumped)
     {
-        (ClockExchange Sample, ClockAnnouncement Announcement)? measured = await _peers.MeasureAsync(member, _stop.Token);
+        (ClockExchange Sample, ClockAnnouncement Announcement)? measured = await _peers.MeasureAsync(member, hasWallJumped, _stop.Token);
         lock (_sync)
         {
             string peer = member.Id.Value;
@@ -260,6 +229,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
                 return;
             }
 
+            _rounds.NoteResponse(member.Id);
             long jumpUs = _discipline.Add(peer, best.Sample, best.Announcement);
             if (jumpUs > 0)
             {

@@ -28,20 +28,20 @@ internal sealed class EntryAgeWatch : IJob
     private readonly LogStore _log;
     private readonly HybridClock _times;
     private readonly Func<ClockReading> _clusterTime;
-    private readonly Func<long> _monotonicUs;
+    private readonly Func<ElapsedTime> _elapsed;
     private readonly EntryAges _ages;
     private long _savedUs;
 
     public EntryAgeWatch(
-        IDisk disk, MessageBroker broker, LogStore log, HybridClock times, Func<ClockReading> clusterTime, Func<long> monotonicUs)
+        IDisk disk, MessageBroker broker, LogStore log, HybridClock times, Func<ClockReading> clusterTime, Func<ElapsedTime> elapsed)
     {
         _disk = disk;
         _broker = broker;
         _log = log;
         _times = times;
         _clusterTime = clusterTime;
-        _monotonicUs = monotonicUs;
-        _savedUs = monotonicUs();
+        _elapsed = elapsed;
+        _savedUs = elapsed().Us;
         _ages = new EntryAges(EntryAgesFile.Read(disk, _savedUs));
     }
 
@@ -54,12 +54,12 @@ internal sealed class EntryAgeWatch : IJob
     public long FindExpired(long ageMs)
     {
         ClockReading reading = _clusterTime();
-        return _ages.FindExpired(ageMs, reading.BoundUs is null ? null : reading.TimeUs, _monotonicUs());
+        return _ages.FindExpired(ageMs, reading.BoundUs is null ? null : reading.TimeUs, _elapsed().Us);
     }
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        long nowUs = _monotonicUs();
+        long nowUs = _elapsed().Us;
         long aheadUs = _clusterTime().TimeUs + AheadUsMin;
         if (_times.LatestUs > aheadUs && TimeOf(_broker.AppliedIndex) is { } latestUs && latestUs > aheadUs)
         {
@@ -82,7 +82,7 @@ internal sealed class EntryAgeWatch : IJob
             return;
         }
 
-        _savedUs = _monotonicUs();
+        _savedUs = _elapsed().Us;
         try
         {
             // Archived messages are older than the log, and retention may still need their ages.

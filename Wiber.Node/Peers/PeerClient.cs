@@ -77,15 +77,21 @@ internal sealed partial class PeerClient : IDisposable
     /// <returns>Its answer, and this node's monotonic clock right before the question and right after the answer.</returns>
     /// <exception cref="PeerAnswerException">Nobody answers there in time, or something that is no node of this kind.</exception>
     public async Task<(PeerTime Answer, long SentUs, long ReceivedUs)> ExchangeTimeAsync(
-        Uri peer, IClockSource clock, CancellationToken cancellationToken)
+        Uri peer, IClockSource clock, bool hasWallJumped, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(TimeTimeout + _connector.LookupTime);
         try
         {
-            var uri = new Uri(peer, PeerProtocol.TimePath);
+            using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(peer, PeerProtocol.TimePath));
+            _secret?.WriteTo(request);
+            if (hasWallJumped)
+            {
+                request.Headers.Add(PeerProtocol.WallJumpHeader, "1");
+            }
+
             long sentUs = clock.MonotonicUs;
-            using HttpResponseMessage response = await SendAsync(HttpMethod.Post, uri, null, timeout.Token);
+            using HttpResponseMessage response = await _http.SendAsync(request, timeout.Token);
             long receivedUs = clock.MonotonicUs;
             return (await ReadAsync(response, PeerJsonContext.Default.PeerTime, timeout.Token), sentUs, receivedUs);
         }

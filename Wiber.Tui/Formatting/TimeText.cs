@@ -128,7 +128,8 @@ internal static class TimeText
 
         if (cluster.Nodes.MaxBy(node => node.TimestampsAheadUs) is { TimestampsAheadUs: > 0 } first)
         {
-            DateTimeOffset until = first.Time.AddMicroseconds(first.TimestampsAheadUs);
+            // Timestamps that are ahead lose a tenth of the elapsed time.
+            DateTimeOffset until = first.Time.AddMicroseconds(first.TimestampsAheadUs * 10);
             yield return $"timestamps of new messages are {Quantity.RoughTime(first.TimestampsAheadUs / 1000)} ahead of the clock, until "
                 + $"{until.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC (docs/reference/time.md)";
         }

@@ -19,7 +19,10 @@ return commandLine.Seed is { } seed ? RunOne(commandLine, seed) : RunMany(comman
 static int RunOne(SimulationCommandLine commandLine, int seed)
 {
     using var output = new StreamWriter(Console.OpenStandardOutput());
-    var options = new SimulationOptions(seed, commandLine.Ticks, commandLine.Nodes, commandLine.Mutant);
+    var options = new SimulationOptions(seed, commandLine.Ticks, commandLine.Nodes, commandLine.Mutant)
+    {
+        IsClockDrill = commandLine.IsClockDrill,
+    };
     SimulationResult result = SimulationRun.Run(options, commandLine.IsTraced ? output : null);
     PrintCounts(result.Counts, output);
     output.WriteLine($"seed {seed}: {result.Failure ?? "nothing found"}; trace hash {result.TraceHash:x16}");
@@ -32,6 +35,7 @@ static int RunMany(SimulationCommandLine commandLine)
         commandLine.FirstSeed, commandLine.Seeds, commandLine.Ticks, commandLine.Nodes, commandLine.Mutant)
     {
         KeepsGoing = commandLine.KeepsGoing,
+        IsClockDrill = commandLine.IsClockDrill,
     };
     runner.Run(Console.Out);
     PrintCounts(runner.Counts, Console.Out);
@@ -45,11 +49,12 @@ static int RunMany(SimulationCommandLine commandLine)
     }
 
     string nodes = commandLine.Nodes > 0 ? $" --nodes {commandLine.Nodes}" : "";
+    string clocks = commandLine.IsClockDrill ? " --clocks" : "";
     string mutant = commandLine.Mutant != Mutant.None ? $" --mutant {commandLine.Mutant}" : "";
     Console.WriteLine($"seed {failed.Seed}: {failed.Failure}");
     Console.WriteLine(
         $"replay: dotnet run -c Release --project tests/Wiber.Simulation -- "
-        + $"--seed {failed.Seed} --ticks {commandLine.Ticks}{nodes}{mutant} --trace");
+        + $"--seed {failed.Seed} --ticks {commandLine.Ticks}{nodes}{clocks}{mutant} --trace");
     return 1;
 }
 

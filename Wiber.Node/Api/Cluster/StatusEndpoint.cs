@@ -62,6 +62,11 @@ internal sealed class StatusEndpoint(NodeContext node)
         json.WriteEndObject();
         WriteCommitLatency(json, status);
         WriteIsolation(json);
+        if (node.Delays.Late.LateMs is > 0 and var lateMs)
+        {
+            json.WriteNumber("delaysLateMs"u8, lateMs);
+        }
+
         new ScheduleJsonWriter(node, caller).WriteBlocked(json);
         WriteGroups(json, "overtakenGroups"u8, node.Broker.Groups.ListOvertaken(), caller);
         WriteGroups(json, "failingQueues"u8, node.Broker.Groups.ListFailing(), caller);

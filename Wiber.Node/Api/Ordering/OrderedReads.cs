@@ -3,7 +3,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Clock;
+using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
@@ -137,15 +137,15 @@ internal sealed class OrderedReads(LogHorizon horizon, ResourceLimit memory)
 /// <param name="loop">Knows whether there is a leader, and what the log has.</param>
 /// <param name="broker">Knows what is applied.</param>
 /// <param name="electionTimeoutMsMax">How long an election takes at most.</param>
-/// <param name="clock">Its synchronized clock.</param>
-internal sealed class LogHorizon(ReplicaLoop loop, MessageBroker broker, int electionTimeoutMsMax, Func<ClockReading> clock)
+/// <param name="clocks">Knows the current timestamp and its error bound.</param>
+internal sealed class LogHorizon(ReplicaLoop loop, MessageBroker broker, int electionTimeoutMsMax, ClockSynchronizer clocks)
 {
     private const long UsPerMs = 1_000;
 
     private volatile Applied? _latest;
 
-    /// <summary>What the synchronized clock says, microseconds since 1970.</summary>
-    public long NowUs => clock().TimeUs;
+    /// <summary>The current timestamp, microseconds since 1970.</summary>
+    public long NowUs => clocks.Timestamp.Us;
 
     /// <summary>Microseconds since 1970; nothing if that is not known.</summary>
     public long? Find()
@@ -161,9 +161,8 @@ internal sealed class LogHorizon(ReplicaLoop loop, MessageBroker broker, int ele
             return applied?.TimestampUs;
         }
 
-        ClockReading reading = clock();
-        long graceUs = (electionTimeoutMsMax * UsPerMs) + (reading.BoundUs ?? 0);
-        return Math.Max(applied?.TimestampUs ?? long.MinValue, reading.TimeUs - graceUs);
+        long graceUs = (electionTimeoutMsMax * UsPerMs) + (clocks.Clock.Read().BoundUs ?? 0);
+        return Math.Max(applied?.TimestampUs ?? long.MinValue, NowUs - graceUs);
     }
 
     private LogRecordHeader? FindApplied(LogIndex index)

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Node.Clock;
 
 namespace Wiber.Node.Api.Publishing;
 
@@ -68,7 +69,7 @@ internal ref struct MessageJsonFields
     /// <summary>
     /// When the message is to be delivered; nothing if that is now. <paramref name="problem"/> says why that is not clear.
     /// </summary>
-    public readonly bool TryGetDelivery(Func<long> nowUs, out DateTimeOffset? time, out string problem)
+    public readonly bool TryGetDelivery(Func<CalendarTime> now, out DateTimeOffset? time, out string problem)
     {
         time = null;
         problem = "";
@@ -77,7 +78,7 @@ internal ref struct MessageJsonFields
             return true;
         }
 
-        long fromUs = nowUs();
+        long fromUs = now().Us;
         long untilUs = DeliverAtUs ?? (fromUs + DelayUs!.Value);
         problem = DelayUs is not null && DeliverAtUs is not null ? "delayMs and deliverAt cannot be used together; specify one of them"
             : untilUs - fromUs > PlannedDelivery.DelayMax.TotalMicroseconds

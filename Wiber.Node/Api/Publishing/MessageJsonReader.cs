@@ -127,7 +127,7 @@ internal static class MessageJsonReader
             || !fields.TryGetKey(out MessageField key, out problem)
             || !fields.TryGetHeaders(out MessageHeader[]? headers, out problem)
             || !fields.TryGetClock(out ClientClock? clock, out problem)
-            || !fields.TryGetDelivery(batch.ClusterTimeUs, out DateTimeOffset? deliverAt, out problem))
+            || !fields.TryGetDelivery(batch.Calendar, out DateTimeOffset? deliverAt, out problem))
         {
             throw Invalid(batch, problem);
         }

@@ -7,6 +7,7 @@ using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Raft;
@@ -23,7 +24,7 @@ namespace Wiber.Node.Api.Publishing;
 internal sealed partial class Publisher(
     MessageBroker broker, LiveSettings settings, AdmissionControl admission, LogProposer proposer, ReadGate gate, DelayedDelivery delays)
 {
-    private readonly Func<long> _clusterTimeUs = () => delays.Now.TimeUs;
+    private readonly Func<CalendarTime> _calendar = () => delays.Now;
     private uint _nextKeyless;
 
     /// <summary>What a topic is like, or, if it is not there, what it would be like if it were made by itself.</summary>
@@ -61,7 +62,7 @@ internal sealed partial class Publisher(
     public RoutedBatch Begin(TopicDescription topic, int? partition, (ulong ProducerId, ulong Sequence)? identity) =>
         new(topic.Name, Route(topic, partition, identity?.Sequence), identity, topic.Config.MessageBytesMax)
         {
-            ClusterTimeUs = _clusterTimeUs,
+            Calendar = _calendar,
         };
 
     /// <summary>Assigns an encoded message to its partition and admits it.</summary>
@@ -174,7 +175,7 @@ internal sealed partial class Publisher(
                 "delayed messages are not available because not all nodes are upgraded yet; upgrade the remaining nodes"));
         }
 
-        if (delays.Now.BoundUs is null)
+        if (!delays.IsTimeAgreed)
         {
             throw new ProblemException(Problem.NotReady(
                 "this node cannot schedule delayed messages until its clock is synchronized, so nothing was stored; retry shortly"));
@@ -252,8 +253,8 @@ internal sealed class RoutedBatch(
     private int _largestPayloadBytes;
     private int _largestDelayedPayloadBytes;
 
-    /// <summary>Says what time it is, microseconds since 1970, for messages that are to come later.</summary>
-    public Func<long> ClusterTimeUs { get; init; } = static () => 0;
+    /// <summary>Reads the time from which a delay counts.</summary>
+    public Func<CalendarTime> Calendar { get; init; } = static () => default;
 
     /// <summary>Whether some of the messages wait for their time.</summary>
     public bool HasDelayed { get; private set; }

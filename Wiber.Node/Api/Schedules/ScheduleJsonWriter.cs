@@ -85,7 +85,9 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
     /// <summary>Writes a field of the leader's status. On a lagging follower, every schedule would be late.</summary>
     public void WriteBlocked(Utf8JsonWriter json)
     {
-        StoredSchedule[] all = node.Loop.Status.Role == Role.Leader ? node.Broker.Schedules.FindBlocked(node.Delays.Now.TimeUs) : [];
+        StoredSchedule[] all = node.Loop.Status.Role == Role.Leader
+            ? node.Broker.Schedules.FindBlocked(node.Delays.Now, node.Delays.SchedulesAhead)
+            : [];
         if (all.Where(each => caller.May(ClientAction.DescribeTopic, each.Definition.Topic)).Take(BlockedMax).ToArray() is [_, ..] shown)
         {
             json.WriteStartArray("blockedSchedules"u8);
@@ -106,6 +108,8 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         ScheduleState.Active when node.Disk.Budget.FullDisk is not null => "the disks are full",
         ScheduleState.Active when node.Admission.Quotas.IsFull(schedule.Definition.Topic) =>
             "the owner of its topic has reached its quota of stored bytes",
+        ScheduleState.Active when node.Delays.SchedulesAhead.Contains(schedule) =>
+            "its next occurrences were published while the clock was ahead; pause and resume the schedule to plan them again",
         _ => null,
     };
 }

@@ -10,7 +10,7 @@ internal static class ScheduleOwner
     public static bool HasLostAccess(NodeContext node, ScheduleDefinition schedule)
     {
         node.Tokens?.Refresh();
-        return HasLostAccess(node.Tokens?.Store.Entries ?? [], schedule.Owner, schedule.Topic, DateTimeOffset.UtcNow);
+        return HasLostAccess(node.Tokens?.Store.Entries ?? [], schedule.Owner, schedule.Topic, node.Delays.Now.Date);
     }
 
     /// <summary>An unknown owner keeps its access, because its token may be in the file of another node.</summary>

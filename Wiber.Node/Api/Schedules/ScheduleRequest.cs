@@ -96,7 +96,7 @@ internal sealed class ScheduleRequest
         // The clock is past every deliverAt, so that the reader does not report one as too distant.
         var batch = new RoutedBatch(Topic, new PartitionRoute(1, 0, 0), identity: null, MessageBatchLimits.PayloadBytesMax)
         {
-            ClusterTimeUs = static () => StoredSchedule.NeverUs,
+            Calendar = static () => new(StoredSchedule.NeverUs),
         };
         MessageJsonReader.ReadDocument(JsonMarshal.GetRawUtf8Value(Message), batch);
         return FieldsOfOneRun.FirstOrDefault(IsSet) is { } name

@@ -6,6 +6,7 @@ using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Raft;
 
@@ -16,8 +17,8 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
 {
     private const int RunIdCharsMax = 64;
 
-    private long NowUs => node.Delays.Now is { BoundUs: not null } now
-        ? now.TimeUs
+    private CalendarTime Now => node.Delays.IsTimeAgreed
+        ? node.Delays.Now
         : throw new ProblemException(Problem.NotReady("this node cannot plan a run until its clock is synchronized; retry shortly"));
 
     public async Task HandleListAsync(HttpContext context)
@@ -98,7 +99,7 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
         StoredSchedule schedule = await RequireAsync(context);
         TopicDescription topic = await publisher.FindTopicAsync(schedule.Definition.Topic, caller);
         var run = new EncodedBatch(
-            ScheduledRun.Encode(schedule, topic.Config, NowUs, ScheduledRun.OnRequest, runId),
+            ScheduledRun.Encode(schedule, topic.Config, Now.Us, ScheduledRun.OnRequest, runId),
             schedule.Definition.OpenMessage().Payload.Length);
         PublishResult result = await node.Proposer.ProposeAsync([new PendingBatch(AdmittedBatch.Admit(node.Admission, caller, topic, run))]);
         IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(node.Leadership, result, context.Request);
@@ -139,12 +140,14 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
 
     private long FindNext(ScheduleDefinition definition, StoredSchedule? old)
     {
-        // The last leader's clock may have been slightly ahead. One that was far ahead was wrong, and must not postpone the plan.
-        long nowUs = NowUs;
-        long afterUs = old is not null && old.LastUs - nowUs is > 0 and <= StoredSchedule.MissedAfterUs ? old.LastUs : nowUs;
+        CalendarTime now = Now;
         try
         {
-            return new CronCalendar(definition.Cron, definition.TimeZone).FindNext(afterUs) is < StoredSchedule.NeverUs and var nextUs
+            // The last leader's clock may have been slightly ahead. One that was far ahead was wrong, and must not postpone the plan.
+            var calendar = new CronCalendar(definition.Cron, definition.TimeZone);
+            long unpublishedUs = old?.Definition.HasTimesOf(definition) == true ? calendar.FindUnpublished(old, now.Us) : long.MaxValue;
+            long nextUs = unpublishedUs <= calendar.FindNext(now.Us + StoredSchedule.MissedAfterUs) ? unpublishedUs : calendar.FindNext(now.Us);
+            return nextUs < StoredSchedule.NeverUs
                 ? nextUs
                 : throw new ProblemException(Problem.InvalidArgument($"invalid cron expression \"{definition.Cron}\": no date matches it"));
         }

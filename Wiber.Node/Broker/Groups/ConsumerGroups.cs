@@ -6,6 +6,7 @@ using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups;
@@ -167,14 +168,14 @@ internal sealed partial class ConsumerGroups
         _waiters.WaitAsync((group, member), generation, () => FindProgress(group, member, joinedAt), cancellationToken);
 
     /// <summary>Predicts what a command would lease. Returns null and the reason if the command would be rejected.</summary>
-    public QueueOutlook? Foresee(ExchangeJobs command, long nowUs, out GroupStatus problem)
+    public QueueOutlook? Foresee(ExchangeJobs command, Timestamp now, out GroupStatus problem)
     {
         lock (_gate)
         {
             GroupStatus? ofMember = _table.FindMemberProblem(command.Group, command.Member, command.JoinedAt);
             problem = ofMember ?? GroupStatus.NotQueue;
             return ofMember is null
-                ? new GroupReader(_table, _topics).FindQueue(_table.Find(command.Group)!)?.Foresee(command, nowUs)
+                ? new GroupReader(_table, _topics).FindQueue(_table.Find(command.Group)!)?.Foresee(command, now)
                 : null;
         }
     }

@@ -45,6 +45,13 @@ internal abstract record ScheduleCommand(string Name, LogIndex ExpectedVersion) 
     {
         StoredSchedule? old = state.Schedules.Find(Name);
         StoredSchedule? changed = Change(old, entry.Index);
+        if (this is PlanSchedule && changed is not null && ClusterFeature.RunHistories.IsIn(state.ClusterVersion))
+        {
+            // Resuming a schedule, or changing its times, starts it from the present.
+            bool isRestart = this is PutSchedule put && !(old is { IsActive: true } && old.Definition.HasTimesOf(put.Definition));
+            changed = changed with { History = RunHistory.After(old, changed.NextUs, isRestart) };
+        }
+
         ApplyStatus status = (old?.Version ?? LogIndex.Zero) != ExpectedVersion || (old ?? changed) is null ? ApplyStatus.ScheduleConflict
             : old is null && state.Schedules.Count >= ScheduleTable.SchedulesMax ? ApplyStatus.TooManySchedules
             : changed is { IsActive: true } && state.Topics.Find(changed.Definition.Topic) is null ? ApplyStatus.UnknownTopic

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Digests;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Schedules;
@@ -71,20 +72,23 @@ internal sealed class ScheduleTable
     }
 
     /// <summary>Returns the schedules that are due, the most overdue first.</summary>
-    public StoredSchedule[] FindDue(long nowUs)
+    public StoredSchedule[] FindDue(CalendarTime now)
     {
         lock (_gate)
         {
-            return [.. _active.TakeWhile(schedule => schedule.NextUs <= nowUs)];
+            return [.. _active.TakeWhile(schedule => schedule.Next <= now)];
         }
     }
 
-    /// <summary>Returns the schedules that are late, or that the cluster has paused.</summary>
-    public StoredSchedule[] FindBlocked(long nowUs)
+    /// <summary>Returns the schedules that are late or ahead, or that the cluster has paused.</summary>
+    public StoredSchedule[] FindBlocked(CalendarTime now, IReadOnlySet<StoredSchedule> ahead)
     {
         lock (_gate)
         {
-            return [.. _byName.Values.Where(each => each.IsActive ? each.IsLate(nowUs) : each.State != ScheduleState.Paused)];
+            return
+            [
+                .. _byName.Values.Where(each => each.IsActive ? each.IsLate(now) || ahead.Contains(each) : each.State != ScheduleState.Paused),
+            ];
         }
     }
 

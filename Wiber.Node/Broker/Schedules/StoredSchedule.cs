@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Schedules;
@@ -29,6 +30,13 @@ internal sealed record StoredSchedule(
     /// <summary>The occurrences that were skipped because <see cref="LastJob"/> was unfinished.</summary>
     public long SkippedCount { get; init; }
 
+    public CalendarTime Next => new(NextUs);
+
+    public RunHistory History { get; init; } = RunHistory.Unknown;
+
+    /// <summary>The ranges whose occurrences must not be published again.</summary>
+    public IEnumerable<(long FromUs, long ToUs)> Published => History.Closed.Append((History.SinceUs, NextUs));
+
     /// <summary>Reads the result of <see cref="Encode"/>; null if it is corrupt.</summary>
     public static StoredSchedule? Decode(ReadOnlySpan<byte> bytes)
     {
@@ -49,10 +57,11 @@ internal sealed record StoredSchedule(
             };
         }
 
+        schedule = reader.IsWhole ? schedule : schedule with { History = RunHistory.Read(ref reader) };
         return reader.IsWhole && schedule.Definition.IsValid ? schedule : null;
     }
 
-    public bool IsLate(long nowUs) => IsActive && nowUs - NextUs > MissedAfterUs;
+    public bool IsLate(CalendarTime now) => IsActive && now.Us - NextUs > MissedAfterUs;
 
     public byte[] Encode()
     {
@@ -83,6 +92,11 @@ internal sealed record StoredSchedule(
             writer.Write(job.Partition.Topic);
             writer.Write(job.Partition.Partition);
             writer.Write(job.Offset);
+        }
+
+        if (!History.IsUnknown)
+        {
+            History.Write(ref writer);
         }
     }
 }

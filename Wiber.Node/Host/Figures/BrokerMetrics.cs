@@ -1,6 +1,7 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Clock;
 using Wiber.Node.Metrics;
 using Wiber.Node.Replica;
 
@@ -9,7 +10,7 @@ namespace Wiber.Node.Host.Figures;
 /// <summary>Figures of the messages: what was stored and read, and who waits.</summary>
 internal static class BrokerMetrics
 {
-    public static IEnumerable<Metric> Of(MessageBroker broker, Applier applier, Func<long> nowUs)
+    public static IEnumerable<Metric> Of(MessageBroker broker, Applier applier, Func<Timestamp> now)
     {
         ApplyCounters applied = applier.Counters;
         var groups = new GroupLag(broker.Groups);
@@ -84,7 +85,7 @@ internal static class BrokerMetrics
                 "How long a worker has held the oldest running job of a queue, or 0.",
                 () => broker.Groups.Summarize(broker.Groups.ListQueues()).Select(group => MetricSample.Of(
                     broker.Groups.DescribeGroup(group.Name)?.Jobs?.OldestLeaseUs is { } leaseUs
-                        ? Math.Max(0, nowUs() - leaseUs) / 1e6
+                        ? Math.Max(0, (now() - new Timestamp(leaseUs)).TotalSeconds)
                         : 0,
                     "group",
                     group.Name))),

@@ -13,6 +13,6 @@ internal static class ScheduleMetrics
             "wiber.schedules.blocked",
             MetricUnit.Count,
             "Schedules that are more than a minute late, or that the cluster has paused.",
-            () => broker.Schedules.FindBlocked(delays.Now.TimeUs).Length),
+            () => broker.Schedules.FindBlocked(delays.Now, delays.SchedulesAhead).Length),
     ];
 }

@@ -72,6 +72,10 @@ internal sealed class CronCalendar
         return StoredSchedule.NeverUs;
     }
 
+    /// <summary>Returns the first occurrence after a time that a schedule has not published.</summary>
+    public long FindUnpublished(StoredSchedule schedule, long afterUs) => schedule.Published.Order().Aggregate(
+        FindNext(afterUs), (nextUs, range) => nextUs >= range.FromUs && nextUs < range.ToUs ? FindNext(range.ToUs - 1) : nextUs);
+
     /// <summary>Returns the last occurrence up to a time, by bisection from an earlier occurrence.</summary>
     public long FindLast(long firstUs, long throughUs)
     {

@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Clock;
 using Wiber.Node.Jobs.Legacy;
 using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
 
@@ -85,9 +86,9 @@ internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = nu
     public void Put(DuePlace place) => _places.Enqueue(place.Target, (place.DueUs, place.Offset));
 
     /// <summary>Takes the next one that is due, if there is one. The message may be gone.</summary>
-    public bool TryTakeDue(long nowUs, out DuePlace place)
+    public bool TryTakeDue(CalendarTime now, out DuePlace place)
     {
-        bool isDue = _places.TryPeek(out int target, out (long DueUs, long Offset) first) && first.DueUs <= nowUs;
+        bool isDue = _places.TryPeek(out int target, out (long DueUs, long Offset) first) && first.DueUs <= now.Us;
         place = isDue ? new DuePlace(first.Offset, first.DueUs, target) : default;
         return isDue && _places.TryDequeue(out _, out _);
     }

@@ -1,12 +1,13 @@
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Clock;
 
 namespace Wiber.Node.Jobs.Delays;
 
 /// <summary>Coordinates requests with the <see cref="DelayedDeliveryJob"/>. Thread-safe.</summary>
-/// <param name="clusterTime">Reads the synchronized clock.</param>
+/// <param name="calendar">Reads calendar time.</param>
 /// <param name="wake">Starts the job's next round early.</param>
 #pragma warning disable CA1001 // A SemaphoreSlim without a wait handle owns no resources.
-internal sealed class DelayedDelivery(Func<ClockReading> clusterTime, Action wake)
+internal sealed class DelayedDelivery(Func<CalendarReading> calendar, Action wake)
 #pragma warning restore CA1001
 {
     /// <summary>The maximum number of waiting messages. Their schedule takes 48 MB of memory.</summary>
@@ -17,8 +18,16 @@ internal sealed class DelayedDelivery(Func<ClockReading> clusterTime, Action wak
     private bool _isJobWaiting;
     private bool _isHandedToJob;
 
-    /// <summary>The clock that decides when a message is due: cluster time, which does not jump when a wall clock is set.</summary>
-    public ClockReading Now => clusterTime();
+    /// <summary>The clock that decides when a message or a schedule is due.</summary>
+    public CalendarTime Now => calendar().Time;
+
+    /// <summary>See <see cref="CalendarReading.IsAgreed"/>.</summary>
+    public bool IsTimeAgreed => calendar().IsAgreed;
+
+    /// <summary>The schedules that wait because their next occurrences are already published. A changed schedule no longer matches.</summary>
+    public IReadOnlySet<StoredSchedule> SchedulesAhead { get; set; } = new HashSet<StoredSchedule>();
+
+    public LateDelays Late { get; } = new();
 
     public DelayTally Tally { get; } = new();
 

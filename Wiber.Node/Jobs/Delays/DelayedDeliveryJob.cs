@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Clock;
 using Wiber.Node.Jobs.Legacy;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -32,6 +33,7 @@ internal sealed class DelayedDeliveryJob(
     private readonly DelaySchedule _schedule = new(broker, delays.Tally);
     private readonly WaitingMessages _waiting = new(broker);
     private readonly DelayRenewal _renewal = new(broker);
+    private readonly ScheduleRewind _rewind = new(broker, delays, logger);
     private readonly DueSchedules _recurring = new(broker, disk, mustWait ?? (_ => false), logger);
     private Term _ledTerm;
     private LogIndex _inDoubtThrough;
@@ -49,7 +51,7 @@ internal sealed class DelayedDeliveryJob(
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        long startedUs = delays.Now.TimeUs;
+        CalendarTime started = delays.Now;
         IntervalMs = IdleIntervalMs;
 
         bool isReady;
@@ -63,6 +65,10 @@ internal sealed class DelayedDeliveryJob(
             // This can take long after a restart, so it runs outside the hold.
             _schedule.TakeIn();
             delays.Tally.Prune(broker, nowMs);
+            if (delays.IsTimeAgreed)
+            {
+                delays.Late.Update(broker, delays.Now);
+            }
         }
         catch
         {
@@ -88,7 +94,7 @@ internal sealed class DelayedDeliveryJob(
         }
 
         // Timers count whole milliseconds, and must not fire early.
-        double dueMs = Math.Ceiling((NextDueUs - startedUs) / 1_000.0);
+        double dueMs = Math.Ceiling((NextDueUs - started.Us) / 1_000.0);
         IntervalMs = _needsRetry ? RetryIntervalMs : (int)Math.Clamp(dueMs, 0, IdleIntervalMs);
     }
 
@@ -106,21 +112,21 @@ internal sealed class DelayedDeliveryJob(
 
         return _ledTerm == term
             && broker.AppliedIndex >= LogIndex.Min(_inDoubtThrough, status().LastIndex)
-            && delays.Now.BoundUs is not null;
+            && delays.IsTimeAgreed;
     }
 
     private IEnumerable<ProposalBatch> Plan(long nowMs)
     {
         IEnumerable<ProposalBatch> deliveries =
-            _schedule.NextDueUs is not null && disk.HasReserve ? _renewal.Run(nowMs, delays.Now.TimeUs).Concat(Deliver()) : [];
-        return deliveries.Concat(_recurring.Run(delays.Now.TimeUs)).Concat(DropOrphans());
+            _schedule.NextDueUs is not null && disk.HasReserve ? _renewal.Run(nowMs).Concat(Deliver()) : [];
+        return deliveries.Concat(disk.HasReserve ? _rewind.Run(_ledTerm) : []).Concat(_recurring.Run(delays.Now)).Concat(DropOrphans());
     }
 
     private IEnumerable<ProposalBatch> DropOrphans()
     {
         List<DuePlace> orphans = _schedule.HasOrphans && !disk.IsDepleted ? _schedule.TakeOrphans() : [];
         LogDropped(orphans);
-        foreach (ProposalBatch removal in Remove(orphans, delays.Now.TimeUs))
+        foreach (ProposalBatch removal in Remove(orphans, delays.Now))
         {
             yield return removal;
         }
@@ -137,10 +143,10 @@ internal sealed class DelayedDeliveryJob(
         }
     }
 
-    private DeliveryRound TakeDue(long nowUs)
+    private DeliveryRound TakeDue(CalendarTime now)
     {
         var round = new DeliveryRound(broker, _schedule);
-        while (!round.IsFull && _schedule.TryTakeDue(nowUs, out DuePlace place))
+        while (!round.IsFull && _schedule.TryTakeDue(now, out DuePlace place))
         {
             try
             {
@@ -149,7 +155,7 @@ internal sealed class DelayedDeliveryJob(
             catch (Exception exception) when (FailurePolicy.IsTransient(exception))
             {
                 // The archiver reports and repairs a corrupt block. Other messages are delivered in the meantime.
-                _schedule.Put(place with { DueUs = nowUs + RemovalPauseUs });
+                _schedule.Put(place with { DueUs = now.Us + RemovalPauseUs });
             }
         }
 
@@ -158,13 +164,13 @@ internal sealed class DelayedDeliveryJob(
 
     private IEnumerable<ProposalBatch> Deliver()
     {
-        long nowUs = delays.Now.TimeUs;
-        if (_schedule.NextDueUs > nowUs)
+        CalendarTime now = delays.Now;
+        if (_schedule.NextDueUs > now.Us)
         {
             yield break;
         }
 
-        DeliveryRound round = TakeDue(nowUs);
+        DeliveryRound round = TakeDue(now);
         DeliveryPart[] parts = [.. round.Parts.Where(part => part.Places.Count > 0)];
         Proposal[] proposals = [.. parts.Select(part => part.ToProposal())];
         disk.Charge(proposals.Sum(proposal => (long)proposal.Record.Length));
@@ -172,8 +178,8 @@ internal sealed class DelayedDeliveryJob(
         yield return delivery;
         List<DuePlace> done = round.Homeless;
         LogDropped(done);
-        Postpone(round.TooLarge, nowUs, ApplyStatus.MessageTooLarge);
-        Postpone(round.Keyless, nowUs, ApplyStatus.MissingKey);
+        Postpone(round.TooLarge, now, ApplyStatus.MessageTooLarge);
+        Postpone(round.Keyless, now, ApplyStatus.MissingKey);
         foreach ((DeliveryPart part, ProposalResult result) in parts.Zip(delivery.Results))
         {
             if (result.Outcome is { IsStored: true })
@@ -188,17 +194,17 @@ internal sealed class DelayedDeliveryJob(
             }
             else
             {
-                Postpone(part.Places, nowUs, result.Outcome.Status);
+                Postpone(part.Places, now, result.Outcome.Status);
             }
         }
 
-        foreach (ProposalBatch removal in Remove(done, nowUs))
+        foreach (ProposalBatch removal in Remove(done, now))
         {
             yield return removal;
         }
     }
 
-    private IEnumerable<ProposalBatch> Remove(List<DuePlace> done, long nowUs)
+    private IEnumerable<ProposalBatch> Remove(List<DuePlace> done, CalendarTime now)
     {
         if (done.Count == 0)
         {
@@ -210,18 +216,18 @@ internal sealed class DelayedDeliveryJob(
         if (!WaitingMessages.IsRemoved(removal))
         {
             // They are duplicates when they are delivered again.
-            done.ForEach(place => _schedule.Put(place with { DueUs = nowUs + RemovalPauseUs }));
+            done.ForEach(place => _schedule.Put(place with { DueUs = now.Us + RemovalPauseUs }));
             _needsRetry = true;
         }
     }
 
-    private void Postpone(List<DuePlace> places, long nowUs, ApplyStatus status)
+    private void Postpone(List<DuePlace> places, CalendarTime now, ApplyStatus status)
     {
         if (places.Count > 0)
         {
             logger.LogWarning(
                 "DELAY -> {Count} delayed messages cannot be delivered ({Status}); retrying in a minute", places.Count, status);
-            places.ForEach(place => _schedule.Put(place with { DueUs = nowUs + RefusedPauseUs }));
+            places.ForEach(place => _schedule.Put(place with { DueUs = now.Us + RefusedPauseUs }));
         }
     }
 }

@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Jobs.Delays;
@@ -17,21 +18,21 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<S
     public long? NextDueUs =>
         broker.Schedules.NextDueUs is { } dueUs && broker.Supports(ClusterFeature.Schedules) ? Math.Max(dueUs, _retryUs) : null;
 
-    public IEnumerable<ProposalBatch> Run(long nowUs)
+    public IEnumerable<ProposalBatch> Run(CalendarTime now)
     {
-        long nextSecondUs = nowUs - (nowUs % TimeSpan.MicrosecondsPerSecond) + TimeSpan.MicrosecondsPerSecond;
+        long nextSecondUs = now.Us - (now.Us % TimeSpan.MicrosecondsPerSecond) + TimeSpan.MicrosecondsPerSecond;
         _retryUs = _retryUs == nextSecondUs ? _retryUs : 0;
-        if (NextDueUs is not { } dueUs || dueUs > nowUs)
+        if (NextDueUs is not { } dueUs || dueUs > now.Us)
         {
             yield break;
         }
 
         _retryUs = nextSecondUs;
-        foreach (StoredSchedule[] chunk in broker.Schedules.FindDue(nowUs)
+        foreach (StoredSchedule[] chunk in broker.Schedules.FindDue(now)
             .Where(schedule => disk.FullDisk is null && !mustWait(schedule.Definition))
             .Chunk(RunsPerBatch))
         {
-            Proposal[] proposals = Array.ConvertAll(chunk, schedule => Plan(schedule, nowUs));
+            Proposal[] proposals = Array.ConvertAll(chunk, schedule => Plan(schedule, now));
             if (disk.Take(proposals.Sum(proposal => (long)proposal.Record.Length)) is null)
             {
                 _retryUs = 0;
@@ -43,7 +44,7 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<S
     private static Proposal Encode(StoredSchedule schedule, ScheduleState state, long nextUs) =>
         Proposal.Of(EntryKind.Command, new PlanSchedule(schedule.Name, schedule.Version, state, nextUs).Encode());
 
-    private Proposal Plan(StoredSchedule schedule, long nowUs)
+    private Proposal Plan(StoredSchedule schedule, CalendarTime now)
     {
         ScheduleDefinition definition = schedule.Definition;
         if (broker.FindConfig(definition.Topic) is not { } config)
@@ -68,21 +69,26 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<S
         }
 
         long dueUs = schedule.NextUs;
-        if (schedule.IsLate(nowUs) && definition.Missed != MissedRuns.All)
+        if (schedule.IsLate(now) && definition.Missed != MissedRuns.All)
         {
+            long lastUs = calendar.FindLast(dueUs, now.Us);
+            bool skipsLast = definition.Missed == MissedRuns.None && now.Us - lastUs > StoredSchedule.MissedAfterUs;
             logger.LogWarning(
                 "SCHEDULE -> {Name} is {Seconds} s late; missed runs to publish: {Missed}",
                 schedule.Name,
-                (nowUs - dueUs) / TimeSpan.MicrosecondsPerSecond,
+                (now.Us - dueUs) / TimeSpan.MicrosecondsPerSecond,
                 definition.Missed == MissedRuns.Once ? "the latest" : "none");
-            dueUs = calendar.FindLast(dueUs, nowUs);
+            if (skipsLast || lastUs > dueUs)
+            {
+                // A separate command, so that the history records the gap.
+                return Encode(schedule, ScheduleState.Active, calendar.FindUnpublished(schedule, skipsLast ? lastUs : lastUs - 1));
+            }
         }
 
-        return nowUs - dueUs > StoredSchedule.MissedAfterUs && definition.Missed == MissedRuns.None
-            ? Encode(schedule, ScheduleState.Active, calendar.FindNext(dueUs))
-            : schedule.LastJob is { } job && broker.Groups.IsUnfinished(job)
-            ? Proposal.Of(EntryKind.Command, new SkipOccurrence(schedule.Name, schedule.Version, calendar.FindNext(dueUs)).Encode())
-            : ScheduledRun.Encode(schedule, config, dueUs, calendar.FindNext(dueUs));
+        long nextUs = calendar.FindUnpublished(schedule, dueUs);
+        return schedule.LastJob is { } job && broker.Groups.IsUnfinished(job)
+            ? Proposal.Of(EntryKind.Command, new SkipOccurrence(schedule.Name, schedule.Version, nextUs).Encode())
+            : ScheduledRun.Encode(schedule, config, dueUs, nextUs);
     }
 
     private Proposal Fail(StoredSchedule schedule, string problem)

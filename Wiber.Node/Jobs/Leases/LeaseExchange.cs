@@ -2,6 +2,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Jobs.Leases;
@@ -29,7 +30,7 @@ internal sealed class LeaseExchange
     private readonly IEnumerator<LeaseStep> _steps;
     private readonly Dictionary<string, string?> _letterErrors = [];
     private long _nowMs;
-    private long _nowUs;
+    private Timestamp _timestamp;
 
     /// <param name="broker">The leader's state.</param>
     /// <param name="caller">The member's settings and permissions.</param>
@@ -54,11 +55,11 @@ internal sealed class LeaseExchange
     public LeaseResult Result { get; }
 
     /// <summary>Returns the next step, or null at the end. The previous step must be complete.</summary>
-    /// <param name="nowMs">Monotonic time, for the request's deadline.</param>
-    /// <param name="nowUs">Cluster time, for the jobs' backoffs.</param>
-    public LeaseStep? Next(long nowMs, long nowUs)
+    /// <param name="elapsed">For the request's deadline.</param>
+    /// <param name="timestamp">For the jobs' backoffs.</param>
+    public LeaseStep? Next(ElapsedTime elapsed, Timestamp timestamp)
     {
-        (_nowMs, _nowUs) = (nowMs, nowUs);
+        (_nowMs, _timestamp) = (elapsed.Ms, timestamp);
         return _steps.MoveNext() ? _steps.Current : null;
     }
 
@@ -127,7 +128,7 @@ internal sealed class LeaseExchange
             }
             else if (_nowMs < deadlineMs)
             {
-                long dueMs = outlook.NextDueUs is { } dueUs ? ((dueUs - _nowUs) / 1_000) + 1 : RecheckMs;
+                long dueMs = outlook.NextDue is { } due ? (long)(due - _timestamp).TotalMilliseconds + 1 : RecheckMs;
                 int waitMs = (int)Math.Clamp(Math.Min(deadlineMs - _nowMs, dueMs), 1, RecheckMs);
                 yield return new LeaseStep.Wait(outlook.Member.Topics, seen, waitMs, IsYielding: false);
             }

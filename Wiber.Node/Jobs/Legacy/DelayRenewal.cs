@@ -3,6 +3,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using PartitionDescription = Wiber.Node.Broker.Topics.PartitionDescription;
 using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
@@ -30,7 +31,7 @@ internal sealed class DelayRenewal(MessageBroker broker)
     private TopicDescription? Topic => broker.FindTopic(PlannedDelivery.WaitingTopic);
 
     /// <summary>Checks once per interval, and again immediately after a page was moved.</summary>
-    public IEnumerable<ProposalBatch> Run(long nowMs, long clusterTimeUs)
+    public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         _dueMs ??= nowMs + IntervalMs;
         if (nowMs < _dueMs)
@@ -39,16 +40,17 @@ internal sealed class DelayRenewal(MessageBroker broker)
         }
 
         _dueMs = nowMs + IntervalMs;
-        return IsRenewalDue(clusterTimeUs) ? Renew(onRenewed: () => _dueMs = nowMs) : [];
+        var latest = new Timestamp(broker.FindEntry(broker.AppliedIndex)?.TimestampUs ?? 0);
+        return IsRenewalDue(latest) ? Renew(onRenewed: () => _dueMs = nowMs) : [];
     }
 
     /// <summary>Whether, without an archive, the oldest messages keep too many holes or have held the log for too long.</summary>
-    public bool IsRenewalDue(long nowUs) =>
+    public bool IsRenewalDue(Timestamp now) =>
         !broker.HasArchive
         && Topic is { Partitions: [PartitionDescription { MessageCount: > 0 } partition, ..] } topic
         && (partition.EndOffset - partition.FirstOffset - partition.MessageCount >= HolesMax
             || (broker.Read(topic.Name, 0, partition.FirstOffset, 1, 1).Messages is [var oldest]
-                && nowUs - oldest.TimestampUs >= HeldUsMax));
+                && now.Us - oldest.TimestampUs >= HeldUsMax));
 
     /// <summary>Moves a page of the oldest messages to the end of the topic, and invokes the callback on success.</summary>
     public IEnumerable<ProposalBatch> Renew(Action onRenewed)

@@ -68,11 +68,16 @@ internal sealed class DelayedProducer(World world, int client, IReadOnlyList<Sim
             Time = DateTimeOffset.FromUnixTimeMilliseconds(dueUs / 1000),
             Id = world.Random.Next(2) == 0 ? null : number.ToString("x"),
         };
+        return Encode(PlannedDelivery.WaitingTopic, number, [.. planned.ToHeaders()]);
+    }
+
+    public static Proposal Encode(string topic, ulong number, params MessageHeader[] headers)
+    {
         byte[] payload = new byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(payload, number);
         var writer = new MessageBatchWriter();
-        writer.Begin(PlannedDelivery.WaitingTopic);
-        var content = new MessageContent { Payload = payload, Headers = planned.ToHeaders().ToArray() };
+        writer.Begin(topic);
+        var content = new MessageContent { Payload = payload, Headers = headers };
         bool isAdded = writer.TryAdd(content, out MessageBatchError error);
         Check.That(isAdded, $"cannot encode a delayed message: {error}");
         return Proposal.Of(EntryKind.Messages, writer.Body.Span);

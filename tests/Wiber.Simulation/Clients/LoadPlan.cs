@@ -59,9 +59,14 @@ internal sealed class LoadPlan
     /// <summary>Whether disks are small, and the only client is a <see cref="FillingProducer"/>.</summary>
     public bool FillsDisks { get; init; }
 
+    /// <summary>Whether this is the cluster of the <see cref="Faults.ClockDrill"/>, which is its only client.</summary>
+    public bool SynchronizesClocks { get; init; }
+
     /// <summary>The newest cluster version that all nodes support at a time.</summary>
     public int VersionAt(long nowUs) =>
-        FillsDisks || nowUs >= _archiveUs ? ClusterVersion.Newest : nowUs >= _kafkaUs ? ClusterVersion.Kafka : ClusterVersion.First;
+        FillsDisks || SynchronizesClocks || nowUs >= _archiveUs ? ClusterVersion.Newest
+        : nowUs >= _kafkaUs ? ClusterVersion.Kafka
+        : ClusterVersion.First;
 
     private static int Interval(Random random, int min, int max) => random.Next(2) == 0 ? 0 : random.Next(min, max);
 }

@@ -19,7 +19,7 @@ internal sealed class ScheduleClient(World world, IReadOnlyList<SimulatedNode> n
     private const string Name = ScheduleModel.Name;
     private const long PeriodUs = ScheduleModel.PeriodUs;
 
-    private static readonly ScheduleDefinition Definition = new("* * * * * *", "UTC", MissedRuns.All, Name, EncodeMessage(), "");
+    public static readonly ScheduleDefinition Definition = new("* * * * * *", "UTC", MissedRuns.All, Name, EncodeMessage(), "");
 
     private readonly LeaderCall _call = new(world, new Random(world.Random.Next()), nodes, nodes[0]);
     private long _announcedUs = nodes[0].Clock.TrueUs / PeriodUs * PeriodUs;

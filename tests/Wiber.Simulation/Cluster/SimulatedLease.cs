@@ -1,6 +1,7 @@
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Clock;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Leases;
 using Wiber.Node.Raft;
@@ -61,14 +62,14 @@ internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJo
 
     private QueueOutlook? Foresee()
     {
-        QueueOutlook? outlook = node.Broker.Groups.Foresee(request, node.Clock.NowUs, out _);
+        QueueOutlook? outlook = node.Broker.Groups.Foresee(request, node.Timestamp, out _);
         HasEnded = IsFenced = outlook is null;
         return outlook;
     }
 
     private void Step()
     {
-        switch (_exchange!.Next(world.Events.NowUs / 1000, node.Clock.NowUs))
+        switch (_exchange!.Next(new ElapsedTime(world.Events.NowUs), node.Timestamp))
         {
             case null:
                 (HasEnded, Result) = (true, _exchange.Result);

@@ -43,14 +43,13 @@ internal sealed partial class SimulatedNode
             StartLane(new TransactionWatch(Broker, ReadStatus, NullLogger.Instance, HeldKeysMax));
         }
 
-        long aheadUs = _world.Mutant == Mutant.DelayedDeliveredEarly ? 1_000_000 : 0;
-        var delays = new DelayedDelivery(() => new ClockReading(Clock.TrueUs + aheadUs, 0), WakeDelayedDelivery);
+        var delays = new DelayedDelivery(ReadCalendar, WakeDelayedDelivery);
         _delivery = StartLane(new DelayedDeliveryJob(Broker, ReadStatus, delays, Budget, NullLogger.Instance));
     }
 
     private void StartRetention(HybridClock times)
     {
-        var ages = new EntryAgeWatch(_owned!, Broker, _store!, times, () => new ClockReading(Clock.NowUs, 0), () => _world.Events.NowUs);
+        var ages = new EntryAgeWatch(_owned!, Broker, _store!, times, ReadRetentionClock, () => new ElapsedTime(_world.Events.NowUs));
         var parts = new RetentionParts(Broker, _store!, _snapshots!, new BackupHold(), ages, NullLogger.Instance)
         {
             Status = ReadStatus,

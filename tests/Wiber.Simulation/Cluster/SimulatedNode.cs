@@ -52,7 +52,7 @@ internal sealed partial class SimulatedNode
         Id = new NodeId(profile.Name);
         Record = new DurableRecord(profile.Name);
         _archiveRecord = new ArchiveRecord(profile.Name);
-        Clock = new SimulatedClock(world.Events, profile.DriftPpm);
+        Clock = new SimulatedClock(world.Events, world.Load.SynchronizesClocks ? profile.DriftPpm % DriftPpmMax : profile.DriftPpm);
     }
 
     public string Name => _profile.Name;
@@ -241,7 +241,7 @@ internal sealed partial class SimulatedNode
         OpenCoordinator();
         _timerWatch = new TimerWatch(Name, _profile.ElectionTimeoutTicksMax);
         _quorumWatch = new QuorumWatch(Name, _profile.ElectionTimeoutTicksMin);
-        var clock = new HybridClock(() => new ClockReading(Clock.NowUs, null));
+        HybridClock clock = OpenClocks();
         clock.Observe(recovered.LatestHybridTime);
         _core = new RaftCore(_profile.Raft(Id, clock.NextTime, HasMessagesThrough) with { VoteLimit = GetVoteLimit }, recovered.State);
         _replica = new Replica(_core, this, clock, WithFaults(_services!.WithHealth(_profile.Replica(_world.Random), Digests)), NoteRole);
@@ -312,6 +312,7 @@ internal sealed partial class SimulatedNode
     private void NoteRole(RoleChange change)
     {
         _timerWatch!.Changed(change);
+        _synchronizer?.Wake();
         WakeDelayedDelivery();
         _world.Trace.Line(Name, $"is {change.Role} in term {change.Term}: {change.Reason}");
         _world.Trace.Mix((ulong)change.Role);

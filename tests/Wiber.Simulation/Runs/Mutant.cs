@@ -263,6 +263,18 @@ public enum Mutant
     /// <summary>A node rebuilds although the other nodes lack archived messages.</summary>
     RebuildIgnoresArchives,
 
+    /// <summary>Timestamps that are ahead of cluster time wait for it, and so do backoffs.</summary>
+    TimestampsStopWhileAhead,
+
+    /// <summary>Schedules and delays use cluster time, which ignores a step of all wall clocks.</summary>
+    CalendarIgnoresSteps,
+
+    /// <summary>Schedules and delays use the leader's wall clock.</summary>
+    CalendarFollowsOneClock,
+
+    /// <summary>Retention uses calendar time.</summary>
+    RetentionFollowsSteps,
+
     /// <summary>Checkpoints omit owners and quotas.</summary>
     OwnersNotStored,
 

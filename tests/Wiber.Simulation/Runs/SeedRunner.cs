@@ -17,6 +17,8 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
     /// <summary>Whether to print each failure, and continue.</summary>
     public bool KeepsGoing { get; init; }
 
+    public bool IsClockDrill { get; init; }
+
     /// <summary>Seeds that ran to their end.</summary>
     public int Done { get; private set; }
 
@@ -40,7 +42,7 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
     {
         while (TryTake(out int seed))
         {
-            Note(seed, SimulationRun.Run(new SimulationOptions(seed, ticks, nodes, mutant)), progress);
+            Note(seed, SimulationRun.Run(new SimulationOptions(seed, ticks, nodes, mutant) { IsClockDrill = IsClockDrill }), progress);
         }
     }
 

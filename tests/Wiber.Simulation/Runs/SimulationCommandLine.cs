@@ -14,6 +14,7 @@ internal sealed record SimulationCommandLine
           --ticks N        ticks of 10 ms with faults in each run (20000)
           --nodes N        3 or 5; without it the seed chooses
           --keep-going     print every failing seed instead of stopping at the first
+          --clocks         run the clock drill instead of the other faults
           --seed N         run this seed only
           --trace          with --seed: print what happens
           --mutant NAME    put in a bug
@@ -31,6 +32,8 @@ internal sealed record SimulationCommandLine
     public int? Seed { get; private init; }
 
     public bool KeepsGoing { get; init; }
+
+    public bool IsClockDrill { get; private init; }
 
     public bool IsTraced { get; private init; }
 
@@ -51,6 +54,7 @@ internal sealed record SimulationCommandLine
             SimulationCommandLine? next = arguments[0] switch
             {
                 "--keep-going" => commandLine with { KeepsGoing = true },
+                "--clocks" => commandLine with { IsClockDrill = true },
                 "--trace" => commandLine with { IsTraced = true },
                 "--mutants" => commandLine with { AreMutantsAsked = true },
                 "--mutant" when Enum.TryParse(value, ignoreCase: true, out Mutant mutant) => commandLine with { Mutant = mutant },
@@ -67,7 +71,7 @@ internal sealed record SimulationCommandLine
                 break;
             }
 
-            bool isFlag = arguments[0] is "--trace" or "--keep-going" or "--mutants";
+            bool isFlag = arguments[0] is "--trace" or "--keep-going" or "--mutants" or "--clocks";
             commandLine = next;
             arguments = arguments[(isFlag ? 1 : 2)..];
         }

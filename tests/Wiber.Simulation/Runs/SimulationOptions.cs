@@ -5,4 +5,13 @@ namespace Wiber.Simulation.Runs;
 /// <param name="Ticks">Length of the phase with faults, in ticks of 10 ms.</param>
 /// <param name="Nodes">Voting nodes; 0 lets the seed choose 3 or 5.</param>
 /// <param name="Mutant">A bug to put in.</param>
-public sealed record SimulationOptions(int Seed, int Ticks, int Nodes = 0, Mutant Mutant = Mutant.None);
+public sealed record SimulationOptions(int Seed, int Ticks, int Nodes = 0, Mutant Mutant = Mutant.None)
+{
+    /// <summary>Whether to run the clock drill instead of the other faults and clients.</summary>
+    public bool IsClockDrill
+    {
+        get => field || Mutant is Mutant.TimestampsStopWhileAhead or Mutant.CalendarIgnoresSteps or Mutant.CalendarFollowsOneClock
+            or Mutant.RetentionFollowsSteps;
+        init;
+    }
+}

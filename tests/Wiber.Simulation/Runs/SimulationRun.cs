@@ -72,8 +72,12 @@ public sealed partial class SimulationRun
             BytesPerSecond = options.Seed % 4 == 0 ? random.Next(8_000, 60_000) : 0,
             RevertInterval = options.Seed % 5 == 0 ? random.Next(50, 300) : 0,
         };
-        var load = new LoadPlan(random) { FillsDisks = options.Seed % 10 == 9 };
-        if (load.FillsDisks)
+        var load = new LoadPlan(random)
+        {
+            FillsDisks = options.Seed % 10 == 9 && !options.IsClockDrill,
+            SynchronizesClocks = options.IsClockDrill,
+        };
+        if (load.FillsDisks || load.SynchronizesClocks)
         {
             plan.KeepVoters();
         }
@@ -91,7 +95,7 @@ public sealed partial class SimulationRun
         _electionTimeoutUs = raft.ElectionTimeoutTicksMin * World.TickUs;
         var retention = new RetentionLimits(
             random.Next(2) == 0 ? 0 : random.Next(1_000, 40_000), random.Next(4) > 0 ? 0 : random.Next(200, 20_000));
-        retention = load.FillsDisks ? new RetentionLimits(0, 0) : retention;
+        retention = load.FillsDisks || load.SynchronizesClocks ? new RetentionLimits(0, 0) : retention;
         _census = new CopyCensus(_nodes, _checker);
         var calls = new PeerCalls(_world, _network, _nodes);
         for (int number = 0; number < machines; number++)
@@ -113,6 +117,11 @@ public sealed partial class SimulationRun
         if (load.FillsDisks)
         {
             _filler = new FillingProducer(_world, _nodes, _model.Topics);
+            return;
+        }
+
+        if (load.SynchronizesClocks)
+        {
             return;
         }
 
@@ -194,6 +203,16 @@ public sealed partial class SimulationRun
 
     private void Run()
     {
+        if (_options.IsClockDrill)
+        {
+            _isGuaranteed = true;
+            _faults.Heal();
+            _network.LimitDelay(_electionTimeoutUs / 4);
+            WaitFor(() => FindMembersAtRest()?.Count(node => node.Broker.HasArchive) == _nodes.Count, "the cluster starts");
+            new ClockDrill(_world, _nodes, _model).Run(_options.Ticks);
+            return;
+        }
+
         while (_tick < _options.Ticks)
         {
             Tick();

@@ -249,12 +249,12 @@ public sealed class ClockDisciplineTests
     [Fact]
     public void Rounds_and_offsets_are_counted()
     {
-        _discipline.BeginRound();
+        _discipline.BeginRound(_source.Now);
         _discipline.EndRound(_source.Now, View(isLeading: false, term: 1));
         Assert.Equal(0, _discipline.Describe(_source.Now).SuccessRate);
         for (int i = 0; i < 150; i++)
         {
-            _discipline.BeginRound();
+            _discipline.BeginRound(_source.Now);
             Hear("n2", clusterUs: 5_000, reign: 1, isLeading: true);
             Follow();
             _discipline.EndRound(_source.Now, View(isLeading: false, term: 1));
@@ -273,6 +273,64 @@ public sealed class ClockDisciplineTests
 
         Assert.Equal(new SkewStatistics(8, 9, 5, 4.5, 2, 2, 9), statistics);
         Assert.Null(SkewStatistics.Of([]));
+    }
+
+    [Theory]
+    [InlineData(7_200, 0, 0)]
+    [InlineData(7_200, -7_200, 0)]
+    [InlineData(7_200, null, 0)]
+    [InlineData(7_200, 9_000, 7_200)]
+    [InlineData(-7_200, -9_000, -7_200)]
+    public void Calendar_time_follows_only_a_majority_of_the_wall_clocks(int second, int? third, int expected)
+    {
+        Become(term: 1);
+
+        Assert.Equal(expected, MeasureCalendar(second, third));
+        Assert.InRange(_clock.Read().TimeUs - _source.WallUs, -1_000, 1_000);
+    }
+
+    [Fact]
+    public void Calendar_time_stays_while_the_remaining_clocks_disagree()
+    {
+        Become(term: 1);
+        MeasureCalendar(7_200, 7_200);
+
+        Assert.Equal(7_200, MeasureCalendar(7_200, null));
+        Assert.Equal(0, MeasureCalendar(0, null));
+    }
+
+    [Fact]
+    public void Clocks_that_were_wrong_in_different_rounds_are_not_a_majority()
+    {
+        Become(term: 1);
+        MeasureCalendar(0, 7_200);
+
+        Assert.Equal(0, MeasureCalendar(7_200, null));
+    }
+
+    [Fact]
+    public void Calendar_time_prefers_NTP_to_the_wall_clocks()
+    {
+        Become(term: 1);
+        _discipline.SetReference(new ClusterTimeRange(ClockInterval.Around(ClusterOffsetUs + 60_000_000, 2_000), _source.MonotonicUs));
+
+        Assert.Equal(60, MeasureCalendar(7_200, 7_200));
+    }
+
+    /// <summary>Runs a round. The peers' wall clocks and the result are seconds ahead of this node's wall clock.</summary>
+    private int MeasureCalendar(int second, int? third)
+    {
+        _source.Pass(1_000);
+        _discipline.BeginRound(_source.Now);
+        Hear("n2", wallUs: second * 1_000_000L);
+        if (third is not null)
+        {
+            Hear("n3", wallUs: third.Value * 1_000_000L);
+        }
+
+        _discipline.EndRound(_source.Now, View(isLeading: true, term: 1));
+        Assert.True(_clock.ReadCalendar().IsAgreed);
+        return (int)Math.Round((_clock.ReadCalendar().Time.Us - _source.WallUs) / 1e6);
     }
 
     private static ClusterView View(bool isLeading, ulong term) => new(isLeading, term, Voters);

@@ -10,7 +10,7 @@ public sealed class HybridClockTests
     public void Time_follows_the_physical_clock()
     {
         long nowUs = 1_800_000_000_000_000;
-        var clock = new HybridClock(() => new ClockReading(nowUs, null));
+        var clock = new HybridClock(() => new ClockReading(nowUs, null), () => default);
         Assert.Equal(nowUs, HybridClock.ToMicroseconds(clock.NextTime().HybridTime));
         nowUs += 1_000_000;
         Assert.Equal(nowUs, HybridClock.ToMicroseconds(clock.NextTime().HybridTime));
@@ -20,7 +20,7 @@ public sealed class HybridClockTests
     public void Time_runs_forward_while_the_physical_clock_runs_back()
     {
         long nowUs = 1_800_000_000_000_000;
-        var clock = new HybridClock(() => new ClockReading(nowUs, null));
+        var clock = new HybridClock(() => new ClockReading(nowUs, null), () => default);
         ulong last = clock.NextTime().HybridTime;
         for (int i = 0; i < 1_000; i++)
         {
@@ -32,10 +32,29 @@ public sealed class HybridClockTests
     }
 
     [Fact]
+    public void Time_that_is_ahead_runs_a_tenth_slower_under_any_load_until_the_physical_clock_has_caught_up()
+    {
+        const long StartUs = 1_800_000_000_000_000;
+        long elapsedUs = 0;
+        var clock = new HybridClock(() => new ClockReading(StartUs + elapsedUs, 0), () => new ElapsedTime(elapsedUs));
+        clock.Observe((ulong)(StartUs + 1_000_000) << 12);
+        for (int i = 0; i < 1_000; i++)
+        {
+            clock.NextTime();
+        }
+
+        elapsedUs = 1_000_000;
+        Assert.Equal((StartUs + 1_900_000, StartUs + 1_900_000), (clock.Now.Us, clock.NextTime().TimestampUs));
+
+        elapsedUs = 11_000_000;
+        Assert.Equal(StartUs + elapsedUs, clock.NextTime().TimestampUs);
+    }
+
+    [Fact]
     public void Time_is_after_everything_seen_from_others()
     {
-        var ahead = new HybridClock(() => new ClockReading(1_900_000_000_000_000, null));
-        var behind = new HybridClock(() => new ClockReading(1_800_000_000_000_000, null));
+        var ahead = new HybridClock(() => new ClockReading(1_900_000_000_000_000, null), () => default);
+        var behind = new HybridClock(() => new ClockReading(1_800_000_000_000_000, null), () => default);
         ulong seen = ahead.NextTime().HybridTime;
         behind.Observe(seen);
         Assert.True(behind.NextTime().HybridTime >= seen + HybridClock.TicksPerRecord);
@@ -46,7 +65,7 @@ public sealed class HybridClockTests
     {
         long? boundUs = null;
         long nowUs = 1_800_000_000_000_000;
-        var clock = new HybridClock(() => new ClockReading(nowUs += 1_000, boundUs));
+        var clock = new HybridClock(() => new ClockReading(nowUs += 1_000, boundUs), () => default);
         Assert.Null(clock.NextTime().BoundUs);
         foreach ((long Given, long Expected) each in new[] { (0L, 10L), (1, 10), (10, 10), (11, 20), (655_350, 655_350), (9_999_999, 655_350) })
         {
@@ -59,7 +78,7 @@ public sealed class HybridClockTests
     public void An_entry_whose_time_is_ahead_of_the_clock_says_so()
     {
         long nowUs = 1_800_000_000_000_000;
-        var clock = new HybridClock(() => new ClockReading(nowUs, 10));
+        var clock = new HybridClock(() => new ClockReading(nowUs, 10), () => default);
         long firstUs = clock.NextTime().TimestampUs;
         nowUs -= 5_000;
 

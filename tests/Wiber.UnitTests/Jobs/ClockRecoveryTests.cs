@@ -27,7 +27,7 @@ public sealed class ClockRecoveryTests
         }
 
         using LogStore log = LogStore.Open(disk, options);
-        HybridClock clock = Node.Host.Recovery.CreateClock(log, () => new ClockReading(0, null));
+        HybridClock clock = Node.Host.Recovery.CreateClock(log, () => new ClockReading(0, null), () => default);
         Assert.True(clock.NextTime().HybridTime >= future + HybridClock.TicksPerRecord);
     }
 

@@ -35,7 +35,7 @@ public sealed class DelayedUpgradeTests
         _job = new DelayedDeliveryJob(
             _broker,
             () => new ReplicaStatus(Role.Leader, _log.Term, null, default, _log.LastIndex, default, 0, [], Membership.Unknown, default, false),
-            new DelayedDelivery(() => new ClockReading(2_000_000, 0), () => { }),
+            new DelayedDelivery(() => new CalendarReading(new(2_000_000), IsAgreed: true), () => { }),
             new DiskBudget(),
             NullLogger.Instance);
     }

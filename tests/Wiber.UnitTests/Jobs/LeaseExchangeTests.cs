@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Clock;
 using Wiber.Node.Jobs.Leases;
 using Wiber.Simulation.Lookups;
 using Wiber.UnitTests.Broker;
@@ -17,16 +18,16 @@ public sealed class LeaseExchangeTests
     {
         var queue = new QueueBench("m");
         ExchangeJobs poll = queue.Command("m") with { Max = 1 };
-        QueueOutlook outlook = queue.Groups.Groups.Foresee(poll, 0, out _)!;
+        QueueOutlook outlook = queue.Groups.Groups.Foresee(poll, default, out _)!;
         var exchange = new LeaseExchange(
             TestBroker.Open(new MemoryBrokerStore(), new TestLog()), caller: null!, poll, [], outlook, waitMs);
         var waits = new List<int>();
 
-        for (long nowMs = 0; exchange.Next(nowMs, nowMs * 1_000) is { } step; nowMs = waits.Sum())
+        for (long nowMs = 0; exchange.Next(new(nowMs * 1_000), new(nowMs * 1_000)) is { } step; nowMs = waits.Sum())
         {
             if (step is LeaseStep.Dispatch dispatch)
             {
-                dispatch.Outlook = outlook with { NextDueUs = nowMs < dueMs ? dueMs * 1_000 : null };
+                dispatch.Outlook = outlook with { NextDue = nowMs < dueMs ? new Timestamp((long)dueMs * 1_000) : null };
             }
             else
             {

@@ -356,6 +356,15 @@ public sealed class ClusterCheckTests
     }
 
     [Fact]
+    public void Delayed_messages_from_before_a_step_back_are_reported()
+    {
+        NodeAnswer[] nodes = Three();
+        nodes[1] = nodes[1] with { DelaysLateMs = 7_200_000 };
+
+        Assert.EndsWith("are 2h late", Assert.Single(Bad(nodes)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Nodes_of_different_versions_are_told_of()
     {
         NodeAnswer[] nodes = Three();
@@ -490,6 +499,7 @@ public sealed class ClusterCheckTests
         CertificateExpiresAt = node.CertificateExpiresAt,
         Storage = node.Storage,
         IsolatedFrom = node.IsolatedFrom,
+        DelaysLateMs = node.DelaysLateMs,
         Peers = JsonSerializer.SerializeToElement(all.Where(peer => peer != node).Select(peer =>
         {
             bool isReached = !node.Unreached.Contains(peer.Id, StringComparison.Ordinal);
@@ -520,6 +530,8 @@ public sealed class ClusterCheckTests
         public string MemberDisks { get; init; } = "current";
 
         public long? LogWriteMs { get; init; }
+
+        public long? DelaysLateMs { get; init; }
 
         public string? Health { get; init; }
 

@@ -41,7 +41,7 @@ public sealed class ReplicaLoopTests : IAsyncLifetime
         var replica = new Node.Replica.Replica(
             core,
             _disk,
-            new HybridClock(() => new ClockReading(1_800_000_000_000_000, null)),
+            new HybridClock(() => new ClockReading(1_800_000_000_000_000, null), () => default),
             new ReplicaOptions { ProposalTimeoutTicks = 100_000, ProposalTimeoutAfterLossTicks = 100_000, FirstReadId = 1 },
             _ => { });
         _loop = new ReplicaLoop(replica, Tick, NoteRound, () => { }, _fatal.Enqueue);

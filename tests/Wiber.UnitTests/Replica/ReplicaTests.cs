@@ -56,7 +56,7 @@ public sealed partial class ReplicaTests
             OnHandover = (target, _) => _offers.Add(target),
         };
         _replica = new Node.Replica.Replica(
-            core, _output, new HybridClock(() => new ClockReading(1_800_000_000_000_000, null)), replicaOptions, _ => { });
+            core, _output, new HybridClock(() => new ClockReading(1_800_000_000_000_000, null), () => default), replicaOptions, _ => { });
     }
 
     [Fact]

@@ -39,7 +39,7 @@ public sealed class TimeTextTests
         string last = TimeText.Of(new ClusterTimeDocument([node], []), new Palette(false)).Last();
 
         Assert.StartsWith(
-            "timestamps of new messages are 59m 58s ahead of the clock, until 2026-11-21 12:59:58 UTC", last, StringComparison.Ordinal);
+            "timestamps of new messages are 59m 58s ahead of the clock, until 2026-11-21 21:59:40 UTC", last, StringComparison.Ordinal);
     }
 
     [Fact]

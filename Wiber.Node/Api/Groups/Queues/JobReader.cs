@@ -8,11 +8,12 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Clock;
 
 namespace Wiber.Node.Api.Groups.Queues;
 
 /// <summary>Combines the state of a queue's jobs with their messages, for one request.</summary>
-internal sealed class JobReader(MessageBroker broker, string queue)
+internal sealed class JobReader(MessageBroker broker, string queue, Func<Timestamp, CalendarTime> toCalendar)
 {
     /// <summary>Messages per read.</summary>
     public const int ReadCount = 128;
@@ -84,7 +85,7 @@ internal sealed class JobReader(MessageBroker broker, string queue)
             Attempts = state.Attempts + (state is { Holder: not null, Phase: not JobPhase.Exhausted } ? 1 : 0),
             Worker = state.Holder ?? (note.Worker.Length > 0 ? note.Worker : null),
             Since = ToTime(state.Holder is not null || state.IsRecord ? state.TimeUs : message?.TimestampUs),
-            NextRetry = ToTime(isDelayed ? state.TimeUs : null),
+            NextRetry = isDelayed ? toCalendar(state.Time).Date : null,
             LastError = note.LetterError.Length > 0 ? $"{note.LetterError}\n{error}" : error.Length > 0 ? error : null,
         };
     }

@@ -19,8 +19,6 @@ internal sealed class LeaseRunner(
 
     public int? AttemptsMax => request.Retry.Attempts;
 
-    private long NowUs => node.Clocks.Clock.Read().TimeUs;
-
     public string? FindDeadTopic(string topic) => request.Retry.FindDeadTopic(topic);
 
     public DeadLetterPlace? FindLetter(FailedMessage failed, string deadTopic) => letters.Find(failed, deadTopic);
@@ -34,7 +32,7 @@ internal sealed class LeaseRunner(
         var exchange = new LeaseExchange(node.Broker, this, command, failures, outlook, waitMs);
         try
         {
-            while (exchange.Next(Environment.TickCount64, NowUs) is { } step)
+            while (exchange.Next(node.Clocks.Elapsed, node.Clocks.Timestamp) is { } step)
             {
                 switch (step)
                 {
@@ -93,7 +91,7 @@ internal sealed class LeaseRunner(
 
     private QueueOutlook Foresee()
     {
-        QueueOutlook outlook = node.Broker.Groups.Foresee(_poll, NowUs, out GroupStatus problem) ?? throw Reject(problem);
+        QueueOutlook outlook = node.Broker.Groups.Foresee(_poll, node.Clocks.Timestamp, out GroupStatus problem) ?? throw Reject(problem);
         GroupPath.RequireTopics(context.Request, outlook.Member.Topics);
         return outlook;
     }

@@ -4,6 +4,7 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Clock;
 
 namespace Wiber.Node.Api.Kafka.Transactions;
 
@@ -28,7 +29,7 @@ internal sealed class TransactionTools(NodeContext node, KafkaCluster cluster, G
 
         HashSet<string> states = [.. request.StateFilters];
         HashSet<long> producerIds = [.. request.ProducerIdFilters];
-        long nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        Timestamp now = node.Clocks.Timestamp;
         TransactionDescription[] found =
         [
             .. from each in node.Broker.Transactions.DescribeAll()
@@ -36,7 +37,7 @@ internal sealed class TransactionTools(NodeContext node, KafkaCluster cluster, G
                    && (states.Count == 0 || states.Contains(States[(int)each.Phase]))
                    && (producerIds.Count == 0 || producerIds.Contains(each.Producer.ProducerId))
                    && (request.DurationFilter < 0
-                       || (each.Phase == TransactionPhase.Open && nowMs - (each.BeganUs / UsPerMs) > request.DurationFilter))
+                       || (each.Phase == TransactionPhase.Open && (now - new Timestamp(each.BeganUs)).TotalMilliseconds > request.DurationFilter))
                select each,
         ];
         call.Memory.ReserveResponse(found.Length, found.Sum(each => (long)each.Id.Length * sizeof(char)));

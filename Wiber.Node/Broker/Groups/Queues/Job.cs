@@ -1,3 +1,4 @@
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups.Queues;
@@ -78,6 +79,8 @@ internal readonly record struct JobState(long Sequence, long Key, int Kibibytes)
 
     /// <summary>When a retrying or postponed job is due; otherwise when the job was last leased or released, or ended.</summary>
     public long TimeUs { get; init; }
+
+    public Timestamp Time => new(TimeUs);
 
     public JobNote? Note { get; init; }
 

@@ -1,3 +1,4 @@
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups.Queues;
@@ -247,7 +248,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
 
     private List<Job> Lease()
     {
-        var member = new QueueMember(step.Table, queue, edit.Group.FindMember(command.Member)!, step.Topics, step.TimestampUs);
+        var member = new QueueMember(step.Table, queue, edit.Group.FindMember(command.Member)!, step.Topics, new Timestamp(step.TimestampUs));
         List<Job> jobs = member.FindUnreceived(command.After);
         if (jobs.Count > 0 || edit.Group.IsPaused)
         {

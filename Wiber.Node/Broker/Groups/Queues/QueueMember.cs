@@ -1,3 +1,4 @@
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups.Queues;
@@ -10,8 +11,8 @@ namespace Wiber.Node.Broker.Groups.Queues;
 /// <param name="queue">The queue's jobs.</param>
 /// <param name="member">The member.</param>
 /// <param name="topics">The topics.</param>
-/// <param name="nowUs">The time of the entry, or of the leader's clock.</param>
-internal readonly struct QueueMember(GroupTable table, JobQueue queue, GroupMember member, ITopicPartitions topics, long nowUs)
+/// <param name="now">The time of the entry, or of the leader's clock.</param>
+internal readonly struct QueueMember(GroupTable table, JobQueue queue, GroupMember member, ITopicPartitions topics, Timestamp now)
 {
     /// <summary>A member with a younger lease than this takes no new jobs while suspects wait.</summary>
     private const long DrainUsMin = 10_000_000;
@@ -74,7 +75,7 @@ internal readonly struct QueueMember(GroupTable table, JobQueue queue, GroupMemb
                 return LeaseMode.Suspect;
             }
 
-            if (nowUs - job.TimeUs < Math.Max(DrainUsMin, (nowUs - crashUs) / 2) && MustDrain(nowUs - crashUs))
+            if (now.Us - job.TimeUs < Math.Max(DrainUsMin, (now.Us - crashUs) / 2) && MustDrain(now.Us - crashUs))
             {
                 return LeaseMode.Nothing;
             }
@@ -89,7 +90,7 @@ internal readonly struct QueueMember(GroupTable table, JobQueue queue, GroupMemb
     /// <summary>The next job of a topic for a lease in <see cref="LeaseMode.Jobs"/>, or null.</summary>
     public Job? FindNext(AvailableJobs available, bool isolatesSuspects, bool prefersRetry)
     {
-        Job? retry = available.Retrying.Min is { } first && first.State.TimeUs <= nowUs ? first : null;
+        Job? retry = available.Retrying.Min is { } first && first.State.Time <= now ? first : null;
         Job? other = (isolatesSuspects ? null : available.Suspects.Min ?? available.Isolated.Min) ?? available.Ready.Min;
         return prefersRetry ? retry ?? other : other ?? retry;
     }

@@ -1,3 +1,5 @@
+using Wiber.Node.Clock;
+
 namespace Wiber.Node.Broker.Groups.Queues;
 
 /// <summary>Describes a queue to users and to its leader. The table must not change meanwhile.</summary>
@@ -27,10 +29,10 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
     }
 
     /// <summary>Predicts what a command would lease, without its results and its scan.</summary>
-    public QueueOutlook Foresee(ExchangeJobs command, long nowUs)
+    public QueueOutlook Foresee(ExchangeJobs command, Timestamp now)
     {
         GroupMember found = group.FindMember(command.Member)!;
-        var member = new QueueMember(table, queue, found, topics, nowUs);
+        var member = new QueueMember(table, queue, found, topics, now);
         var outlook = new QueueOutlook(found)
         {
             IsPaused = group.IsPaused,
@@ -44,7 +46,7 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
 
         List<AvailableJobs> available = member.FindAvailable();
         LeaseMode mode = member.FindMode(available, command.IsolatesSuspects);
-        long? dueUs = available.Min(topic => topic.Retrying.Min?.State.TimeUs);
+        Timestamp? due = available.Min(topic => topic.Retrying.Min?.State.TimeUs) is { } us ? new Timestamp(us) : null;
         int suspects = command.IsolatesSuspects ? 0 : available.Sum(topic => topic.Suspects.Count + topic.Isolated.Count);
         return outlook with
         {
@@ -52,10 +54,10 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
             {
                 LeaseMode.Suspect => available.Sum(topic => topic.Suspects.Count),
                 LeaseMode.Isolated => available.Sum(topic => topic.Isolated.Count),
-                LeaseMode.Jobs => available.Sum(topic => topic.Ready.Count) + suspects + (dueUs <= nowUs ? 1 : 0),
+                LeaseMode.Jobs => available.Sum(topic => topic.Ready.Count) + suspects + (due <= now ? 1 : 0),
                 _ => 0,
             }),
-            NextDueUs = dueUs > nowUs ? dueUs : null,
+            NextDue = due > now ? due : null,
             Capacity = table.FindJobCapacity(queue),
             Backlogs = [.. found.Topics.Select(FindBacklog).OfType<TopicBacklog>()],
         };
@@ -116,7 +118,7 @@ internal sealed record QueueOutlook(GroupMember Member)
     public int AvailableCount { get; init; }
 
     /// <summary>When the next backoff ends, or null.</summary>
-    public long? NextDueUs { get; init; }
+    public Timestamp? NextDue { get; init; }
 
     /// <summary>The number of further jobs that the queue can track.</summary>
     public int Capacity { get; init; }

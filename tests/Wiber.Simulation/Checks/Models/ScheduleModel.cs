@@ -6,7 +6,7 @@ using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Checks.Models;
 
-/// <summary>Follows one schedule that is due every second and makes up for all missed runs. While it is active, each second must run once.</summary>
+/// <summary>Follows one schedule that is due every second. While it is active, each second must run once, unless it is skipped as missed.</summary>
 internal sealed class ScheduleModel(ModelTopics topics)
 {
     public const string Name = "ticks";
@@ -15,6 +15,8 @@ internal sealed class ScheduleModel(ModelTopics topics)
     private const int Client = 500;
 
     private readonly Timeline<(LogIndex Version, long? NextUs)> _state = new(default);
+    private readonly HashSet<long> _published = [];
+    private bool _maySkip;
 
     /// <summary>The next occurrence; null if the schedule is paused or does not exist.</summary>
     public long? NextUs => _state.Current.NextUs;
@@ -23,11 +25,24 @@ internal sealed class ScheduleModel(ModelTopics topics)
 
     public int Runs { get; private set; }
 
+    /// <summary>Receives the number of each message that passed the checks.</summary>
+    public Action<ulong>? OnRun { get; set; }
+
     /// <summary>All runs have the same payload, so the time identifies a message.</summary>
     public static ulong NumberOf(long dueUs) => ClientOracle.NumberOf(Client, (int)(dueUs / PeriodUs), 0);
 
     public static long ReadDueUs(in MessageView message) =>
         DateTimeOffset.Parse(message.Headers.ToArray()[^1].FindText()!, CultureInfo.InvariantCulture).ToUnixTimeSeconds() * PeriodUs;
+
+    public long FindUnpublished(long fromUs)
+    {
+        while (_published.Contains(fromUs))
+        {
+            fromUs += PeriodUs;
+        }
+
+        return fromUs;
+    }
 
     public Expectation Apply(LogIndex index, ScheduleCommand command)
     {
@@ -37,6 +52,19 @@ internal sealed class ScheduleModel(ModelTopics topics)
         }
 
         long? nextUs = command is PlanSchedule { State: ScheduleState.Active } plan ? NextUs ?? plan.NextUs : null;
+        if (command is PutSchedule put)
+        {
+            _maySkip = put.Definition.Missed != Wiber.Client.Api.MissedRuns.All;
+            _published.RemoveWhere(dueUs => NextUs is null && dueUs >= put.NextUs);
+        }
+        else if (command is PlanSchedule { State: ScheduleState.Active } move)
+        {
+            Check.That(
+                move.NextUs <= NextUs || (_maySkip && move.NextUs - NextUs >= StoredSchedule.MissedAfterUs),
+                $"the schedule missed its occurrence at '{NextUs}': entry {index} skips to {move.NextUs}");
+            nextUs = move.NextUs;
+        }
+
         if (nextUs is not null && topics.Find(Name) is null)
         {
             return new Expectation(ApplyStatus.UnknownTopic);
@@ -58,8 +86,11 @@ internal sealed class ScheduleModel(ModelTopics topics)
         }
 
         Check.That(dueUs == NextUs, $"the schedule missed its occurrence at '{NextUs}': entry {index} publishes that at {dueUs}");
-        _state.Set(index, (version, dueUs + PeriodUs));
+        bool isNew = _published.Add(dueUs);
+        Check.That(isNew, $"the schedule repeats its occurrence at {dueUs} in entry {index}");
+        _state.Set(index, (version, FindUnpublished(dueUs)));
         (LastDueUs, Runs) = (dueUs, Runs + 1);
+        OnRun?.Invoke(NumberOf(dueUs));
         return true;
     }
 

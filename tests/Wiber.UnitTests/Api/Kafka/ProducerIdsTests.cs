@@ -18,7 +18,7 @@ public sealed class ProducerIdsTests(SingleNode node) : IClassFixture<SingleNode
     [Fact]
     public void Blocks_of_different_entries_have_nothing_in_common()
     {
-        var clock = new HybridClock(() => new ClockReading(1_800_000_000_000_000, 0));
+        var clock = new HybridClock(() => new ClockReading(1_800_000_000_000_000, 0), () => default);
         ulong end = 0;
         for (ulong index = 1; index <= 1000; index++)
         {

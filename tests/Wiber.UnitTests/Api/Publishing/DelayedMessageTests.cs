@@ -176,7 +176,7 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
         var messages = new DelayRenewal(node.Context.Broker);
         await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Context.Broker.HasArchive), "the cluster version to be raised");
 
-        Assert.False(messages.IsRenewalDue(node.Context.Delays.Now.TimeUs + (2 * TimeSpan.MicrosecondsPerDay)));
+        Assert.False(messages.IsRenewalDue(new(node.Context.Clocks.Timestamp.Us + (2 * TimeSpan.MicrosecondsPerDay))));
         using (await node.Context.Delays.HoldAsync(CancellationToken.None))
         {
             Assert.True(await node.Context.RenewDelayedAsync());

@@ -29,10 +29,11 @@ internal sealed class DeliveryBench
     private readonly List<(string Name, DateTimeOffset Time)> _runs = [];
     private DelayedDeliveryJob _job = null!;
 
-    public DeliveryBench(IBrokerStore? store = null)
+    public DeliveryBench(IBrokerStore? store = null, int version = ClusterVersion.Newest)
     {
         _store = store ?? new MemoryBrokerStore();
-        Log.AppendCommand(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero));
+        Log.InitialVersion = version;
+        Log.AppendCommand(new RaiseVersion(version, LogIndex.Zero));
         Log.AppendTopic(Topic);
         ReplaceLeader();
     }
@@ -42,6 +43,10 @@ internal sealed class DeliveryBench
     public MessageBroker Broker { get; private set; } = null!;
 
     public DateTimeOffset Now { get; set; } = new(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    public DelayedDelivery Delays { get; private set; } = null!;
+
+    public StoredSchedule[] Blocked => Broker.Schedules.FindBlocked(Delays.Now, Delays.SchedulesAhead);
 
     public bool IsOverQuota { get; set; }
 
@@ -119,10 +124,11 @@ internal sealed class DeliveryBench
         Log.AppendNoOp();
         Broker = TestBroker.Open(_store, Log);
         Broker.ApplyAll(Log);
+        Delays = new DelayedDelivery(() => new CalendarReading(new(ToUs(Now)), IsAgreed: true), () => { });
         _job = new DelayedDeliveryJob(
             Broker,
             () => new ReplicaStatus(Role.Leader, Log.Term, null, default, Log.LastIndex, default, 0, [], Membership.Unknown, default, false),
-            new DelayedDelivery(() => new ClockReading(ToUs(Now), 0), () => { }),
+            Delays,
             new DiskBudget(),
             NullLogger.Instance,
             _ => IsOverQuota);

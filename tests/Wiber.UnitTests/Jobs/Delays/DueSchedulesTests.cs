@@ -56,13 +56,13 @@ public sealed class DueSchedulesTests
         _bench.Put("a", "@hourly");
         _bench.IsOverQuota = true;
         RunAfter(150);
-        Assert.Single(_bench.Broker.Schedules.FindBlocked(DeliveryBench.ToUs(_bench.Now)));
+        Assert.Single(_bench.Blocked);
 
         _bench.IsOverQuota = false;
         RunAfter(1);
 
         Assert.Equal(2, Assert.Single(_bench.RunsOf("a")).Hour);
-        Assert.Empty(_bench.Broker.Schedules.FindBlocked(DeliveryBench.ToUs(_bench.Now)));
+        Assert.Empty(_bench.Blocked);
     }
 
     [Fact]
@@ -167,6 +167,22 @@ public sealed class DueSchedulesTests
         Assert.Equal(2, _bench.Broker.FindTopic(PlannedDelivery.WaitingTopic)!.Partitions[0].MessageCount);
         RunAfter(60);
         Assert.Equal(["other", "new"], new[] { Topic, "gone" }.SelectMany(topic => _bench.Broker.Read(topic, 0, 0, 10, 1024).Payloads()));
+    }
+
+    [Fact]
+    public void Messages_that_were_delayed_by_a_clock_that_was_ahead_are_reported_until_they_are_cancelled()
+    {
+        _bench.Apply(new CreateTopic(PlannedDelivery.WaitingTopic, TopicConfig.Default));
+        Delay(Topic, "late");
+        _bench.Run();
+
+        RunAfter(-120);
+        Assert.Equal(7_200_000, _bench.Delays.Late.LateMs);
+
+        Delay(Topic, "on time");
+        _bench.Apply(new DeleteMessage(_bench.Broker.FindTopic(PlannedDelivery.WaitingTopic)!.Number, 0, 0));
+        _bench.Run();
+        Assert.Equal(0, _bench.Delays.Late.LateMs);
     }
 
     private void Delay(string topic, string text, int count = 1)

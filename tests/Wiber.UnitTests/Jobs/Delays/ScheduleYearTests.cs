@@ -35,7 +35,8 @@ public sealed class ScheduleYearTests
         {
             if (random.Next(20) == 0)
             {
-                bench.Now = bench.Now.AddSeconds(-random.Next(3 * 86_400));
+                // Before the start there are further occurrences, which the schedules would run.
+                bench.Now = bench.Now.AddSeconds(-Math.Min(random.Next(3 * 86_400), (bench.Now - start).TotalSeconds));
                 bench.Run();
             }
 

@@ -73,7 +73,7 @@ public sealed class JobControlTests
         _queue.Publish("a", key: 0, count: 4);
         _queue.Lease("a", 2);
         Assert.Equal([2], _queue.Lease("b"));
-        Assert.Equal(0, _queue.Groups.Groups.Foresee(_queue.Command("b"), 0, out _)!.AvailableCount);
+        Assert.Equal(0, _queue.Groups.Groups.Foresee(_queue.Command("b"), default, out _)!.AvailableCount);
 
         _queue.Send(_queue.Command("a") with { Results = [new(new(_queue.Partition, 0), 2, JobResultKind.Postponed) { DelayMs = 5 }] });
         Assert.Equal([3], _queue.Lease("b"));

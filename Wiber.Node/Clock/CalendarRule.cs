@@ -1,0 +1,64 @@
+namespace Wiber.Node.Clock;
+
+/// <summary>
+/// Decides how far calendar time is ahead of a node's synchronized clock. Calendar time moves only if a majority of the voters' wall
+/// clocks is on one side of it, and only to the nearest clock of that majority. With all voters measured, that is the median.
+/// </summary>
+/// <remarks>Every node decides for itself, from data that all releases announce.</remarks>
+internal sealed class CalendarRule(string self)
+{
+    /// <summary>Within this distance, calendar time is cluster time, on which the nodes agree more closely.</summary>
+    public const long StepUsMin = 1_000_000;
+
+    private ClockMoment? _roundStart;
+    private bool _isRoundOver;
+    private long? _stepUs;
+
+    public void BeginRound(ClockMoment now) => (_roundStart, _isRoundOver) = (now, false);
+
+    public void EndRound() => _isRoundOver = true;
+
+    /// <summary>Returns calendar time minus the synchronized clock; null until a majority was measured.</summary>
+    /// <param name="nowUs">The monotonic clock.</param>
+    /// <param name="view">The group.</param>
+    /// <param name="clock">The synchronized clock.</param>
+    /// <param name="peers">The other members.</param>
+    /// <param name="reference">The time of the NTP servers minus the monotonic clock. It overrides the wall clocks.</param>
+    public long? Decide(long nowUs, ClusterView view, ClockLine clock, IEnumerable<PeerClock> peers, ClockInterval? reference)
+    {
+        // The first decision has no earlier one to fall back on, so it waits for the remaining voters if the clocks disagree.
+        if ((reference ?? FindRange(nowUs, view, peers)) is { } range
+            && (_stepUs is not null || _isRoundOver || range.HalfWidthUs < StepUsMin / 2))
+        {
+            long stepUs = range.Shift(-clock.OffsetUs(nowUs)).Clamp(_stepUs ?? 0);
+            _stepUs = Math.Abs(stepUs) < StepUsMin ? 0 : stepUs;
+        }
+
+        return _stepUs;
+    }
+
+    /// <summary>Uses only the latest round. Two clocks that were wrong at different times are not a majority.</summary>
+    private ClockInterval? FindRange(long nowUs, ClusterView view, IEnumerable<PeerClock> peers)
+    {
+        if (_roundStart is not { } start)
+        {
+            return null;
+        }
+
+        List<ClockInterval> walls =
+        [
+            .. peers.Where(peer => peer.IsReached && peer.Window.LatestUs >= start.MonotonicUs && view.Voters.Contains(peer.Name))
+                .Select(peer => peer.FindWall(nowUs)!.Value),
+        ];
+        if (view.Voters.Contains(self))
+        {
+            walls.Add(ClockInterval.Around(start.DifferenceUs, 0));
+        }
+
+        return walls.Count < view.Majority
+            ? null
+            : new ClockInterval(
+                walls.Select(wall => wall.LowUs).OrderDescending().ElementAt(view.Majority - 1),
+                walls.Select(wall => wall.HighUs).Order().ElementAt(view.Majority - 1));
+    }
+}

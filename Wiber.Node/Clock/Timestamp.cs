@@ -1,0 +1,18 @@
+namespace Wiber.Node.Clock;
+
+/// <summary>
+/// A time of the <see cref="HybridClock"/>, in microseconds since 1970. It ignores steps of the wall clocks and is in every log
+/// entry, so the replicated state measures durations with it. It can be far from <see cref="CalendarTime"/>.
+/// </summary>
+internal readonly record struct Timestamp(long Us)
+{
+    public static TimeSpan operator -(Timestamp left, Timestamp right) => TimeSpan.FromMicroseconds(left.Us - right.Us);
+
+    public static bool operator <(Timestamp left, Timestamp right) => left.Us < right.Us;
+
+    public static bool operator >(Timestamp left, Timestamp right) => left.Us > right.Us;
+
+    public static bool operator <=(Timestamp left, Timestamp right) => left.Us <= right.Us;
+
+    public static bool operator >=(Timestamp left, Timestamp right) => left.Us >= right.Us;
+}

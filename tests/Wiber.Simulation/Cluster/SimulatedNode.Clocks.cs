@@ -1,0 +1,42 @@
+using Wiber.Node.Clock;
+using Wiber.Simulation.Runs;
+
+namespace Wiber.Simulation.Cluster;
+
+// Only the clock drill synchronizes clocks. In other runs, every fault of a wall clock reaches the timestamps.
+internal sealed partial class SimulatedNode
+{
+    public const int DriftPpmMax = 50;
+
+    private SimulatedSynchronizer? _synchronizer;
+    private HybridClock? _times;
+
+    public SimulatedSynchronizer Synchronizer => _synchronizer!;
+
+    public Timestamp Timestamp => _times!.Now;
+
+    private HybridClock OpenClocks()
+    {
+        _synchronizer = _world.Load.SynchronizesClocks ? new SimulatedSynchronizer(_world, this, Calls) : null;
+        _synchronizer?.Wake();
+        return _times = new HybridClock(
+            () => _synchronizer?.Clock.Read() ?? new ClockReading(Clock.WallUs, null),
+            () => _world.Mutant == Mutant.TimestampsStopWhileAhead ? default : ElapsedTime.Of(Clock));
+    }
+
+    private CalendarReading ReadCalendar()
+    {
+        CalendarReading reading = _synchronizer?.Clock.ReadCalendar() ?? new CalendarReading(new CalendarTime(Clock.TrueUs), IsAgreed: true);
+        return _world.Mutant switch
+        {
+            Mutant.DelayedDeliveredEarly => reading with { Time = reading.Time + TimeSpan.FromSeconds(1) },
+            Mutant.CalendarIgnoresSteps => reading with { Time = new CalendarTime(Synchronizer.Clock.Read().TimeUs) },
+            Mutant.CalendarFollowsOneClock => reading with { Time = new CalendarTime(Clock.WallUs) },
+            _ => reading,
+        };
+    }
+
+    private ClockReading ReadRetentionClock() => _world.Mutant == Mutant.RetentionFollowsSteps
+        ? new ClockReading(ReadCalendar().Time.Us, 0)
+        : _synchronizer?.Clock.Read() ?? new ClockReading(Clock.WallUs, 0);
+}
