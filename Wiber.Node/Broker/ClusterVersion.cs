@@ -25,7 +25,7 @@ internal static class ClusterVersion
     /// <summary>The version that introduced schedules, job control and quotas, among other features.</summary>
     public const int Schedules = 5;
 
-    /// <summary>The version that introduced calendar time and prompt key expiry, among other features.</summary>
+    /// <summary>The version that introduced the run histories of schedules and prompt key expiry, among other features.</summary>
     public const int Clocks = 6;
 
     /// <summary>The newest that this build knows.</summary>

@@ -143,7 +143,7 @@ groups:
         expr: max by (job) (wiber_schedules_blocked and on (job, instance) wiber_raft_is_leader == 1) > 0
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "A schedule is late, or the cluster has paused it. wiber schedule shows the cause."}
+        annotations: {summary: "A schedule is late, has run ahead of the clock, or the cluster has paused it. wiber schedule shows the cause."}
 
       - alert: WiberQueueFailing
         expr: max by (job, group) (wiber_queue_failing and on (job, instance) wiber_raft_is_leader == 1) == 1

@@ -11,7 +11,7 @@ namespace Wiber.Node.Broker.Schedules;
 /// <param name="Closed">The other ranges, ordered by their start. They exclude their end, and can overlap.</param>
 internal sealed record RunHistory(long SinceUs, (long FromUs, long ToUs)[] Closed)
 {
-    public const int ClosedMax = 16;
+    public const int ClosedMax = 32;
 
     /// <summary>Of a schedule from before <see cref="ClusterFeature.RunHistories"/>: all earlier occurrences count as published.</summary>
     public static RunHistory Unknown { get; } = new(0, []);
@@ -48,9 +48,14 @@ internal sealed record RunHistory(long SinceUs, (long FromUs, long ToUs)[] Close
                 .Order(),
         ];
 
-        // Merging can only prevent a run, and never repeats one.
-        return new RunHistory(
-            nextUs, ranges.Length > ClosedMax ? [(ranges[0].FromUs, Math.Max(ranges[0].ToUs, ranges[1].ToUs)), .. ranges[2..]] : ranges);
+        if (ranges.Length > ClosedMax)
+        {
+            // Closing a gap can prevent runs but never repeats one. It is the oldest gap, unless the schedule is about to run there.
+            int i = nextUs < ranges[1].FromUs ? ranges.Length - 2 : 0;
+            ranges = [.. ranges[..i], (ranges[i].FromUs, Math.Max(ranges[i].ToUs, ranges[i + 1].ToUs)), .. ranges[(i + 2)..]];
+        }
+
+        return new RunHistory(nextUs, ranges);
     }
 
     public void Write(ref FieldWriter writer)

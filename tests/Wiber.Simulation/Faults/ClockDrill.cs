@@ -54,6 +54,10 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
 
     private Term Term => nodes.Max(node => node.Core.CurrentTerm);
 
+    /// <summary>The model remembers every gap, and a schedule only a limited number. One fault can add a gap for each voter.</summary>
+    private bool IsHistoryNearlyFull =>
+        nodes.Max(node => node.Broker.Schedules.Find(ScheduleModel.Name)?.History.Closed.Length) > RunHistory.ClosedMax - nodes.Count;
+
     public void Run(int ticks)
     {
         // A schedule that makes up for every second needs short steps.
@@ -61,7 +65,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
         long[] stepsUs = runsAll ? [3 * Second, 20 * Second, 90 * Second] : [20 * Second, 7_200 * Second, 365 * 86_400 * Second];
         var faults = new ClockFaults(world, nodes, stepsUs);
         JobId job = SetUp(runsAll ? MissedRuns.All : MissedRuns.Once);
-        while (NowUs < (long)ticks * World.TickUs)
+        while (NowUs < (long)ticks * World.TickUs && !IsHistoryNearlyFull)
         {
             long keptOffset = Commit(() => DelayedProducer.Encode(Kept, NextNumber(Kept))).BaseOffset;
             Commit(EncodeDelayed);
@@ -133,7 +137,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
             WaitFor(() => NowUs >= untilUs, "the schedule catches up");
             Check.That(
                 MedianUs - model.Schedule.NextUs < Math.Max(Second + LatencyUs, lateUs.Value - Second),
-                $"the schedule is late by {lateUs} us; calendar time is off by {Leader?.Synchronizer.Clock.ReadCalendar().Time.Us - MedianUs} us DBG{model.Schedule.NextUs} {string.Join(' ', Leader!.Broker.Schedules.Find(ScheduleModel.Name)!.Published)}");
+                $"the schedule is late by {lateUs} us; calendar time is off by {Leader?.Synchronizer.Clock.ReadCalendar().Time.Us - MedianUs} us");
         }
     }
 

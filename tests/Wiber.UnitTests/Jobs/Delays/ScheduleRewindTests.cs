@@ -63,10 +63,22 @@ public sealed class ScheduleRewindTests
         StoredSchedule schedule = bench.Broker.Schedules.Find("a")!;
         Assert.Equal(schedule.Published, StoredSchedule.Decode(schedule.Encode())!.Published);
 
-        RunAt(bench, [.. Enumerable.Range(270 * 24, 30 * 24)]);
+        RunAt(bench, [.. Enumerable.Range(260 * 24, 40 * 24)]);
 
         Assert.Distinct(bench.RunsOf("a"));
         Assert.Equal(bench.Now, bench.RunsOf("a")[^1]);
+    }
+
+    [Fact]
+    public void A_full_history_keeps_the_gap_to_which_the_schedule_returns()
+    {
+        var bench = new DeliveryBench();
+        bench.Put("a", "@hourly");
+        RunAt(bench, [1, .. Enumerable.Range(1, RunHistory.ClosedMax).Select(day => day * 24)]);
+
+        RunAt(bench, 1, 2, 3);
+
+        Assert.Equal([2, 3], bench.RunsOf("a")[^2..].Select(time => time.Hour));
     }
 
     private static void RunAt(DeliveryBench bench, params int[] hours)
