@@ -53,7 +53,7 @@ internal sealed class ClockRounds(SynchronizedClock clock, ClockDiscipline disci
         discipline.BeginRound(now);
     }
 
-    /// <summary>Whether a peer must measure this node again, because its wall clock has jumped, or may have before this process started.</summary>
+    /// <summary>Whether a peer must measure this node again, after a restart or a jump of the wall clock.</summary>
     public bool MustNotify(NodeId peer) => !_notified.Contains(peer);
 
     public void NoteResponse(NodeId peer) => _notified.Add(peer);

@@ -146,7 +146,9 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
             // The last leader's clock may have been slightly ahead. One that was far ahead was wrong, and must not postpone the plan.
             var calendar = new CronCalendar(definition.Cron, definition.TimeZone);
             long unpublishedUs = old?.Definition.HasTimesOf(definition) == true ? calendar.FindUnpublished(old, now.Us) : long.MaxValue;
-            long nextUs = unpublishedUs <= calendar.FindNext(now.Us + StoredSchedule.MissedAfterUs) ? unpublishedUs : calendar.FindNext(now.Us);
+            long nextUs = unpublishedUs <= calendar.FindNext(now.Us + StoredSchedule.MissedAfterUs)
+                ? unpublishedUs
+                : calendar.FindNext(now.Us);
             return nextUs < StoredSchedule.NeverUs
                 ? nextUs
                 : throw new ProblemException(Problem.InvalidArgument($"invalid cron expression \"{definition.Cron}\": no date matches it"));

@@ -82,11 +82,12 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
 
     private JobId SetUp(MissedRuns missed)
     {
-        Array.ForEach([Jobs, Later, ScheduleModel.Name, PlannedDelivery.WaitingTopic], topic => Commit(new CreateTopic(topic, TopicConfig.Default)));
+        string[] topics = [Jobs, Later, ScheduleModel.Name, PlannedDelivery.WaitingTopic];
+        Array.ForEach(topics, topic => Commit(new CreateTopic(topic, TopicConfig.Default)));
         Commit(new CreateTopic(Kept, TopicConfig.Default with { RetentionMs = 3_600_000 }));
         model.Schedule.OnRun = number => world.Oracle.Sent(ScheduleModel.Name, number);
-        Commit(new PutSchedule(
-            ScheduleModel.Name, LogIndex.Zero, ScheduleState.Active, MedianUs / Second * Second, ScheduleClient.Definition with { Missed = missed }));
+        ScheduleDefinition definition = ScheduleClient.Definition with { Missed = missed };
+        Commit(new PutSchedule(ScheduleModel.Name, LogIndex.Zero, ScheduleState.Active, MedianUs / Second * Second, definition));
         ApplyOutcome joined = Commit(new JoinGroup(QueueModel.Name, Worker, "", 60_000, [Jobs]) { IsQueue = true });
         _poll = new ExchangeJobs(QueueModel.Name, Worker, joined.Group!.JoinedAt, LogIndex.Zero);
 

@@ -37,7 +37,8 @@ internal sealed class TransactionTools(NodeContext node, KafkaCluster cluster, G
                    && (states.Count == 0 || states.Contains(States[(int)each.Phase]))
                    && (producerIds.Count == 0 || producerIds.Contains(each.Producer.ProducerId))
                    && (request.DurationFilter < 0
-                       || (each.Phase == TransactionPhase.Open && (now - new Timestamp(each.BeganUs)).TotalMilliseconds > request.DurationFilter))
+                       || (each.Phase == TransactionPhase.Open
+                           && (now - new Timestamp(each.BeganUs)).TotalMilliseconds > request.DurationFilter))
                select each,
         ];
         call.Memory.ReserveResponse(found.Length, found.Sum(each => (long)each.Id.Length * sizeof(char)));

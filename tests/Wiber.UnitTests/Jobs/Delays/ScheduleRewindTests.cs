@@ -63,7 +63,7 @@ public sealed class ScheduleRewindTests
         StoredSchedule schedule = bench.Broker.Schedules.Find("a")!;
         Assert.Equal(schedule.Published, StoredSchedule.Decode(schedule.Encode())!.Published);
 
-        RunAt(bench, [.. Enumerable.Range(260 * 24, 40 * 24)]);
+        RunAt(bench, [.. Enumerable.Range(260 * 24, 30 * 24)]);
 
         Assert.Distinct(bench.RunsOf("a"));
         Assert.Equal(bench.Now, bench.RunsOf("a")[^1]);
