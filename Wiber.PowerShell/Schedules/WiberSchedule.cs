@@ -24,11 +24,20 @@ public sealed class WiberSchedule
     /// <summary>What is published after downtime.</summary>
     public MissedRuns Missed => _schedule.Missed;
 
+    /// <summary>Whether occurrences are skipped while the previous run is unfinished.</summary>
+    public bool SkipIfUnfinished => _schedule.SkipIfUnfinished;
+
+    /// <summary>The number of occurrences that were skipped for that reason.</summary>
+    public long Skipped => _schedule.Skipped;
+
     /// <summary>Whether the schedule is paused.</summary>
     public bool Paused => _schedule.Paused;
 
     /// <summary>The next occurrence, or null if the schedule is paused.</summary>
     public DateTimeOffset? NextRun => _schedule.NextRun;
+
+    /// <summary>The next three occurrences in the schedule's time zone. Only creating or resuming a schedule returns them.</summary>
+    public IReadOnlyList<DateTimeOffset> NextRuns => _schedule.NextRuns;
 
     /// <summary>The time of the last message, or null.</summary>
     public DateTimeOffset? LastRun => _schedule.LastRun;

@@ -3,6 +3,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Schedules;
@@ -12,6 +13,7 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
 {
     private const int SchedulesPerFlush = 32;
     private const int BlockedMax = 20;
+    private const int PreviewRuns = 3;
 
     /// <summary>Streams the list, which can have many megabytes.</summary>
     public async Task WriteAllAsync(HttpResponse response)
@@ -25,7 +27,7 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
             .OrderBy(each => each.Name, StringComparer.Ordinal)
             .Chunk(SchedulesPerFlush))
         {
-            Array.ForEach(chunk, schedule => Write(json, schedule));
+            Array.ForEach(chunk, schedule => Write(json, schedule, hasPreview: false));
             await json.FlushAsync(response.HttpContext.RequestAborted);
         }
 
@@ -33,7 +35,7 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         json.WriteEndObject();
     }
 
-    public void Write(Utf8JsonWriter json, StoredSchedule schedule)
+    public void Write(Utf8JsonWriter json, StoredSchedule schedule, bool hasPreview)
     {
         ScheduleDefinition definition = schedule.Definition;
         json.WriteStartObject();
@@ -48,6 +50,28 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         bool showsOwner = definition.Owner == caller.Grant?.Name || caller.May(ClientAction.ManageTopic, definition.Topic);
         json.WriteString("owner"u8, showsOwner && definition.Owner.Length > 0 ? definition.Owner : null);
         json.WriteString("error"u8, FindError(schedule));
+        if (definition.SkipsIfUnfinished)
+        {
+            json.WriteBoolean("skipIfUnfinished"u8, true);
+            json.WriteNumber("skipped"u8, schedule.SkippedCount);
+        }
+
+        if (CronDialects.FindWarning(definition.Cron) is { } warning)
+        {
+            json.WriteString("warning"u8, warning);
+        }
+
+        if (hasPreview && schedule.IsActive)
+        {
+            json.WriteStartArray("nextRuns"u8);
+            foreach (DateTimeOffset run in new CronCalendar(definition.Cron, definition.TimeZone).ListFrom(schedule.NextUs).Take(PreviewRuns))
+            {
+                json.WriteStringValue(run);
+            }
+
+            json.WriteEndArray();
+        }
+
         if (caller.May(ClientAction.ReadTopic, definition.Topic))
         {
             json.WriteStartObject("message"u8);
@@ -61,7 +85,9 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
     /// <summary>Writes a field of the leader's status. On a lagging follower, every schedule would be late.</summary>
     public void WriteBlocked(Utf8JsonWriter json)
     {
-        StoredSchedule[] all = node.Loop.Status.Role == Role.Leader ? node.Broker.Schedules.FindBlocked(node.Delays.Now.TimeUs) : [];
+        StoredSchedule[] all = node.Loop.Status.Role == Role.Leader
+            ? node.Broker.Schedules.FindBlocked(node.Delays.Now, node.Delays.SchedulesAhead)
+            : [];
         if (all.Where(each => caller.May(ClientAction.DescribeTopic, each.Definition.Topic)).Take(BlockedMax).ToArray() is [_, ..] shown)
         {
             json.WriteStartArray("blockedSchedules"u8);
@@ -82,6 +108,8 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         ScheduleState.Active when node.Disk.Budget.FullDisk is not null => "the disks are full",
         ScheduleState.Active when node.Admission.Quotas.IsFull(schedule.Definition.Topic) =>
             "the owner of its topic has reached its quota of stored bytes",
+        ScheduleState.Active when node.Delays.SchedulesAhead.Contains(schedule) =>
+            "its next occurrences were published while the clock was ahead; pause and resume the schedule to plan them again",
         _ => null,
     };
 }

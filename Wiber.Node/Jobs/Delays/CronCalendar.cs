@@ -72,6 +72,10 @@ internal sealed class CronCalendar
         return StoredSchedule.NeverUs;
     }
 
+    /// <summary>Returns the first occurrence after a time that a schedule has not published.</summary>
+    public long FindUnpublished(StoredSchedule schedule, long afterUs) => schedule.Published.Order().Aggregate(
+        FindNext(afterUs), (nextUs, range) => nextUs >= range.FromUs && nextUs < range.ToUs ? FindNext(range.ToUs - 1) : nextUs);
+
     /// <summary>Returns the last occurrence up to a time, by bisection from an earlier occurrence.</summary>
     public long FindLast(long firstUs, long throughUs)
     {
@@ -83,6 +87,15 @@ internal sealed class CronCalendar
         }
 
         return firstUs;
+    }
+
+    /// <summary>Lists the occurrences from a given one on, with the offsets of the zone.</summary>
+    public IEnumerable<DateTimeOffset> ListFrom(long firstUs)
+    {
+        for (long us = firstUs; us < StoredSchedule.NeverUs; us = FindNext(us))
+        {
+            yield return Instant.FromUnixTimeTicks(us * TimeSpan.TicksPerMicrosecond).InZone(_zone).ToDateTimeOffset();
+        }
     }
 
     private static long ToUs(Instant time) => time.ToUnixTimeTicks() / TimeSpan.TicksPerMicrosecond;

@@ -29,10 +29,11 @@ internal sealed class DeliveryBench
     private readonly List<(string Name, DateTimeOffset Time)> _runs = [];
     private DelayedDeliveryJob _job = null!;
 
-    public DeliveryBench(IBrokerStore? store = null)
+    public DeliveryBench(IBrokerStore? store = null, int version = ClusterVersion.Newest)
     {
         _store = store ?? new MemoryBrokerStore();
-        Log.AppendCommand(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero));
+        Log.InitialVersion = version;
+        Log.AppendCommand(new RaiseVersion(version, LogIndex.Zero));
         Log.AppendTopic(Topic);
         ReplaceLeader();
     }
@@ -43,7 +44,14 @@ internal sealed class DeliveryBench
 
     public DateTimeOffset Now { get; set; } = new(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
+    public DelayedDelivery Delays { get; private set; } = null!;
+
+    public StoredSchedule[] Blocked => Broker.Schedules.FindBlocked(Delays.Now, Delays.SchedulesAhead);
+
     public bool IsOverQuota { get; set; }
+
+    /// <summary>Sets the option of new schedules, and keeps their messages.</summary>
+    public bool SkipsIfUnfinished { get; init; }
 
     public static long ToUs(DateTimeOffset time) => (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
@@ -61,7 +69,7 @@ internal sealed class DeliveryBench
             Broker.Schedules.Find(name)?.Version ?? LogIndex.Zero,
             ScheduleState.Active,
             new CronCalendar(cron, zone).FindNext(ToUs(Now)),
-            new ScheduleDefinition(cron, zone, missed, Topic, writer.Body.ToArray(), "ana")));
+            new ScheduleDefinition(cron, zone, missed, Topic, writer.Body.ToArray(), "ana") { SkipsIfUnfinished = SkipsIfUnfinished }));
     }
 
     public ApplyStatus Apply(BrokerCommand command) => Broker.Apply(Log.AppendCommand(command)).Status;
@@ -79,7 +87,7 @@ internal sealed class DeliveryBench
             Assert.True(time <= Now, $"the run of {time} was published at {Now}");
             _runs.Add((name.FindText()!, time));
             TopicDescription topic = Broker.FindTopic(Topic)!;
-            Apply(new TrimPartitions([new PartitionBeginning(topic.Number, 0, topic.Partitions[0].EndOffset)]));
+            Apply(new TrimPartitions([new PartitionBeginning(topic.Number, 0, SkipsIfUnfinished ? 0 : topic.Partitions[0].EndOffset)]));
         }
 
         return outcome;
@@ -116,10 +124,11 @@ internal sealed class DeliveryBench
         Log.AppendNoOp();
         Broker = TestBroker.Open(_store, Log);
         Broker.ApplyAll(Log);
+        Delays = new DelayedDelivery(() => new CalendarReading(new(ToUs(Now)), IsAgreed: true), () => { });
         _job = new DelayedDeliveryJob(
             Broker,
             () => new ReplicaStatus(Role.Leader, Log.Term, null, default, Log.LastIndex, default, 0, [], Membership.Unknown, default, false),
-            new DelayedDelivery(() => new ClockReading(ToUs(Now), 0), () => { }),
+            Delays,
             new DiskBudget(),
             NullLogger.Instance,
             _ => IsOverQuota);
