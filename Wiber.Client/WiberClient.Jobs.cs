@@ -61,46 +61,19 @@ public sealed partial class WiberClient
         string queue, IEnumerable<JobRange> jobs, CancellationToken cancellationToken = default) =>
         SendJobsAsync(queue, "retry", jobs, cancellationToken);
 
-    /// <summary>
-    /// Waits until the jobs have ended, and returns them in the given order. The wait outlasts an outage, and can begin before the first
-    /// worker has created the queue.
-    /// </summary>
+    /// <summary>Waits until the jobs have ended, and returns them in the given order. The wait outlasts an outage.</summary>
     /// <param name="queue">The queue name.</param>
     /// <param name="jobs">The positions of the jobs' messages.</param>
     /// <param name="progress">Receives the current state of all the jobs after each poll.</param>
     /// <param name="cancellationToken">The token to cancel the wait. The jobs are not affected.</param>
     /// <exception cref="WiberApiException">A request was rejected, or the first one timed out.</exception>
-    public Task<IReadOnlyList<QueueJob>> WaitForJobsAsync(
+    public async Task<IReadOnlyList<QueueJob>> WaitForJobsAsync(
         string queue,
         IEnumerable<JobRange> jobs,
         IProgress<IReadOnlyList<QueueJob>>? progress = null,
-        CancellationToken cancellationToken = default) => PollJobsAsync(queue, jobs, progress, () => { }, cancellationToken);
-
-    /// <summary>Waits until a queue reads a topic. Before that, it lists no jobs, however many are published.</summary>
-    internal Task WaitForFirstWorkerAsync(string queue, Action noteWaiting, CancellationToken cancellationToken)
+        CancellationToken cancellationToken = default)
     {
-        RequireQueues();
-        return PollUntilStartedAsync(
-            async () => IsUnstarted(await GetGroupAsync(queue, cancellationToken).ConfigureAwait(false)) ? null : queue,
-            noteWaiting,
-            cancellationToken);
-    }
-
-    internal static bool IsUnstarted(GroupDescription group) => group is { Jobs: not null, Partitions.Count: 0, Members.Count: 0 };
-
-    internal async Task<IReadOnlyList<QueueJob>> PollJobsAsync(
-        string queue,
-        IEnumerable<JobRange> jobs,
-        IProgress<IReadOnlyList<QueueJob>>? progress,
-        Action noteMissingQueue,
-        CancellationToken cancellationToken)
-    {
-        ArgumentNullException.ThrowIfNull(jobs);
-        JobRange[] ranges = [.. jobs];
-        QueueJob[] states = await PollUntilStartedAsync<QueueJob[]>(
-            async () => [.. await SendJobsAsync(queue, "status", ranges, cancellationToken).ConfigureAwait(false)],
-            noteMissingQueue,
-            cancellationToken).ConfigureAwait(false);
+        QueueJob[] states = [.. await SendJobsAsync(queue, "status", jobs, cancellationToken).ConfigureAwait(false)];
         for (int pollMs = 25; ; pollMs = Math.Min(2 * pollMs, JobPollMsMax))
         {
             progress?.Report(states.ToArray());
@@ -143,6 +116,53 @@ public sealed partial class WiberClient
             WiberJsonContext.Default.GroupDescription,
             cancellationToken);
 
+    internal static bool IsUnstarted(GroupDescription group) => group is { Jobs: not null, Partitions.Count: 0, Members.Count: 0 };
+
+    /// <summary>Waits until a queue reads a topic. Before that, it lists no jobs, however many are published.</summary>
+    /// <exception cref="WiberApiException">The queue was deleted during the wait, or one of the topics does not exist.</exception>
+    internal async Task WaitForFirstWorkerAsync(string queue, string[] topics, Action noteWaiting, CancellationToken cancellationToken)
+    {
+        RequireQueues();
+        bool hasExisted = false;
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            try
+            {
+                if (await HasStartedAsync().ConfigureAwait(false))
+                {
+                    return;
+                }
+
+                await Task.WhenAll(topics.Select(topic => GetTopicAsync(topic, cancellationToken))).ConfigureAwait(false);
+            }
+            catch (WiberApiException error) when (error.IsTransient && !isFirst)
+            {
+                // The wait outlasts an outage.
+            }
+
+            if (isFirst)
+            {
+                noteWaiting();
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(QueuePollMs), Time, cancellationToken).ConfigureAwait(false);
+        }
+
+        async Task<bool> HasStartedAsync()
+        {
+            try
+            {
+                GroupDescription group = await GetGroupAsync(queue, cancellationToken).ConfigureAwait(false);
+                hasExisted = true;
+                return !IsUnstarted(group);
+            }
+            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup && !hasExisted)
+            {
+                return false;
+            }
+        }
+    }
+
     /// <summary>Sends <c>status</c>, <c>cancel</c> or <c>retry</c> for any number of jobs, and returns one state per job.</summary>
     internal async Task<IReadOnlyList<QueueJob>> SendJobsAsync(
         string queue, string action, IEnumerable<JobRange> jobs, CancellationToken cancellationToken)
@@ -162,28 +182,6 @@ public sealed partial class WiberClient
         }
 
         return states;
-    }
-
-    private async Task<T> PollUntilStartedAsync<T>(Func<Task<T?>> poll, Action noteWaiting, CancellationToken cancellationToken)
-        where T : class
-    {
-        for (bool isFirst = true; ; isFirst = false)
-        {
-            try
-            {
-                if (await poll().ConfigureAwait(false) is { } result)
-                {
-                    return result;
-                }
-            }
-            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup || (error.IsTransient && !isFirst))
-            {
-                // The first worker creates the queue.
-            }
-
-            noteWaiting();
-            await Task.Delay(TimeSpan.FromMilliseconds(QueuePollMs), Time, cancellationToken).ConfigureAwait(false);
-        }
     }
 
     private async Task<T> SendToQueueAsync<T>(

@@ -239,6 +239,10 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? OvertakenGroups { get; init; }
 
+    /// <summary>Gets up to 20 topics that keep finished messages because all their groups started after an earlier one, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? UnclaimedTopics { get; init; }
+
     /// <summary>Gets up to 20 schedules that are late or that the cluster has paused, or null. Only the leader reports them.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? BlockedSchedules { get; init; }

@@ -255,7 +255,7 @@ public sealed record PublishAnswer
     public bool Duplicate { get; init; }
 
     /// <summary>
-    /// Gets a value indicating whether the message is a <see cref="Duplicate"/> of a job that a queue has cancelled. It will not run
+    /// Gets a value indicating whether the message has the ID of a job that a queue has cancelled. It will not run
     /// unless you publish it with another ID.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

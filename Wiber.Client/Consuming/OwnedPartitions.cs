@@ -312,7 +312,9 @@ internal sealed class OwnedPartition(AssignedPartition assigned, long joinedAt, 
         TopicNumber = Id.TopicNumber,
         Partition = Partition.Partition,
         Offset = offset,
-        StartOffset = _skippedBefore <= offset ? _skippedBefore : null,
+
+        // A first commit reports even a start at 0, because the leader does not see the fetches that a follower serves.
+        StartOffset = _skippedBefore <= offset ? _skippedBefore : offset > 0 && Committed is null or 0 ? 0 : null,
     };
 
     /// <summary>

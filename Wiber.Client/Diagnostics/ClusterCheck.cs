@@ -49,6 +49,11 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             group,
             "in the last 24 hours, messages expired before this group or queue finished them",
             "Add consumers, raise the topic's retention, or let it delete only finished messages. Delete the group if it is unused.")),
+        .. answers.SelectMany(node => node.UnclaimedTopics ?? []).Distinct().Select(topic => ClusterFinding.Warning(
+            "Retention",
+            topic,
+            "this topic keeps its finished messages, because no group is known to have received an earlier message",
+            "Consume it from the earliest offset in a new group or queue. To discard the earlier messages, reset a group past them.")),
     ];
 
     private IEnumerable<ClusterFinding> CheckSchedules() => answers.SelectMany(node => node.BlockedSchedules ?? []).Select(name =>

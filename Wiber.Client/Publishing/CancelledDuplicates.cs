@@ -12,8 +12,8 @@ internal sealed class CancelledDuplicates
     public string? Problem => _count switch
     {
         0 => null,
-        1 => $"the message \"{_firstId}\" was not stored and will not run, because a cancelled job has its ID",
-        _ => $"{_count} messages were not stored and will not run, because cancelled jobs have their IDs, such as \"{_firstId}\"",
+        1 => $"the message \"{_firstId}\" will not run, because a cancelled job has its ID",
+        _ => $"{_count} messages will not run, because cancelled jobs have their IDs, such as \"{_firstId}\"",
     };
 
     public void Add(PublishAnswer result)
@@ -27,7 +27,7 @@ internal sealed class CancelledDuplicates
 
     public void Add(IReadOnlyList<PublishAnswer> results)
     {
-        foreach (PublishAnswer result in PublishTally.CountDuplicates(results) > 0 ? results : [])
+        foreach (PublishAnswer result in results is PublishSummary ? [] : results)
         {
             Add(result);
         }

@@ -1,5 +1,7 @@
+using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Node.Broker;
@@ -98,10 +100,20 @@ internal sealed partial class MessageBroker
 
     /// <summary>Whether a message is a duplicate of a cancelled job. A value that compaction removed was only superseded.</summary>
     public bool RepeatsCancelledJob(string topic, MessageOutcome message) =>
-        message.Duplicate
-        && _state.Topics.Find(topic)?.FindPartition(message.Partition) is { } partition
-        && !(partition.IsCompacted && partition.IsHole(message.Offset))
-        && Groups.IsCancelled(new JobId(new(partition.Topic, message.Partition), message.Offset));
+        message.Duplicate && IsCancelled(_state.Topics.Find(topic)?.FindPartition(message.Partition), message.Offset);
+
+    /// <summary>Whether a cancelled job has an ID, so that a delayed message with that ID would be dropped on delivery.</summary>
+    public bool RepeatsCancelledJob(string topic, string id) =>
+        _state.Topics.Find(topic) is { } found
+        && FindId(found.Number, Encoding.UTF8.GetBytes(id)) is { } place
+        && found.FindPartition(place.Partition) is { } partition
+        && partition.RemembersId(place.Offset)
+        && IsCancelled(partition, place.Offset);
+
+    private bool IsCancelled(PartitionState? partition, long offset) =>
+        partition is not null
+        && !(partition.IsCompacted && partition.IsHole(offset))
+        && Groups.IsCancelled(new JobId(new(partition.Topic, partition.Partition), offset));
 
     private static void AddToRuns(List<JobRun> runs, JobRun job)
     {

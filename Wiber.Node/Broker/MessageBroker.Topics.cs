@@ -24,6 +24,26 @@ internal sealed partial class MessageBroker
         [.. topics.Where(each => each.Config.DeletesFinished).Select(each => _state.Topics.Find(each.Number)).OfType<TopicState>()],
         isVisible);
 
+    /// <inheritdoc cref="ConsumerGroups.ListUnclaimed"/>
+    public string[] ListUnclaimed() => Groups.ListUnclaimed([.. _state.Topics.ToArray().Where(each => each.Config.DeletesFinished)]);
+
+    /// <inheritdoc cref="PartitionState.NoteFetched"/>
+    public void NoteFetched(string topic, int partition, long from, long to) =>
+        _state.Topics.Find(topic)?.FindPartition(partition)?.NoteFetched(from, to);
+
+    /// <summary>
+    /// Adds the group's start to a commit. If the consumer reports none, its first commit is its start, unless this node has served all
+    /// earlier messages. A fetch does not name its group, so those of all clients count.
+    /// </summary>
+    public PartitionOffset AddStart(string group, PartitionOffset commit, long? reported = null)
+    {
+        bool MayHaveSkipped() => commit.Offset > 0
+            && !Groups.HasOffset(group, commit.Partition)
+            && _state.Topics.Find(commit.Partition.Topic)?.FindPartition(commit.Partition.Partition)?.WasFetchedBefore(commit.Offset) != true;
+
+        return Supports(ClusterFeature.StartOffsets) ? commit with { StartOffset = reported ?? (MayHaveSkipped() ? commit.Offset : 0) } : commit;
+    }
+
     /// <summary>Returns the uncompressed size of a partition's messages, or null if it does not exist.</summary>
     public long? FindPartitionBytes(string topic, int partition) =>
         _state.Topics.Find(topic)?.FindPartition(partition)?.KeptBytes;

@@ -2,9 +2,8 @@ using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Lookups;
-using Wiber.Node.Broker.Schedules;
-using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
@@ -117,10 +116,21 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
         {
             Amend = (folder, log) =>
             {
-                (TokenState tokenState, ScheduleTable table) = Replay(folder, log);
-                BrokerCommand[] commands = schedules.Review(table);
+                AppliedState state;
+                try
+                {
+                    state = Replay(folder, log, cancellationToken);
+                }
+                catch (Exception error) when (error is not OperationCanceledException && !PausesSchedules)
+                {
+                    warn($"cannot list the schedules and tokens of the backup: {error.Message}; check them after the start. "
+                        + "If your login is rejected, run on this machine: wiber token create rescue --role admin --in-file");
+                    return [];
+                }
+
+                BrokerCommand[] commands = schedules.Review(state.Schedules);
                 var restoredTo = new LogIndex(log.LastIndex.Value + (ulong)commands.Length);
-                tokens = cluster.Security.Tokens is null ? null : new RestoredTokens(cluster, tokenState, restoredTo);
+                tokens = cluster.Security.Tokens is null ? null : new RestoredTokens(cluster, state.Tokens, restoredTo);
                 return commands;
             },
         };
@@ -134,24 +144,30 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
         return manifest;
     }
 
-    /// <summary>The state store of a backup is older than its log, so this applies the remaining entries in memory.</summary>
-    private (TokenState Tokens, ScheduleTable Schedules) Replay(PhysicalDisk folder, LogStore log)
+    /// <summary>The state store of a backup is older than its log, so this applies the remaining entries. Checkpoints bound the memory.</summary>
+    private AppliedState Replay(PhysicalDisk folder, LogStore log, CancellationToken cancellationToken)
     {
-        using ArchiveStore archive = ArchiveStore.Open(folder, logStart: log.PreviousIndex);
         using SqliteBrokerStore store = SqliteBrokerStore.Open(
             Path.Combine(folder.Root, StorageLayout.Broker),
             new BrokerStoreIdentity(cluster.Name, node.Id),
             log.LastIndex,
             loggers.CreateLogger(node.Id));
-        var broker = new MessageBroker(store, new StoreLogReader(log, archive));
-        while (broker.AppliedIndex < log.LastIndex && log.Read(broker.AppliedIndex.Next, log.LastIndex, ReadBytesMax) is { Count: > 0 } entries)
+        var state = new AppliedState(store.Load(), store, new ConsumerGroups());
+        var applier = new EntryApplier(state);
+        while (state.Applied.Index < log.LastIndex && log.Read(state.Applied.Index.Next, log.LastIndex, ReadBytesMax) is { Count: > 0 } entries)
         {
             foreach (LogEntry entry in entries)
             {
-                broker.Apply(entry);
+                cancellationToken.ThrowIfCancellationRequested();
+                applier.Apply(entry);
+                if (state.Changes.IsCheckpointDue)
+                {
+                    store.Write(state.TryFreeze()!);
+                    state.Written();
+                }
             }
         }
 
-        return (broker.Tokens, broker.Schedules);
+        return state;
     }
 }

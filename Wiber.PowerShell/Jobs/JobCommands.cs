@@ -93,7 +93,7 @@ public sealed class WaitWiberJobCommand : JobCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public new object? Timeout { get; set; }
 
-    /// <summary>Selects all jobs that are unfinished or dead.</summary>
+    /// <summary>Selects all jobs that are unfinished or dead, or that expired in the last 24 hours.</summary>
     [Parameter(Mandatory = true, ParameterSetName = nameof(All))]
     public SwitchParameter All { get; set; }
 
@@ -208,7 +208,7 @@ public abstract class JobCommand : ClusterCommand
     }
 
     private protected JobControl CreateControl(ClusterConnection connection, string queue) =>
-        new(connection.Client, queue, ProgressOf($"Waiting for queue {queue}"));
+        new(connection.Client, queue, ProgressOf($"Waiting for queue {queue}")) { Warn = Warn };
 
     private protected void RequireMatch(int count)
     {

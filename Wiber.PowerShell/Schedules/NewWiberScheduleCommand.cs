@@ -116,6 +116,11 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
                 WriteWarning(warning);
             }
 
+            if (options.Paused && !schedule.Paused)
+            {
+                WriteWarning($"The schedule already exists and keeps running. Pause it with: Suspend-WiberSchedule {Name}");
+            }
+
             WriteObject(new WiberSchedule(schedule, connection.ConfigOrAddresses));
         }
     });

@@ -146,7 +146,8 @@ internal static class JobsVerb
     {
         var verb = new Verb("wait", "Wait until jobs have ended, and show the progress.", """
             Without positions or filters, waits for the jobs that are unfinished now, and also counts the dead jobs until you retry or
-            cancel them. If the queue has not had a worker yet, waits for one. Prints the counts and the jobs that did not succeed,
+            cancel them, and the jobs that expired in the last 24 hours.
+            If the queue has not had a worker yet, waits for one. Prints the counts and the jobs that did not succeed,
             or with --json every job. Exits with 0 if all are done, 1 if not, and 3 after --within.
 
             Examples:
@@ -163,8 +164,10 @@ internal static class JobsVerb
         Add(runner, parent, verb, needsSelection: false, async (context, client, queue, selection) =>
         {
             TimeSpan? timeout = context.Arguments.GetValue(within) is > 0 and { } ms ? TimeSpan.FromMilliseconds(ms) : null;
+            void Warn(string text) => context.Error.WriteLine($"wiber: {text}");
+
             IReadOnlyList<QueueJob> ended = await ProgressLine.RunAsync(
-                context.Streams, show => selection.WaitAsync(new JobControl(client, queue, show), context, queue, timeout));
+                context.Streams, show => selection.WaitAsync(new JobControl(client, queue, show) { Warn = Warn }, context, queue, timeout));
             QueueJob[] unsuccessful = [.. ended.Where(job => job.State != "done")];
             if (!context.IsJson)
             {

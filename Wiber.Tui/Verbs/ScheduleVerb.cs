@@ -100,13 +100,20 @@ internal static class ScheduleVerb
                 Replace = given.GetValue(force),
             };
             using WiberClient client = await context.ConnectAsync();
-            Print(context, await client.CreateScheduleAsync(
+            Schedule schedule = await client.CreateScheduleAsync(
                 given.GetRequiredValue(name),
                 given.GetRequiredValue(cron),
                 given.GetRequiredValue(topic),
                 message,
                 options,
-                context.CancellationToken));
+                context.CancellationToken);
+            Print(context, schedule);
+            if (options.Paused && !schedule.Paused)
+            {
+                context.Error.WriteLine(
+                    $"wiber: warning: the schedule already exists and keeps running; pause it with: wiber schedule pause {schedule.Name}");
+            }
+
             return ExitCode.Done;
         });
         return verb;

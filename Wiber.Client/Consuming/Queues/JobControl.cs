@@ -9,7 +9,13 @@ namespace Wiber.Client.Consuming.Queues;
 /// <param name="progress">Receives the progress of a wait.</param>
 internal sealed class JobControl(WiberClient client, string queue, Action<ProgressReport> progress) : IProgress<IReadOnlyList<QueueJob>>
 {
+    /// <summary>An expired job can be neither retried nor cancelled, so a wait reports it only as long as the doctor does.</summary>
+    private static readonly TimeSpan ExpiredAgeMax = TimeSpan.FromHours(24);
+
     private string _summary = "the cluster has not responded";
+
+    /// <summary>Receives the cause of a wait that may not end, or of a result that includes earlier failures.</summary>
+    public Action<string>? Warn { get; init; }
 
     /// <summary>Why a job was left unchanged, for each such job.</summary>
     public Dictionary<QueueJob, string> Errors { get; } = [];
@@ -53,21 +59,27 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     /// <summary>Waits for given jobs.</summary>
     /// <exception cref="TimeoutException">A job has not ended within the timeout.</exception>
     public Task<IReadOnlyList<QueueJob>> WaitAsync(IReadOnlyList<JobRange> jobs, TimeSpan? timeout, CancellationToken cancellationToken) =>
-        LimitAsync(token => client.PollJobsAsync(queue, jobs, this, NoteNoWorker, token), timeout, cancellationToken);
+        LimitAsync(
+            async token =>
+            {
+                await WaitForWorkerAsync([.. jobs.Select(job => job.Topic).Distinct()], token).ConfigureAwait(false);
+                return await client.WaitForJobsAsync(queue, jobs, this, token).ConfigureAwait(false);
+            },
+            timeout,
+            cancellationToken);
 
     /// <summary>
-    /// Waits for the first worker, and then for the jobs that match. Without a filter, these are the unfinished and the dead jobs, so
-    /// that the result does not depend on whether a job died before the wait or during it.
+    /// Waits for the first worker, and then for the jobs that match. Without a filter, these are the unfinished, dead and recently
+    /// expired jobs, so that the result does not depend on whether a job failed before the wait or during it.
     /// </summary>
     /// <exception cref="TimeoutException">A job has not ended within the timeout.</exception>
     public Task<IReadOnlyList<QueueJob>> WaitAsync(JobFilter filter, TimeSpan? timeout, CancellationToken cancellationToken) => LimitAsync(
         async token =>
         {
-            await client.WaitForFirstWorkerAsync(queue, NoteNoWorker, token).ConfigureAwait(false);
-            _summary = "the jobs are still being listed";
-            List<JobRange> jobs = await ListAsync(filter, token).ConfigureAwait(false);
-            List<JobRange> dead = filter == default ? await ListAsync(filter with { State = "dead" }, token).ConfigureAwait(false) : [];
-            return await client.PollJobsAsync(queue, jobs.Union(dead), this, NoteNoWorker, token).ConfigureAwait(false);
+            await WaitForWorkerAsync([], token).ConfigureAwait(false);
+            List<JobRange> jobs = await ListAsync(filter, since: null, token).ConfigureAwait(false);
+            List<JobRange> failed = filter == default ? await ListFailedAsync(token).ConfigureAwait(false) : [];
+            return await client.WaitForJobsAsync(queue, jobs.Union(failed), this, token).ConfigureAwait(false);
         },
         timeout,
         cancellationToken);
@@ -79,20 +91,45 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         progress(new ProgressReport($"{ended} of {value.Count} jobs ended: {_summary}", (int)(100L * ended / Math.Max(1, value.Count))));
     }
 
-    private void NoteNoWorker()
+    private async Task WaitForWorkerAsync(string[] topics, CancellationToken token)
     {
-        _summary = "the queue has not had a worker yet";
-        progress(new ProgressReport($"waiting for the first worker of queue {queue}"));
+        void NoteWaiting()
+        {
+            _summary = "the queue has not had a worker yet";
+            Warn?.Invoke($"waiting for the first worker of queue {queue}; start one, or check the name of the queue");
+        }
+
+        await client.WaitForFirstWorkerAsync(queue, topics, NoteWaiting, token).ConfigureAwait(false);
+        _summary = "the jobs are still being listed";
     }
 
-    private async Task<List<JobRange>> ListAsync(JobFilter filter, CancellationToken token)
+    private async Task<List<JobRange>> ListFailedAsync(CancellationToken token)
+    {
+        List<JobRange> dead = await ListAsync(new JobFilter { State = "dead" }, since: null, token).ConfigureAwait(false);
+        if (dead.Count > 0)
+        {
+            Warn?.Invoke($"queue {queue} already has dead jobs, which count until you retry or cancel them: "
+                + $"wiber jobs retry|cancel {queue} --state dead (Restart-WiberJob or Stop-WiberJob in PowerShell)");
+        }
+
+        List<JobRange> expired =
+            await ListAsync(new JobFilter { State = "expired" }, client.Time.GetUtcNow() - ExpiredAgeMax, token).ConfigureAwait(false);
+        if (expired.Count > 0)
+        {
+            Warn?.Invoke($"queue {queue} already has expired jobs, which count for 24 hours; to exclude them, wait for specific jobs");
+        }
+
+        return [.. dead, .. expired];
+    }
+
+    private async Task<List<JobRange>> ListAsync(JobFilter filter, DateTimeOffset? since, CancellationToken token)
     {
         var jobs = new List<JobRange>();
         for (JobPage? page = null; page is not { Next: null };)
         {
             page = await client.GetJobsAsync(queue, filter.State, filter.Key, filter.Id, page?.Next, WiberClient.JobsPerRequest, token)
                 .ConfigureAwait(false);
-            jobs.AddRange(page.Jobs.Select(job => job.ToRange()));
+            jobs.AddRange(page.Jobs.Where(job => !(job.Since < since)).Select(job => job.ToRange()));
         }
 
         return jobs;

@@ -16,7 +16,7 @@ namespace Wiber.Node.Api.Cluster;
 /// <summary><c>GET /v1/status</c>: what this node is and knows. Answered from memory, without asking anyone.</summary>
 internal sealed class StatusEndpoint(NodeContext node)
 {
-    private const int GroupsMax = 20;
+    private const int NamesMax = 20;
 
     private readonly long _started = Stopwatch.GetTimestamp();
 
@@ -65,6 +65,7 @@ internal sealed class StatusEndpoint(NodeContext node)
         new ScheduleJsonWriter(node, caller).WriteBlocked(json);
         WriteGroups(json, "overtakenGroups"u8, node.Broker.Groups.ListOvertaken(), caller);
         WriteGroups(json, "failingQueues"u8, node.Broker.Groups.ListFailing(), caller);
+        WriteNames(json, "unclaimedTopics"u8, node.Broker.ListUnclaimed().Where(topic => caller.May(ClientAction.DescribeTopic, topic)));
         WritePeers(json, status);
         WriteMembers(json, "members"u8, status.Membership.Members.Select(member => MemberDocument.Of(member, node.Addresses)));
         if (node.RetiredPeers.List(status.Membership, Environment.TickCount64) is { Length: > 0 } retired)
@@ -105,13 +106,15 @@ internal sealed class StatusEndpoint(NodeContext node)
         json.WriteEndArray();
     }
 
-    private static void WriteGroups(Utf8JsonWriter json, ReadOnlySpan<byte> field, string[] names, Caller caller)
+    private static void WriteGroups(Utf8JsonWriter json, ReadOnlySpan<byte> field, string[] names, Caller caller) =>
+        WriteNames(json, field, names.Where(group => caller.May(ClientAction.DescribeGroup, group)));
+
+    private static void WriteNames(Utf8JsonWriter json, ReadOnlySpan<byte> field, IEnumerable<string> names)
     {
-        string[] groups = [.. names.Where(group => caller.May(ClientAction.DescribeGroup, group)).Take(GroupsMax)];
-        if (groups.Length > 0)
+        if (names.Take(NamesMax).ToArray() is [_, ..] shown)
         {
             json.WriteStartArray(field);
-            Array.ForEach(groups, json.WriteStringValue);
+            Array.ForEach(shown, json.WriteStringValue);
             json.WriteEndArray();
         }
     }

@@ -125,8 +125,8 @@ internal sealed class AttemptsEndpoint(
     private async Task<bool> CommitAsync(
         HttpRequest request, string group, GroupAttempt wanted, TopicPartition partition, long offset, string metadata)
     {
-        var commit = new CommitOffsets(
-            group, wanted.Member, new LogIndex((ulong)(wanted.JoinedAt ?? 0)), [new PartitionOffset(partition, offset, metadata)]);
+        PartitionOffset position = broker.AddStart(group, new PartitionOffset(partition, offset, metadata));
+        var commit = new CommitOffsets(group, wanted.Member, new LogIndex((ulong)(wanted.JoinedAt ?? 0)), [position]);
         if (!commit.IsValid)
         {
             throw new ProblemException(Problem.TooLarge(

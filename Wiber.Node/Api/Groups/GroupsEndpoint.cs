@@ -76,7 +76,7 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
             new LogIndex((ulong)(wanted.JoinedAt ?? 0)),
             [
                 .. byPresence[true]
-                    .Select(each => ToOffset(partitions.Find(each)!.Value, each))
+                    .Select(each => ToOffset(group, partitions.Find(each)!.Value, each))
                     .OrderBy(each => each.Partition),
             ]);
         bool isEmpty = commit.Offsets.Count == 0;
@@ -205,13 +205,11 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
         return $"offset {offset} is past the end of partition {partition} of topic \"{topic.Name}\" (end offset {end})";
     }
 
-    private PartitionOffset ToOffset(TopicPartition partition, CommitOffset wanted)
+    private PartitionOffset ToOffset(string group, TopicPartition partition, CommitOffset wanted)
     {
         GroupProblems.RequireRange(wanted.StartOffset, "startOffset", 0, wanted.Offset);
-        return new PartitionOffset(partition, wanted.Offset, AttemptCount.Write(0, wanted.Metadata ?? ""))
-        {
-            StartOffset = broker.Supports(ClusterFeature.StartOffsets) ? wanted.StartOffset ?? 0 : 0,
-        };
+        var commit = new PartitionOffset(partition, wanted.Offset, AttemptCount.Write(0, wanted.Metadata ?? ""));
+        return broker.AddStart(group, commit, wanted.StartOffset);
     }
 
     private long FindOffset(GroupReset wanted, string topic, PartitionDescription partition)

@@ -71,7 +71,7 @@ internal sealed class PublishEndpoint(
         PublishProblems.RequireStored(outcomes);
         await (isEncoded && EncodedPublish.CanSummarize(outcomes)
             ? JsonAnswer.WriteAsync(context.Response, json => EncodedPublish.WriteSummary(json, batch, outcomes))
-            : PublishAnswer.WriteAsync(context.Response, broker, outcomes, batch.Places, shape));
+            : PublishAnswer.WriteAsync(context.Response, broker, outcomes, batch.Places, shape, batch.Topic));
     }
 
     private static ProposalAcks? ReadAcks(HttpRequest request) =>
@@ -169,12 +169,14 @@ internal static class PublishAnswer
     /// <param name="outcomes">What became of each part of the request.</param>
     /// <param name="places">In which part each message is.</param>
     /// <param name="shape">That of the request.</param>
+    /// <param name="destination">The topic that receives the delayed messages, if there can be any.</param>
     public static Task WriteAsync(
         HttpResponse response,
         MessageBroker broker,
         IReadOnlyList<ApplyOutcome> outcomes,
         IReadOnlyList<MessagePart> places,
-        AnswerShape shape)
+        AnswerShape shape,
+        string? destination = null)
     {
         var times = new OriginalTimes(broker, outcomes);
         string[][] ids = [.. outcomes.Select(outcome => ReadIds(outcome, (broker, times)))];
@@ -183,7 +185,9 @@ internal static class PublishAnswer
             ApplyOutcome outcome = outcomes[place.Part];
             MessageOutcome message = outcome[place.Position];
             WriteFields(json, outcome, message, ids[place.Part][place.Position], times.Of(outcome, message));
-            if (broker.RepeatsCancelledJob(outcome.Topic, message))
+            if (place.DeliverAt is null
+                ? broker.RepeatsCancelledJob(outcome.Topic, message)
+                : broker.RepeatsCancelledJob(destination!, ids[place.Part][place.Position]))
             {
                 json.WriteBoolean("cancelled"u8, true);
             }

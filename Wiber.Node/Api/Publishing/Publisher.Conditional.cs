@@ -20,6 +20,8 @@ internal sealed partial class Publisher
                 "conditional publishing is not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry"));
         }
 
+        // The key witness comes from the applied state, and an outdated one would fail a valid condition.
+        await gate.ConfirmTermAsync(aborted);
         if (broker.FindDestination(name) is { Config.Compaction: not null } known && broker.CountUnindexed(name) == 0)
         {
             return known;

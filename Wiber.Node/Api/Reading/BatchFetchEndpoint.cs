@@ -46,6 +46,7 @@ internal sealed class BatchFetchEndpoint(NodeContext node, ReadGate gate)
         }
 
         using LimitUse held = LimitUse.Of(node.Limits.AnswerBytes, result.Batches.Sum(batch => (long)batch.Bytes));
+        node.Broker.NoteFetched(query.Topic, query.Partition ?? 0, query.Offset, result.NextOffset);
         await BatchFetchAnswer.WriteAsync(context.Response, result);
     }
 

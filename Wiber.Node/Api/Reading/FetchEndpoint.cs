@@ -105,7 +105,8 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
                 };
         }
 
-        var source = new MessageSource(node.Broker, node.Limits, read, query.Start.Find(node.Broker, query.Topic, query.Partition));
+        TopicCursor start = query.Start.Find(node.Broker, query.Topic, query.Partition);
+        var source = new MessageSource(node.Broker, node.Limits, read, start.Copy());
         TopicReadResult result = source.Read();
         CancellationToken stalled = StalledReads.BeginLongPoll(context, node.Stall, query.WaitMs);
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, node.Stopping, stalled);
@@ -121,6 +122,11 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
 
             // Messages that do not match have moved the end offset without ending the wait.
             result = query.WaitMs > 0 && !read.Filter.IsNone ? source.Read() : result;
+        }
+
+        if (read.Filter.IsNone && result.Status == ReadStatus.Found && source.Next.OnlyPartition is { } partition)
+        {
+            node.Broker.NoteFetched(query.Topic, partition, start[partition], source.Next[partition]);
         }
 
         return result with { Next = source.Next };

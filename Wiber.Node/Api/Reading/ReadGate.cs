@@ -22,6 +22,8 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
     /// <summary>The replica fails its reads shortly before it publishes the leader change.</summary>
     private const int StatusDelayMsMax = 50;
 
+    private ulong _confirmedTerm;
+
     /// <exception cref="ProblemException">Another node leads, nobody does, or it could not be confirmed in time.</exception>
     public async Task PassAsync(HttpContext context, string consistency)
     {
@@ -80,6 +82,18 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
     /// </summary>
     /// <exception cref="ProblemException">The leader did not confirm the read, or replication stopped advancing.</exception>
     public Task ConfirmAsync(CancellationToken aborted) => ConfirmAsync(ApiLimits.ReadTimeoutMs, ApiLimits.WaitMsMax, aborted);
+
+    /// <summary>Waits until a leader has applied the entries of earlier terms. Only the first calls of a term cost a round trip.</summary>
+    /// <exception cref="ProblemException">The leadership was not confirmed.</exception>
+    public async ValueTask ConfirmTermAsync(CancellationToken aborted)
+    {
+        ulong term = loop.Status.Term.Value;
+        if (Volatile.Read(ref _confirmedTerm) != term)
+        {
+            await ConfirmAsync(aborted);
+            Volatile.Write(ref _confirmedTerm, term);
+        }
+    }
 
     /// <summary>As <see cref="ConfirmAsync(CancellationToken)"/> does; false if it could not be confirmed soon.</summary>
     public async Task<bool> TryConfirmAsync(CancellationToken aborted)

@@ -61,10 +61,10 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
             json.WriteString("warning"u8, warning);
         }
 
-        if (hasPreview && schedule.IsActive)
+        if (hasPreview && schedule.IsActive && FindCalendar(definition) is { } calendar)
         {
             json.WriteStartArray("nextRuns"u8);
-            foreach (DateTimeOffset run in new CronCalendar(definition.Cron, definition.TimeZone).ListFrom(schedule.NextUs).Take(PreviewRuns))
+            foreach (DateTimeOffset run in calendar.ListFrom(schedule.NextUs).Take(PreviewRuns))
             {
                 json.WriteStringValue(run);
             }
@@ -91,6 +91,19 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
             json.WriteStartArray("blockedSchedules"u8);
             Array.ForEach(shown, schedule => json.WriteStringValue(schedule.Name));
             json.WriteEndArray();
+        }
+    }
+
+    /// <summary>Null if the schedule was created by a node with newer time zone data.</summary>
+    private static CronCalendar? FindCalendar(ScheduleDefinition definition)
+    {
+        try
+        {
+            return new CronCalendar(definition.Cron, definition.TimeZone);
+        }
+        catch (FormatException)
+        {
+            return null;
         }
     }
 

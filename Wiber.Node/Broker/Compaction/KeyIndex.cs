@@ -113,9 +113,10 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<KeyHash, KeyPlace>
     public List<KeyPlace> FindAll(IReadOnlyList<PartitionState> partitions, ReadOnlySpan<byte> key)
     {
         var found = new List<KeyPlace>();
+        KeyHash unplaced = KeyHash.Of(partitions[0].Topic, key);
         foreach (PartitionState partition in partitions)
         {
-            KeyHash hash = KeyHash.Of(partition.Topic, partition.Partition, key);
+            KeyHash hash = unplaced.In(partition.Partition);
             if ((partition.FindHeld(hash, out _) ?? Find(hash)) is { } latest && partition.IsLatest(latest.Offset))
             {
                 found.Add(latest);
@@ -137,15 +138,20 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<KeyHash, KeyPlace>
 /// </summary>
 internal readonly record struct KeyHash(int Topic, ulong High, ulong Low)
 {
-    public static KeyHash Of(int topic, int partition, ReadOnlySpan<byte> key)
+    public static KeyHash Of(int topic, int partition, ReadOnlySpan<byte> key) => Of(topic, key).In(partition);
+
+    /// <summary>The expensive part of the hash, which all partitions share. Complete it with <see cref="In"/>.</summary>
+    public static KeyHash Of(int topic, ReadOnlySpan<byte> key)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
         SHA256.HashData(key, hash);
         return new KeyHash(
             topic,
-            BinaryPrimitives.ReadUInt64BigEndian(hash) ^ LogHash.Mix(0, (ulong)partition),
+            BinaryPrimitives.ReadUInt64BigEndian(hash),
             BinaryPrimitives.ReadUInt64BigEndian(hash[sizeof(ulong)..]));
     }
+
+    public KeyHash In(int partition) => this with { High = High ^ LogHash.Mix(0, (ulong)partition) };
 }
 
 /// <summary>The latest message of a key.</summary>

@@ -50,6 +50,18 @@ internal sealed partial class ConsumerGroups
                 .FirstOrDefault().Name,
             topic.Partitions.Sum(each => CountUnclaimed(each, readers))));
 
+    /// <summary>The topics that cannot delete finished messages, because all their groups started after an earlier message.</summary>
+    public string[] ListUnclaimed(IReadOnlyList<TopicState> topics)
+    {
+        Dictionary<int, bool> isHeld =
+            ReadByTopic(topics, (topic, readers) => readers.Length > 0 && topic.Partitions.Any(each => CountUnclaimed(each, readers) > 0));
+        return [.. topics.Where(each => isHeld[each.Number]).Select(each => each.Name).Order(StringComparer.Ordinal)];
+    }
+
+    /// <summary>Whether a group has committed a position. A negative Kafka offset is not one.</summary>
+    public bool HasOffset(string group, TopicPartition partition) =>
+        Read(_ => _table.Find(group)?.FindOffset(partition) is { Offset: > 0 } or { Kafka.Offset: 0 });
+
     /// <summary>Counts the unfinished messages that a trim is about to remove from one topic, and returns a digest of the changes.</summary>
     public ulong Expire(TopicState topic, (PartitionState Partition, long FirstOffset)[] cuts, LogEntry entry, GroupChanges changes)
     {

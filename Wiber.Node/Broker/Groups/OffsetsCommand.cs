@@ -13,18 +13,27 @@ internal abstract record OffsetsCommand(string Group, IReadOnlyList<PartitionOff
     public override bool IsValid =>
         base.IsValid
         && Offsets.Count is >= 1 and <= GroupLimits.PartitionsPerCommand
-        && Offsets.All(offset => IsText(offset.Metadata, MetadataBytesMax));
+        && Offsets.All(offset => IsText(offset.Metadata, MetadataBytesMax))
+        && Offsets.All(each => each.StartOffset == 0 || (each.StartOffset > 0 && each.StartOffset <= each.Offset));
+
+    /// <summary>Whether an i64 start follows the offsets for each of them. Only commits have starts, under types of their own.</summary>
+    private protected bool HasStarts => Offsets.Any(each => each.StartOffset != 0);
 
     /// <summary>What may be kept with an offset, in UTF-8.</summary>
     private protected virtual int MetadataBytesMax => GroupLimits.MetadataBytesMax;
 
-    private protected static PartitionOffset[] ReadOffsets(ref FieldReader reader)
+    private protected static PartitionOffset[] ReadOffsets(ref FieldReader reader, bool hasStarts = false)
     {
         var offsets = new PartitionOffset[reader.ReadCount(GroupLimits.PartitionsPerCommand, OffsetBytesMin)];
         for (int i = 0; i < offsets.Length; i++)
         {
             var partition = new TopicPartition(reader.ReadInt32(), reader.ReadInt32());
             offsets[i] = new PartitionOffset(partition, reader.ReadInt64(), reader.ReadText());
+        }
+
+        for (int i = 0; hasStarts && i < offsets.Length; i++)
+        {
+            offsets[i] = offsets[i] with { StartOffset = reader.ReadInt64() };
         }
 
         return offsets;
@@ -39,6 +48,11 @@ internal abstract record OffsetsCommand(string Group, IReadOnlyList<PartitionOff
             writer.Write(offset.Partition.Partition);
             writer.Write(offset.Offset);
             writer.Write(offset.Metadata);
+        }
+
+        foreach (PartitionOffset offset in HasStarts ? Offsets : [])
+        {
+            writer.Write(offset.StartOffset);
         }
     }
 }
@@ -57,24 +71,16 @@ internal abstract record OffsetsCommand(string Group, IReadOnlyList<PartitionOff
 internal sealed record CommitOffsets(
     string Group, string? Member, LogIndex JoinedAt, IReadOnlyList<PartitionOffset> Offsets) : OffsetsCommand(Group, Offsets)
 {
-    public override bool IsValid => base.IsValid && (Member is null || GroupName.IsPlain(Member))
-        && Offsets.All(each => each.StartOffset == 0 || (each.StartOffset > 0 && each.StartOffset <= each.Offset));
+    public override bool IsValid => base.IsValid && (Member is null || GroupName.IsPlain(Member));
 
     private protected override BrokerCommandType Type => HasStarts ? BrokerCommandType.CommitWithStarts : BrokerCommandType.CommitOffsets;
-
-    private bool HasStarts => Offsets.Any(each => each.StartOffset != 0);
 
     /// <summary>Reads the fields, or nothing if they are not right.</summary>
     public static CommitOffsets? Read(ReadOnlySpan<byte> fields, bool hasStarts = false)
     {
         var reader = new FieldReader(fields);
         (string group, string member, LogIndex joinedAt) = (reader.ReadText(), reader.ReadText(), reader.ReadIndex());
-        PartitionOffset[] offsets = ReadOffsets(ref reader);
-        for (int i = 0; hasStarts && i < offsets.Length; i++)
-        {
-            offsets[i] = offsets[i] with { StartOffset = reader.ReadInt64() };
-        }
-
+        PartitionOffset[] offsets = ReadOffsets(ref reader, hasStarts);
         var command = new CommitOffsets(group, member.Length == 0 ? null : member, joinedAt, offsets);
         return command.HasStarts == hasStarts ? Accept(command, reader) : null;
     }
@@ -84,10 +90,6 @@ internal sealed record CommitOffsets(
         writer.Write(Member ?? "");
         writer.Write(JoinedAt);
         WriteOffsets(ref writer);
-        foreach (PartitionOffset offset in HasStarts ? Offsets : [])
-        {
-            writer.Write(offset.StartOffset);
-        }
     }
 }
 

@@ -99,6 +99,7 @@ internal static class SampleCommands
         new PutSchedule("sync", LogIndex.Zero, ScheduleState.Active, 1_000_000, CreateSchedule() with { SkipsIfUnfinished = true }),
         new SkipOccurrence("sync", new LogIndex(7), 2_000_000),
         new CommitOffsets("watch", null, LogIndex.Zero, [new PartitionOffset(default, 9) { StartOffset = 7 }]),
+        new CommitClassicOffsets("watch", null, -1, [new PartitionOffset(default, 9) { StartOffset = 7 }]),
         new PlanSchedule("nightly", new LogIndex(9), ScheduleState.Paused, 0),
         new RemoveSchedule("nightly", new LogIndex(9)),
         new InitTransactions("teller", Producer, 60_000),

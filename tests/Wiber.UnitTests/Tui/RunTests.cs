@@ -3,7 +3,9 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Configuration;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Messages;
 using Wiber.Client.Processes;
 using Wiber.Testing;
@@ -336,7 +338,9 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
 
         await ConsoleRun.OfAsync(["run", "early", "-c", _config, "--queue", "early", "--max", "1", "--attempts", "1", "--", "sh"]);
         Assert.StartsWith("1 dead", (await byPosition).Output, StringComparison.Ordinal);
-        Assert.Equal(ExitCode.Failed, (await RunAsync("jobs", "wait", "early")).ExitCode);
+        ConsoleRun late = await RunAsync("jobs", "wait", "early");
+        Assert.Equal(ExitCode.Failed, late.ExitCode);
+        Assert.Contains("cancel early --state dead", late.Error, StringComparison.Ordinal);
         Assert.False((await _client.PublishAsync("early", job)).Cancelled);
 
         await SucceedAsync("jobs", "cancel", "early", "early@0");
@@ -344,6 +348,56 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         Assert.Equal(ExitCode.Failed, (await RunAsync("send", "early", "x", "--id", "bad")).ExitCode);
         Assert.True((await _client.PublishAsync("early", job)).Cancelled);
         Assert.Equal([true, false], (await _client.PublishAsync("early", [job, job with { Id = "new" }])).Select(each => each.Cancelled));
+        Assert.True((await _client.PublishAsync("early", job with { Delay = TimeSpan.FromDays(1) })).Cancelled);
+        foreach (string delay in (string[])["", ",\"delayMs\":86400000"])
+        {
+            string lines = string.Concat(Enumerable.Repeat($"{{\"id\":\"bad\",\"payload\":\"x\"{delay}}}\n", 200));
+            ConsoleRun many = await ConsoleRun.OfAsync(["send", "early", "--ndjson", "-c", _config], lines);
+            Assert.Contains("200 messages will not run", many.Error, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task A_wait_fails_for_a_job_that_expired_before_it()
+    {
+        await _client.PublishAsync("stale", [OutgoingMessage.Text("a"), OutgoingMessage.Text("b"), OutgoingMessage.Text("c")]);
+        await SucceedAsync("receive", "stale", "--queue", "stale", "--max", "1");
+        await SucceedAsync("jobs", "cancel", "stale", "stale@2");
+        await _client.AlterTopicAsync("stale", new TopicSettings { RetentionMessages = 1 });
+        await TestCluster.WaitUntilAsync(async () => (await _client.GetGroupAsync("stale")).Expired == 1, "the expiry");
+
+        ConsoleRun wait = await ConsoleRun.OfAsync(["jobs", "wait", "stale", "-c", _config]);
+
+        Assert.Equal(ExitCode.Failed, wait.ExitCode);
+        Assert.StartsWith("1 expired", wait.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_wait_ends_if_its_queue_or_topic_is_missing()
+    {
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        var notice = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var control = new JobControl(_client, "absent", _ => { }) { Warn = notice.SetResult };
+        JobRange[] jobs = [new() { Topic = "absent", Partition = 0, Offset = 0 }];
+        static async Task FailsAsync(string code, Task wait) => Assert.Equal(code, (await Assert.ThrowsAsync<WiberApiException>(() => wait)).Code);
+
+        await FailsAsync("unknown_group", _client.WaitForJobsAsync("absent", jobs, cancellationToken: deadline.Token));
+        await FailsAsync("unknown_topic", control.WaitAsync(jobs, null, deadline.Token));
+
+        await _client.LimitQueueAsync("absent", 1);
+        Task waiting = control.WaitAsync(default(JobFilter), null, deadline.Token);
+        Assert.Contains("first worker", await notice.Task.WaitAsync(deadline.Token), StringComparison.Ordinal);
+        await _client.DeleteGroupAsync("absent");
+        await FailsAsync("unknown_group", waiting);
+    }
+
+    [Fact]
+    public async Task Declaring_a_running_schedule_as_paused_warns()
+    {
+        string[] create = ["schedule", "create", "running", "0 0 29 2 *", "running", "x"];
+        await SucceedAsync(create);
+
+        Assert.Contains("keeps running", (await ConsoleRun.OfAsync([.. create, "--paused", "-c", _config])).Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -354,6 +408,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         await SucceedAsync("receive", "watched", "--group", "watch", "--from", "1", "--max", "1");
 
         Assert.Matches("held back by group watch\nheld back by 1 message that", await SucceedAsync("topics", "describe", "watched"));
+        Assert.Matches("watched.*keeps its finished", (await ConsoleRun.OfAsync(["doctor", "--json", "-c", _config])).Output);
     }
 
     [Fact]

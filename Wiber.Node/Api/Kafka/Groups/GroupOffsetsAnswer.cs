@@ -46,7 +46,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
         {
             PartitionOffset[] offsets =
                 [.. request.Topics.Where(topic => MayRead(call, topic.Name)).SelectMany(topic => FindOffsets(topic, errors))];
-            foreach (PartitionOffset[] part in offsets.Chunk(OffsetsPerCommand))
+            foreach (PartitionOffset[] part in offsets.Select(each => broker.AddStart(request.GroupId, each)).Chunk(OffsetsPerCommand))
             {
                 error = error != KafkaError.None ? error : await SubmitAsync(permit, Check, each =>
                 {

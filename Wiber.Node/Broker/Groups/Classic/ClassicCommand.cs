@@ -124,15 +124,17 @@ internal sealed record CommitClassicOffsets(
 
     private protected override int MetadataBytesMax => KafkaCommit.EncodedBytesMax;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.CommitClassicOffsets;
+    private protected override BrokerCommandType Type =>
+        HasStarts ? BrokerCommandType.CommitClassicWithStarts : BrokerCommandType.CommitClassicOffsets;
 
     /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static CommitClassicOffsets? Read(ReadOnlySpan<byte> fields)
+    public static CommitClassicOffsets? Read(ReadOnlySpan<byte> fields, bool hasStarts = false)
     {
         var reader = new FieldReader(fields);
         (string group, string member, int generation) = (reader.ReadText(), reader.ReadText(), reader.ReadInt32());
-        PartitionOffset[] offsets = ReadOffsets(ref reader);
-        return Accept(new CommitClassicOffsets(group, member.Length == 0 ? null : member, generation, offsets), reader);
+        PartitionOffset[] offsets = ReadOffsets(ref reader, hasStarts);
+        var command = new CommitClassicOffsets(group, member.Length == 0 ? null : member, generation, offsets);
+        return command.HasStarts == hasStarts ? Accept(command, reader) : null;
     }
 
     private protected override void WriteRest(ref FieldWriter writer)

@@ -46,5 +46,5 @@ internal static class StagedOffsets
         edit.Complete();
     }
 
-    private static CommittedOffset Committed(PartitionOffset offset) => new(offset.Offset, offset.Metadata);
+    private static CommittedOffset Committed(PartitionOffset offset) => new(offset.Offset, offset.Metadata) { StartOffset = offset.StartOffset };
 }

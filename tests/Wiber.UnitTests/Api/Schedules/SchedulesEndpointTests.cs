@@ -1,8 +1,11 @@
 using System.Net.Http.Json;
+using System.Text;
 using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Schedules;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Api.Security;
@@ -127,6 +130,21 @@ public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<Tw
         await FailsAsync("schedule_exists", DeclareAsync("""{"a":[2,1],"b":{"x":1,"y":"z"}}""", "h", "i"));
         await FailsAsync("schedule_exists", DeclareAsync("""{"a":[1,2],"b":{"x":1,"y":"z"}}""", "h", "j"));
         await FailsAsync("schedule_exists", DeclareAsync("""{"a":"\ud800"}""", "h", "i"));
+    }
+
+    [Fact]
+    public async Task A_schedule_in_an_unknown_zone_has_no_preview()
+    {
+        await _admin.CreateScheduleAsync("zone", Rarely, "zone", "x");
+        Wiber.Node.Broker.Schedules.StoredSchedule known = node.Context.Broker.Schedules.Find("zone")!;
+        using var body = new MemoryStream();
+        await using (var json = new Utf8JsonWriter(body))
+        {
+            new ScheduleJsonWriter(node.Context, Caller.Cluster)
+                .Write(json, known with { Definition = known.Definition with { TimeZone = "Mars/Olympus" } }, hasPreview: true);
+        }
+
+        Assert.DoesNotContain("nextRuns", Encoding.UTF8.GetString(body.ToArray()), StringComparison.Ordinal);
     }
 
     [Fact]
