@@ -94,6 +94,9 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>A schedule records which occurrences it has published.</summary>
     public static ClusterFeature RunHistories => new(ClusterVersion.Clocks);
 
+    /// <summary>Delayed messages and schedules follow calendar time instead of cluster time.</summary>
+    public static ClusterFeature CalendarSteps => new(ClusterVersion.Clocks);
+
     /// <summary>The limit on groups is 100,000 instead of 1,000.</summary>
     public static ClusterFeature ManyGroups => new(ClusterVersion.Schedules);
 

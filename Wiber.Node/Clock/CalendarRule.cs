@@ -10,9 +10,13 @@ internal sealed class CalendarRule(string self)
     /// <summary>Within this distance, calendar time is cluster time, on which the nodes agree more closely.</summary>
     public const long StepUsMin = 1_000_000;
 
+    /// <summary>NTP corrects the wall clocks by at most this much, because a single response can be wrong or stale.</summary>
+    private const long CorrectionUsMax = 60_000_000;
+
     private ClockMoment? _roundStart;
     private bool _isRoundOver;
     private long? _stepUs;
+    private long _wallStepUs;
 
     public void BeginRound(ClockMoment now) => (_roundStart, _isRoundOver) = (now, false);
 
@@ -23,19 +27,28 @@ internal sealed class CalendarRule(string self)
     /// <param name="view">The group.</param>
     /// <param name="clock">The synchronized clock.</param>
     /// <param name="peers">The other members.</param>
-    /// <param name="reference">The time of the NTP servers minus the monotonic clock. It overrides the wall clocks.</param>
+    /// <param name="reference">The time of the NTP servers minus the monotonic clock. It corrects the wall clocks.</param>
     public long? Decide(long nowUs, ClusterView view, ClockLine clock, IEnumerable<PeerClock> peers, ClockInterval? reference)
     {
         // The first decision has no earlier one to fall back on, so it waits for the remaining voters if the clocks disagree.
-        if ((reference ?? FindRange(nowUs, view, peers)) is { } range
+        if (FindRange(nowUs, view, peers) is { } range
             && (_stepUs is not null || _isRoundOver || range.HalfWidthUs < StepUsMin / 2))
         {
-            long stepUs = range.Shift(-clock.OffsetUs(nowUs)).Clamp(_stepUs ?? 0);
-            _stepUs = Math.Abs(stepUs) < StepUsMin ? 0 : stepUs;
+            long offsetUs = clock.OffsetUs(nowUs);
+            _wallStepUs = IgnoreSmall(range.Shift(-offsetUs).Clamp(_wallStepUs));
+            _stepUs = reference?.Shift(-offsetUs).Clamp(_stepUs ?? 0) is { } stepUs && Math.Abs(stepUs - _wallStepUs) <= CorrectionUsMax
+                ? IgnoreSmall(stepUs)
+                : _wallStepUs;
         }
 
         return _stepUs;
     }
+
+    /// <summary>Whether the latest round found a majority of the wall clocks at this node's own.</summary>
+    public bool ConfirmsWall(ClockMoment now, ClusterView view, IEnumerable<PeerClock> peers) =>
+        FindRange(now.MonotonicUs, view, peers)?.FarthestUs(now.DifferenceUs) < StepUsMin;
+
+    private static long IgnoreSmall(long stepUs) => Math.Abs(stepUs) < StepUsMin ? 0 : stepUs;
 
     /// <summary>Uses only the latest round. Two clocks that were wrong at different times are not a majority.</summary>
     private ClockInterval? FindRange(long nowUs, ClusterView view, IEnumerable<PeerClock> peers)

@@ -109,6 +109,7 @@ internal sealed class ClockDiscipline
     public void EndRound(ClockMoment now, ClusterView view)
     {
         _calendar.EndRound();
+        _clock.IsWallConfirmed = _peers.Values.All(peer => peer.Claim is null) && _calendar.ConfirmsWall(now, view, _peers.Values);
         DecideCalendar(now, view);
         bool isSuccess = _verdict.State == ClockState.Following
             || (_verdict.State == ClockState.Leading && _peers.Values.Count(IsHeardVoter) + 1 >= view.Majority);

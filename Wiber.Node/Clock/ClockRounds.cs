@@ -77,6 +77,8 @@ internal sealed class ClockRounds(SynchronizedClock clock, ClockDiscipline disci
         _wallOffsetUs = now.DifferenceUs;
         if (Math.Abs(jumpUs) >= WallJumpUsMin)
         {
+            // After a sleep, the reference is behind by the time for which the monotonic clock stopped.
+            discipline.SetReference(null);
             _hasWallJumped = true;
             onWallJump(jumpUs);
         }

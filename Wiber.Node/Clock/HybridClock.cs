@@ -25,18 +25,27 @@ public sealed class HybridClock
 
     private readonly Func<ClockReading> _physical;
     private readonly Func<ElapsedTime> _elapsed;
+    private readonly Func<bool>? _isConfirmed;
+    private volatile bool _isWallTrusted;
     private ulong _last;
 
     /// <summary>The clock is at least this plus <see cref="PacedUs"/>.</summary>
     private long _originUs;
 
-    internal HybridClock(Func<ClockReading> physical, Func<ElapsedTime> elapsed) => (_physical, _elapsed) = (physical, elapsed);
+    internal HybridClock(Func<ClockReading> physical, Func<ElapsedTime> elapsed, Func<bool>? isConfirmed = null) =>
+        (_physical, _elapsed, _isConfirmed) = (physical, elapsed, isConfirmed);
 
     /// <summary>The physical part of the latest time that was given or seen, microseconds since 1970.</summary>
     public long LatestUs => ToMicroseconds(Volatile.Read(ref _last));
 
     /// <summary>The timestamp that an entry of this node would get now.</summary>
-    internal Timestamp Now => new(Math.Max(Math.Max(LatestUs, _physical().TimeUs), Volatile.Read(ref _originUs) + PacedUs));
+    internal Timestamp Now => new(Math.Max(Math.Max(LatestUs, IsInDoubt ? 0 : _physical().TimeUs), Volatile.Read(ref _originUs) + PacedUs));
+
+    /// <summary>
+    /// Whether physical time is only this node's wall clock. The clock then continues from the log instead, because it could not
+    /// take back a wrong jump.
+    /// </summary>
+    internal bool IsInDoubt => _isConfirmed?.Invoke() == false && !_isWallTrusted && LatestUs > 0;
 
     private long PacedUs => _elapsed().Us * (CatchUpFactor - 1) / CatchUpFactor;
 
@@ -46,7 +55,7 @@ public sealed class HybridClock
     /// </summary>
     public EntryTime NextTime()
     {
-        ClockReading reading = _physical();
+        ClockReading reading = IsInDoubt ? new ClockReading(0, null) : _physical();
         long pacedUs = PacedUs;
 
         // Logical ticks do not move the origin, or the clock would run fast under load.
@@ -68,4 +77,7 @@ public sealed class HybridClock
 
     /// <summary>The physical part, microseconds since 1970.</summary>
     public static long ToMicroseconds(ulong hybridTime) => (long)(hybridTime >> LogicalBits);
+
+    /// <summary>Ends <see cref="IsInDoubt"/> without a confirmation.</summary>
+    internal void TrustWall() => _isWallTrusted = true;
 }

@@ -58,8 +58,13 @@ internal sealed class LeaderRule(string self, DisciplineOptions options, DriftLi
         ClockInterval? told = ClaimAgreement.Find(now.MonotonicUs, view, claims, claimsMin: 1, drift)?.Interval;
         return told is { } known
             ? Begin(now, view, known.MidpointUs, known.HalfWidthUs)
-            : Begin(now, view, WallAgreement.Of(Walls(now, heard)).MidpointUs, 0);
+            : Begin(now, view, FindStartUs(Walls(now, heard), view.Majority), 0);
     }
+
+    /// <summary>Without agreement, takes the latest time that a majority has reached. A time that is too late would delete messages.</summary>
+    private static long FindStartUs(List<ClockInterval> walls, int majority) => Agreement.Find(walls) is { } agreed && agreed.Count >= majority
+        ? agreed.Interval.MidpointUs
+        : walls.Select(wall => wall.MidpointUs).OrderDescending().ElementAt(majority - 1);
 
     private static ClockSetting Begin(ClockMoment now, ClusterView view, long offsetUs, long boundUs) => new()
     {

@@ -8,12 +8,19 @@ internal sealed class SynchronizedClock(IClockSource source, DriftLimit drift)
 {
     private const long NotAgreed = long.MinValue;
 
+    private readonly StepHistory _steps = new();
     private ClockSetting? _setting;
     private long _calendarStepUs = NotAgreed;
     private long _latestUs = long.MinValue;
 
     /// <summary>What it goes by; nothing before the first synchronization.</summary>
     public ClockSetting? Setting => Volatile.Read(ref _setting);
+
+    /// <summary>Whether cluster time will start at this node's wall clock: a majority agrees with it, and no peer is synchronized.</summary>
+    public bool IsWallConfirmed { get; set; }
+
+    /// <summary>Whether <see cref="Read"/> rests on more than this node's wall clock.</summary>
+    public bool IsConfirmed => Setting is not null || IsWallConfirmed;
 
     public IClockSource Source => source;
 
@@ -36,11 +43,19 @@ internal sealed class SynchronizedClock(IClockSource source, DriftLimit drift)
     /// <summary>Calendar time minus this clock; null until <see cref="CalendarRule"/> has decided.</summary>
     public long? CalendarStepUs => Volatile.Read(ref _calendarStepUs) is not NotAgreed and var stepUs ? stepUs : null;
 
-    public CalendarReading ReadCalendar() => CalendarStepUs is { } stepUs
-        ? new CalendarReading(new CalendarTime(Read().TimeUs + stepUs), IsAgreed: true)
+    /// <param name="followsSteps">False while an older release can become the leader, which delivers by cluster time.</param>
+    public CalendarReading ReadCalendar(bool followsSteps = true) => CalendarStepUs is { } stepUs
+        ? new CalendarReading(new CalendarTime(Read().TimeUs + (followsSteps ? stepUs : 0)), IsAgreed: true)
         : new CalendarReading(new CalendarTime(source.WallUs), IsAgreed: false);
 
-    public void SetCalendarStep(long stepUs) => Volatile.Write(ref _calendarStepUs, stepUs);
+    /// <inheritdoc cref="StepHistory.FindDate"/>
+    public CalendarTime FindDate(Timestamp past) => _steps.FindDate(past);
+
+    public void SetCalendarStep(long stepUs)
+    {
+        _steps.Note(new Timestamp(Read().TimeUs), stepUs);
+        Volatile.Write(ref _calendarStepUs, stepUs);
+    }
 
     /// <summary>Goes by something else from now on. Only its owner does this, one at a time.</summary>
     public void Set(ClockSetting setting) => Volatile.Write(ref _setting, setting);

@@ -109,7 +109,7 @@ internal sealed class NodeServices : IAsyncDisposable
         PeerClient = new PeerClient(self, address, isolation, Peers.Connector, security.PeerSecret) { Claim = Peers.Claim };
         _jobs = new JobRunner(proposals => Loop!.TryPropose(proposals), _logger, onFatal);
         var recovery = new RecoveryServices<SqliteBrokerStore>(
-            new RecoveryPorts(disk, new LogPeers(addresses, PeerClient, _jobs.Stopping).Ask, () => settings.Nodes, ReadCalendarMs, _logger),
+            new RecoveryPorts(disk, new LogPeers(addresses, PeerClient, _jobs.Stopping).Ask, () => settings.Nodes, ReadWallMs, _logger),
             data,
             cluster.Raft.ElectionTimeoutMsMax);
         if (store.IsNew && log.LastIndex > LogIndex.Zero)
@@ -119,10 +119,13 @@ internal sealed class NodeServices : IAsyncDisposable
 
         var output = new NodeOutput(log, _snapshots, Applier, Peers, _roles, _logger, onFatal);
         var synchronized = new SynchronizedClock(clockSource, new DriftLimit(cluster.Clock.DriftPpmMax));
-        HybridClock clock = Recovery.CreateClock(log, synchronized.Read, () => ElapsedTime.Of(clockSource));
+        HybridClock clock = Recovery.CreateClock(log, synchronized.Read, () => ElapsedTime.Of(clockSource), () => synchronized.IsConfirmed);
         Clocks = CreateClocks(cluster, self, synchronized, clock, addresses);
         var delaySignal = new JobSignal();
-        var delays = new DelayedDelivery(synchronized.ReadCalendar, delaySignal.Set);
+        var delays = new DelayedDelivery(() => synchronized.ReadCalendar(broker.Supports(ClusterFeature.CalendarSteps)), delaySignal.Set)
+        {
+            Late = new LateDelays(disk),
+        };
         var digestParts = new DigestParts(self, broker)
         {
             Status = () => Loop!.Status,
@@ -246,7 +249,10 @@ internal sealed class NodeServices : IAsyncDisposable
             JobMetrics.Of(_jobs),
             HealthMetrics.Of(() => Context.Health),
         ]);
-        _ages = new EntryAgeWatch(disk, broker, log, clock, synchronized.Read, () => Clocks.Elapsed);
+        _ages = new EntryAgeWatch(disk, broker, log, clock, synchronized.Read, () => Clocks.Elapsed)
+        {
+            CalendarStepUs = () => synchronized.CalendarStepUs,
+        };
         var retention = new RetentionParts(broker, log, _snapshots, backups.Hold, _ages, _logger)
         {
             Status = () => Loop.Status,
@@ -355,7 +361,7 @@ internal sealed class NodeServices : IAsyncDisposable
             MeasureNeighbors = () => FindNeighbors(node, settings.Nodes).Select(Volume.Measure),
         };
 
-    public static long ReadCalendarMs() => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+    public static long ReadWallMs() => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
     public void Start()
     {

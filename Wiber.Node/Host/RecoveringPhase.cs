@@ -63,7 +63,7 @@ internal sealed class RecoveringPhase(NodeSession session, ClusterConfig current
 
     private RecoveryParts CreateParts(LogPeers peers)
     {
-        var ports = new RecoveryPorts(session.Disk, peers.Ask, () => current.Nodes, NodeServices.ReadCalendarMs, session.Logger)
+        var ports = new RecoveryPorts(session.Disk, peers.Ask, () => current.Nodes, NodeServices.ReadWallMs, session.Logger)
         {
             LastMembers = session.LastMembers,
         };

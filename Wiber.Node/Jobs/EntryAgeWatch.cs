@@ -30,12 +30,14 @@ internal sealed class EntryAgeWatch : IJob
     private readonly Func<ClockReading> _clusterTime;
     private readonly Func<ElapsedTime> _elapsed;
     private readonly EntryAges _ages;
+    private readonly ClockResets _resets;
     private long _savedUs;
 
     public EntryAgeWatch(
         IDisk disk, MessageBroker broker, LogStore log, HybridClock times, Func<ClockReading> clusterTime, Func<ElapsedTime> elapsed)
     {
         _disk = disk;
+        _resets = new ClockResets(disk);
         _broker = broker;
         _log = log;
         _times = times;
@@ -47,6 +49,9 @@ internal sealed class EntryAgeWatch : IJob
 
     public string Name => "entry_ages";
 
+    /// <inheritdoc cref="SynchronizedClock.CalendarStepUs"/>
+    public required Func<long?> CalendarStepUs { get; init; }
+
     /// <inheritdoc cref="EntryAges.Seen"/>
     public IReadOnlyList<SeenTime> Seen => _ages.Seen;
 
@@ -54,11 +59,13 @@ internal sealed class EntryAgeWatch : IJob
     public long FindExpired(long ageMs)
     {
         ClockReading reading = _clusterTime();
-        return _ages.FindExpired(ageMs, reading.BoundUs is null ? null : reading.TimeUs, _elapsed().Us);
+        Timestamp? now = reading.BoundUs is null ? null : _resets.Discount(new Timestamp(reading.TimeUs), ageMs);
+        return _ages.FindExpired(ageMs, now?.Us, _elapsed().Us);
     }
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
+        NoteStep();
         long nowUs = _elapsed().Us;
         long aheadUs = _clusterTime().TimeUs + AheadUsMin;
         if (_times.LatestUs > aheadUs && TimeOf(_broker.AppliedIndex) is { } latestUs && latestUs > aheadUs)
@@ -77,6 +84,7 @@ internal sealed class EntryAgeWatch : IJob
     /// <summary>Writes down what is known, for the next start.</summary>
     public void Save()
     {
+        NoteStep();
         if (_ages.Seen.Count == 0)
         {
             return;
@@ -93,6 +101,14 @@ internal sealed class EntryAgeWatch : IJob
         catch (StorageException)
         {
             // The next start then knows less, and lets go later.
+        }
+    }
+
+    private void NoteStep()
+    {
+        if (CalendarStepUs() is { } stepUs)
+        {
+            _resets.Note(new Timestamp(_clusterTime().TimeUs), stepUs);
         }
     }
 

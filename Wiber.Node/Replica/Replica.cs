@@ -104,13 +104,14 @@ internal sealed partial class Replica
 
     /// <summary>Whether somebody waits for an answer from here, or more is to be handed over to the state machine.</summary>
     public bool IsBusy => _proposals.Count > 0
+        || _untimed.Count > 0
         || _reads.Count > 0
         || _membershipChanges.Count > 0
         || _installing is not null
         || _handedOver < _core.ApplicableIndex;
 
     /// <inheritdoc cref="RaftCore.TicksUntilDue"/>
-    public int TicksUntilDue => LeadsBehindSnapshot ? 1 : _core.TicksUntilDue;
+    public int TicksUntilDue => LeadsBehindSnapshot || _untimed.Count > 0 ? 1 : _core.TicksUntilDue;
 
     /// <summary>Whether the log is still as this status has it.</summary>
     public bool IsAt(ReplicaStatus status) =>
@@ -155,7 +156,13 @@ internal sealed partial class Replica
     public void Propose(IReadOnlyList<PendingProposal> group)
     {
         Invariant.Require(group.Count is > 0 and <= ProposalGroupMax);
-        ProposeResult answer = _proposals.HasRoomFor(group.Count) ? _core.CanPropose : ProposeResult.Overloaded;
+        ReleaseUntimed();
+        ProposeResult answer = _proposals.HasRoomFor(_untimedCount + group.Count) ? _core.CanPropose : ProposeResult.Overloaded;
+        if (answer == ProposeResult.Accepted && TryHoldUntimed(group))
+        {
+            return;
+        }
+
         if (answer == ProposeResult.Accepted)
         {
             foreach (PendingProposal pending in group)
@@ -259,6 +266,7 @@ internal sealed partial class Replica
     /// </summary>
     public void Flush()
     {
+        ReleaseUntimed();
         Ready ready = _core.TakeReady();
         CommitLatency.Committed(_core.CommitIndex);
         foreach (RoleChange change in ready.RoleChanges)
@@ -324,6 +332,7 @@ internal sealed partial class Replica
     /// <summary>Ends everything that waits; the node is going down.</summary>
     public void Abandon()
     {
+        AbandonUntimed();
         _proposals.Abandon();
         foreach (PendingRead read in _reads.Values)
         {

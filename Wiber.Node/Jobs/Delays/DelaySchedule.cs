@@ -25,6 +25,7 @@ internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = nu
 
     /// <summary>Messages of deleted topics. They have their own queue, so that millions of them do not hold up other deliveries.</summary>
     private readonly PriorityQueue<int, (long DueUs, long Offset)> _orphans = new();
+    private readonly PriorityQueue<DuePlace, long> _retries = new();
     private readonly HashSet<int> _targets = [];
     private ulong _deletionMark;
     private int? _topicNumber;
@@ -46,6 +47,7 @@ internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = nu
             (_topicNumber, _nextOffset) = (topic?.Number, 0);
             _places.Clear();
             _orphans.Clear();
+            _retries.Clear();
             tally?.Clear();
         }
 
@@ -83,13 +85,24 @@ internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = nu
     }
 
     /// <summary>Adds a place, or gives one back that could not be delivered.</summary>
-    public void Put(DuePlace place) => _places.Enqueue(place.Target, (place.DueUs, place.Offset));
+    public void Put(DuePlace place) => _places.Enqueue(place.Target, (place.Due.Us, place.Offset));
+
+    /// <summary>Sets a message aside until a retry. It was due once, so calendar time no longer applies to it.</summary>
+    public void RetryAt(DuePlace place, ElapsedTime time) => _retries.Enqueue(place with { Due = default }, time.Us);
+
+    public void ReleaseRetries(ElapsedTime now)
+    {
+        while (_retries.TryPeek(out _, out long timeUs) && timeUs <= now.Us)
+        {
+            Put(_retries.Dequeue());
+        }
+    }
 
     /// <summary>Takes the next one that is due, if there is one. The message may be gone.</summary>
     public bool TryTakeDue(CalendarTime now, out DuePlace place)
     {
         bool isDue = _places.TryPeek(out int target, out (long DueUs, long Offset) first) && first.DueUs <= now.Us;
-        place = isDue ? new DuePlace(first.Offset, first.DueUs, target) : default;
+        place = isDue ? new DuePlace(first.Offset, new CalendarTime(first.DueUs), target) : default;
         return isDue && _places.TryDequeue(out _, out _);
     }
 
@@ -102,7 +115,7 @@ internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = nu
         {
             if (topic is not null && topic.Number == _topicNumber && IsWaiting(topic, first.Offset))
             {
-                taken.Add(new DuePlace(first.Offset, DueUs: 0, NoTarget));
+                taken.Add(new DuePlace(first.Offset, Due: default, NoTarget));
             }
         }
 
@@ -115,7 +128,7 @@ internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = nu
         {
             _targets.Add(target);
             tally?.Add(planned.Topic, stored);
-            Put(new DuePlace(stored.Offset, (planned.Time.UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond, target));
+            Put(new DuePlace(stored.Offset, default(CalendarTime) + (planned.Time - DateTimeOffset.UnixEpoch), target));
         }
         else
         {
@@ -131,6 +144,7 @@ internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = nu
             return;
         }
 
+        ReleaseRetries(new ElapsedTime(long.MaxValue));
         (int Target, (long, long Offset) Place)[] all = [.. _places.UnorderedItems];
         _places.Clear();
         _places.EnqueueRange(all.Where(each => _targets.Contains(each.Target)));
@@ -150,6 +164,6 @@ internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = nu
 
 /// <summary>Where a message waits, and for when.</summary>
 /// <param name="Offset">Its offset in the topic of those that wait.</param>
-/// <param name="DueUs">When it is due, microseconds since 1970.</param>
+/// <param name="Due">When it is due.</param>
 /// <param name="Target">The number of the topic that it is for.</param>
-internal readonly record struct DuePlace(long Offset, long DueUs, int Target);
+internal readonly record struct DuePlace(long Offset, CalendarTime Due, int Target);

@@ -27,7 +27,7 @@ internal sealed class DelayedDelivery(Func<CalendarReading> calendar, Action wak
     /// <summary>The schedules that wait because their next occurrences are already published. A changed schedule no longer matches.</summary>
     public IReadOnlySet<StoredSchedule> SchedulesAhead { get; set; } = new HashSet<StoredSchedule>();
 
-    public LateDelays Late { get; } = new();
+    public LateDelays Late { get; init; } = new();
 
     public DelayTally Tally { get; } = new();
 

@@ -35,6 +35,7 @@ internal sealed class DelayedDeliveryJob(
     private readonly DelayRenewal _renewal = new(broker);
     private readonly ScheduleRewind _rewind = new(broker, delays, logger);
     private readonly DueSchedules _recurring = new(broker, disk, mustWait ?? (_ => false), logger);
+    private ElapsedTime _elapsed;
     private Term _ledTerm;
     private LogIndex _inDoubtThrough;
     private bool _needsRetry;
@@ -52,6 +53,7 @@ internal sealed class DelayedDeliveryJob(
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         CalendarTime started = delays.Now;
+        _elapsed = new ElapsedTime(nowMs * 1_000);
         IntervalMs = IdleIntervalMs;
 
         bool isReady;
@@ -64,10 +66,11 @@ internal sealed class DelayedDeliveryJob(
 
             // This can take long after a restart, so it runs outside the hold.
             _schedule.TakeIn();
+            _schedule.ReleaseRetries(_elapsed);
             delays.Tally.Prune(broker, nowMs);
             if (delays.IsTimeAgreed)
             {
-                delays.Late.Update(broker, delays.Now);
+                delays.Late.Update(broker, delays.Now, _elapsed);
             }
         }
         catch
@@ -126,7 +129,7 @@ internal sealed class DelayedDeliveryJob(
     {
         List<DuePlace> orphans = _schedule.HasOrphans && !disk.IsDepleted ? _schedule.TakeOrphans() : [];
         LogDropped(orphans);
-        foreach (ProposalBatch removal in Remove(orphans, delays.Now))
+        foreach (ProposalBatch removal in Remove(orphans))
         {
             yield return removal;
         }
@@ -155,7 +158,7 @@ internal sealed class DelayedDeliveryJob(
             catch (Exception exception) when (FailurePolicy.IsTransient(exception))
             {
                 // The archiver reports and repairs a corrupt block. Other messages are delivered in the meantime.
-                _schedule.Put(place with { DueUs = now.Us + RemovalPauseUs });
+                Retry(place, RemovalPauseUs);
             }
         }
 
@@ -178,8 +181,8 @@ internal sealed class DelayedDeliveryJob(
         yield return delivery;
         List<DuePlace> done = round.Homeless;
         LogDropped(done);
-        Postpone(round.TooLarge, now, ApplyStatus.MessageTooLarge);
-        Postpone(round.Keyless, now, ApplyStatus.MissingKey);
+        Postpone(round.TooLarge, ApplyStatus.MessageTooLarge);
+        Postpone(round.Keyless, ApplyStatus.MissingKey);
         foreach ((DeliveryPart part, ProposalResult result) in parts.Zip(delivery.Results))
         {
             if (result.Outcome is { IsStored: true })
@@ -194,17 +197,17 @@ internal sealed class DelayedDeliveryJob(
             }
             else
             {
-                Postpone(part.Places, now, result.Outcome.Status);
+                Postpone(part.Places, result.Outcome.Status);
             }
         }
 
-        foreach (ProposalBatch removal in Remove(done, now))
+        foreach (ProposalBatch removal in Remove(done))
         {
             yield return removal;
         }
     }
 
-    private IEnumerable<ProposalBatch> Remove(List<DuePlace> done, CalendarTime now)
+    private IEnumerable<ProposalBatch> Remove(List<DuePlace> done)
     {
         if (done.Count == 0)
         {
@@ -216,18 +219,20 @@ internal sealed class DelayedDeliveryJob(
         if (!WaitingMessages.IsRemoved(removal))
         {
             // They are duplicates when they are delivered again.
-            done.ForEach(place => _schedule.Put(place with { DueUs = now.Us + RemovalPauseUs }));
+            done.ForEach(place => Retry(place, RemovalPauseUs));
             _needsRetry = true;
         }
     }
 
-    private void Postpone(List<DuePlace> places, CalendarTime now, ApplyStatus status)
+    private void Retry(DuePlace place, long pauseUs) => _schedule.RetryAt(place, new ElapsedTime(_elapsed.Us + pauseUs));
+
+    private void Postpone(List<DuePlace> places, ApplyStatus status)
     {
         if (places.Count > 0)
         {
             logger.LogWarning(
                 "DELAY -> {Count} delayed messages cannot be delivered ({Status}); retrying in a minute", places.Count, status);
-            places.ForEach(place => _schedule.Put(place with { DueUs = now.Us + RefusedPauseUs }));
+            places.ForEach(place => Retry(place, RefusedPauseUs));
         }
     }
 }

@@ -21,7 +21,8 @@ internal sealed partial class SimulatedNode
         _synchronizer?.Wake();
         return _times = new HybridClock(
             () => _synchronizer?.Clock.Read() ?? new ClockReading(Clock.WallUs, null),
-            () => _world.Mutant == Mutant.TimestampsStopWhileAhead ? default : ElapsedTime.Of(Clock));
+            () => _world.Mutant == Mutant.TimestampsStopWhileAhead ? default : ElapsedTime.Of(Clock),
+            () => _synchronizer?.Clock.IsConfirmed != false);
     }
 
     private CalendarReading ReadCalendar()

@@ -49,7 +49,10 @@ internal sealed partial class SimulatedNode
 
     private void StartRetention(HybridClock times)
     {
-        var ages = new EntryAgeWatch(_owned!, Broker, _store!, times, ReadRetentionClock, () => new ElapsedTime(_world.Events.NowUs));
+        var ages = new EntryAgeWatch(_owned!, Broker, _store!, times, ReadRetentionClock, () => new ElapsedTime(_world.Events.NowUs))
+        {
+            CalendarStepUs = () => _synchronizer?.Clock.CalendarStepUs,
+        };
         var parts = new RetentionParts(Broker, _store!, _snapshots!, new BackupHold(), ages, NullLogger.Instance)
         {
             Status = ReadStatus,

@@ -26,6 +26,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
     private const string Kept = "kept";
     private const string Worker = "worker";
     private const long Second = 1_000_000;
+    private const long KeptMs = 3_600_000;
 
     /// <summary>The time in which calendar time must follow a step.</summary>
     private const long FollowUs = 5 * Second;
@@ -64,7 +65,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
         bool runsAll = world.Random.Next(3) == 0;
         long[] stepsUs = runsAll ? [3 * Second, 20 * Second, 90 * Second] : [20 * Second, 7_200 * Second, 365 * 86_400 * Second];
         var faults = new ClockFaults(world, nodes, stepsUs);
-        JobId job = SetUp(runsAll ? MissedRuns.All : MissedRuns.Once);
+        JobId job = SetUp(runsAll ? MissedRuns.All : world.Random.Next(2) == 0 ? MissedRuns.Once : MissedRuns.None);
         while (NowUs < (long)ticks * World.TickUs && !IsHistoryNearlyFull)
         {
             long keptOffset = Commit(() => DelayedProducer.Encode(Kept, NextNumber(Kept))).BaseOffset;
@@ -72,8 +73,11 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
             CheckBackoff(job, faults);
             WaitFor(() => NowUs >= _settledUs, "the clocks settle");
             CheckSchedule();
+
+            // A step while no node runs is downtime, which counts.
+            long downtimeUs = faults.HasReset ? MedianUs - NowUs - _formerOffsetUs : 0;
             Check.That(
-                faults.HasReset || model.Topics.Find(Kept)!.Partitions[0].FirstOffset <= keptOffset,
+                downtimeUs >= KeptMs * 1_000 || model.Topics.Find(Kept)!.Partitions[0].FirstOffset <= keptOffset,
                 $"retention followed a step of the clocks");
         }
 
@@ -84,7 +88,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
     {
         string[] topics = [Jobs, Later, ScheduleModel.Name, PlannedDelivery.WaitingTopic];
         Array.ForEach(topics, topic => Commit(new CreateTopic(topic, TopicConfig.Default)));
-        Commit(new CreateTopic(Kept, TopicConfig.Default with { RetentionMs = 3_600_000 }));
+        Commit(new CreateTopic(Kept, TopicConfig.Default with { RetentionMs = KeptMs }));
         model.Schedule.OnRun = number => world.Oracle.Sent(ScheduleModel.Name, number);
         ScheduleDefinition definition = ScheduleClient.Definition with { Missed = missed };
         Commit(new PutSchedule(ScheduleModel.Name, LogIndex.Zero, ScheduleState.Active, MedianUs / Second * Second, definition));
@@ -107,6 +111,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
         (long sentUs, Term term) = (NowUs, Term);
         Exchange(_poll with { Backoff = new RetryBackoff(backoffMs, backoffMs), Failures = [new FailedAttempt(job, 0)] });
         _formerOffsetUs = MedianUs - NowUs;
+        long stampOffsetUs = nodes.Min(node => node.Timestamp.Us) - NowUs;
         faults.Inject(Leader);
         _settledUs = NowUs + faults.SuspendedUs + FollowUs;
 
@@ -119,9 +124,11 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
             Check.That(isLeased || askedUs <= latestUs, $"a backoff of {backoffMs} ms has not ended after {(askedUs - sentUs) / 1_000} ms");
         }
 
+        // A reset moves the timestamps forward to the wall clocks.
+        long skippedUs = faults.HasReset ? Math.Max(0, MedianUs - NowUs - stampOffsetUs) : 0;
         long earliestUs = sentUs + (backoffMs * 1_000L) - (Term == term ? 0 : faults.SpreadUs + ErrorUs);
         Check.That(
-            NowUs >= earliestUs || (faults.HasRestarted && Term != term),
+            NowUs >= earliestUs - skippedUs,
             $"a backoff of {backoffMs} ms ended after {(NowUs - sentUs) / 1_000} ms");
         world.Tally.Add("backoffs measured");
     }
@@ -172,9 +179,10 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
 
     private Proposal EncodeDelayed()
     {
-        (ulong number, long dueMs) = (NextNumber(Later), (MedianUs / 1_000) + world.Random.Next(2_000, 15_000));
-        _delayed.Add(number, dueMs * 1_000);
-        var planned = new PlannedDelivery { Topic = Later, Time = DateTimeOffset.FromUnixTimeMilliseconds(dueMs) };
+        // The leader computes the due time, as it does for a request, and the checks use the wall clocks.
+        (ulong number, int delayMs) = (NextNumber(Later), world.Random.Next(2_000, 15_000));
+        _delayed.Add(number, MedianUs + (delayMs * 1_000L));
+        var planned = new PlannedDelivery { Topic = Later, Time = Leader!.Synchronizer.Clock.ReadCalendar().Time.Date.AddMilliseconds(delayMs) };
         return DelayedProducer.Encode(PlannedDelivery.WaitingTopic, number, [.. planned.ToHeaders()]);
     }
 

@@ -10,9 +10,6 @@ internal sealed class ClockFaults(World world, IReadOnlyList<SimulatedNode> node
     /// <summary>The time for which the latest fault keeps machines suspended.</summary>
     public long SuspendedUs { get; private set; }
 
-    /// <summary>Whether the latest fault restarted nodes. A node that leads before it is synchronized uses its wall clock.</summary>
-    public bool HasRestarted { get; private set; }
-
     /// <summary>Whether the latest fault restarted all nodes, which sets cluster time to the wall clocks.</summary>
     public bool HasReset { get; private set; }
 
@@ -31,24 +28,25 @@ internal sealed class ClockFaults(World world, IReadOnlyList<SimulatedNode> node
         };
         victims = victims[..count];
         long stepUs = stepsUs[world.Random.Next(stepsUs.Length)];
-        int choice = world.Random.Next(4);
+        int choice = world.Random.Next(5);
         (string kind, Action<SimulatedNode> fault) = choice switch
         {
             0 => ("step forward", node => node.Clock.Jump(stepUs)),
             1 => ("step back", node => node.Clock.Jump(-stepUs)),
             2 => ("correction", node => node.Clock.Jump(node.Clock.TrueUs - node.Clock.WallUs)),
+            4 => ("no step", node => node.Clock.Jump(0)),
             _ => ("suspension", (Action<SimulatedNode>)(node => Suspend(node, count == nodes.Count ? stepUs : 0))),
         };
-        SuspendedUs = choice == 3 ? world.Random.Next(1_000_000, 5_000_000) : 0;
-        HasRestarted = SuspendedUs == 0 && world.Random.Next(3) == 0;
-        HasReset = HasRestarted && count == nodes.Count;
+        SuspendedUs = choice == 3 ? world.Random.Next(1_000_000, count < Quorum.Size(nodes.Count) ? 45_000_000 : 5_000_000) : 0;
+        bool restarts = choice == 4 || (SuspendedUs == 0 && world.Random.Next(3) == 0);
+        HasReset = restarts && count == nodes.Count;
         SpreadUs = HasReset ? 0 : SpreadUs + (count == nodes.Count ? 0 : SuspendedUs);
 
-        string name = $"clocks: {kind} of {scope}{(HasRestarted ? ", with a restart" : "")}";
+        string name = $"clocks: {kind} of {scope}{(restarts ? ", with a restart" : "")}";
         world.Tally.Add(name);
         world.Trace.Line("", $"{name}: {string.Join(' ', victims.Select(node => node.Name))}, {stepUs} us");
         Array.ForEach(victims, fault);
-        if (HasRestarted)
+        if (restarts)
         {
             Array.ForEach(victims, node => node.Kill());
         }

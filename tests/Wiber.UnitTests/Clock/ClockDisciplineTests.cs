@@ -308,13 +308,57 @@ public sealed class ClockDisciplineTests
         Assert.Equal(0, MeasureCalendar(7_200, null));
     }
 
-    [Fact]
-    public void Calendar_time_prefers_NTP_to_the_wall_clocks()
+    [Theory]
+    [InlineData(30, 0, 30)]
+    [InlineData(7_200, 0, 0)]
+    [InlineData(0, 7_200, 7_200)]
+    public void NTP_corrects_calendar_time_only_near_the_wall_clocks(long ntp, int walls, int expected)
     {
         Become(term: 1);
-        _discipline.SetReference(new ClusterTimeRange(ClockInterval.Around(ClusterOffsetUs + 60_000_000, 2_000), _source.MonotonicUs));
+        _discipline.SetReference(new ClusterTimeRange(ClockInterval.Around(ClusterOffsetUs + (ntp * 1_000_000), 2_000), _source.MonotonicUs));
 
-        Assert.Equal(60, MeasureCalendar(7_200, 7_200));
+        Assert.Equal(expected, MeasureCalendar(walls, walls));
+    }
+
+    [Theory]
+    [InlineData(31_536_000, 0)]
+    [InlineData(-31_536_000, -31_536_000)]
+    public void Two_clocks_that_disagree_start_at_the_earlier_one(int second, int expected)
+    {
+        Lead(term: 1);
+        _source.Pass(LeaderRule.PatienceUs);
+        Hear("n2", wallUs: second * 1_000_000L);
+        Lead(term: 1);
+
+        Assert.Equal(expected, MeasureCalendar(second, null));
+        Assert.Equal(0, _clock.CalendarStepUs);
+    }
+
+    [Theory]
+    [InlineData(40_000, true)]
+    [InlineData(-7_200_000_000, false)]
+    public void A_majority_confirms_the_wall_clock_without_waiting_for_an_absent_voter(long wallUs, bool expected)
+    {
+        _discipline.BeginRound(_source.Now);
+        Hear("n2", wallUs);
+        _discipline.EndRound(_source.Now, View(isLeading: true, term: 1));
+
+        Assert.Equal(expected, _clock.IsConfirmed);
+    }
+
+    [Fact]
+    public void A_step_applies_neither_to_earlier_events_nor_before_the_upgrade()
+    {
+        Become(term: 1);
+        MeasureCalendar(0, 0);
+        var before = new Timestamp(_clock.Read().TimeUs);
+        _source.Pass(5_000_000);
+        MeasureCalendar(7_200, 7_200);
+        var after = new Timestamp(_clock.Read().TimeUs);
+
+        Assert.Equal(before.Us, _clock.FindDate(before).Us);
+        Assert.Equal(_clock.ReadCalendar().Time, _clock.FindDate(after));
+        Assert.Equal(after.Us, _clock.ReadCalendar(followsSteps: false).Time.Us);
     }
 
     /// <summary>Runs a round. The peers' wall clocks and the result are seconds ahead of this node's wall clock.</summary>

@@ -51,6 +51,16 @@ public sealed class HybridClockTests
     }
 
     [Fact]
+    public void Time_continues_from_the_log_while_the_wall_clock_is_unconfirmed()
+    {
+        const long LogUs = 1_800_000_000_000_000;
+        var clock = new HybridClock(() => new ClockReading(LogUs + 7_200_000_000, null), () => default, () => false);
+        clock.Observe((ulong)LogUs << 12);
+
+        Assert.InRange(clock.NextTime().TimestampUs, LogUs, LogUs + 10);
+    }
+
+    [Fact]
     public void Time_is_after_everything_seen_from_others()
     {
         var ahead = new HybridClock(() => new ClockReading(1_900_000_000_000_000, null), () => default);

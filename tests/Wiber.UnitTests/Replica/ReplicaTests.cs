@@ -20,6 +20,8 @@ public sealed partial class ReplicaTests
     private readonly Recorder _output = new();
     private readonly Node.Replica.Replica _replica;
     private ulong _persisted;
+    private long _wallUs = 1_800_000_000_000_000;
+    private bool _isClockConfirmed = true;
 
     public ReplicaTests()
     {
@@ -56,7 +58,32 @@ public sealed partial class ReplicaTests
             OnHandover = (target, _) => _offers.Add(target),
         };
         _replica = new Node.Replica.Replica(
-            core, _output, new HybridClock(() => new ClockReading(1_800_000_000_000_000, null), () => default), replicaOptions, _ => { });
+            core, _output, new HybridClock(() => new ClockReading(_wallUs, null), () => default, () => _isClockConfirmed), replicaOptions, _ => { });
+    }
+
+    [Fact]
+    public void A_proposal_gets_its_timestamp_when_the_clock_is_confirmed()
+    {
+        long trueUs = _wallUs + 60_000_000;
+        PendingProposal pending = ProposeWithWrongClock();
+
+        (_isClockConfirmed, _wallUs) = (true, trueUs);
+        Tick();
+
+        Assert.Equal(trueUs, pending.Proposal.Time.TimestampUs);
+    }
+
+    [Fact]
+    public void A_proposal_does_not_wait_for_the_clock_indefinitely()
+    {
+        PendingProposal pending = ProposeWithWrongClock();
+        for (int tick = 0; tick < Node.Replica.Replica.UntimedTicksMax; tick++)
+        {
+            Acknowledge(Second);
+            Tick();
+        }
+
+        Assert.Equal(_wallUs, pending.Proposal.Time.TimestampUs);
     }
 
     [Fact]
@@ -381,6 +408,15 @@ public sealed partial class ReplicaTests
     }
 
     private static PendingProposal Pending(ProposalAcks acks) => new(Proposal.Of(EntryKind.NoOp, []), acks);
+
+    private PendingProposal ProposeWithWrongClock()
+    {
+        BecomeLeader();
+        Propose();
+        PersistAll();
+        (_isClockConfirmed, _wallUs) = (false, _wallUs + 7_200_000_000);
+        return Propose();
+    }
 
     private PendingProposal Propose()
     {

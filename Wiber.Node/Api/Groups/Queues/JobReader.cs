@@ -13,7 +13,7 @@ using Wiber.Node.Clock;
 namespace Wiber.Node.Api.Groups.Queues;
 
 /// <summary>Combines the state of a queue's jobs with their messages, for one request.</summary>
-internal sealed class JobReader(MessageBroker broker, string queue, Func<Timestamp, CalendarTime> toCalendar)
+internal sealed class JobReader(MessageBroker broker, string queue, Func<Timestamp, CalendarTime> toCalendar, Func<Timestamp, CalendarTime> findDate)
 {
     /// <summary>Messages per read.</summary>
     public const int ReadCount = 128;
@@ -111,8 +111,7 @@ internal sealed class JobReader(MessageBroker broker, string queue, Func<Timesta
         }
     }
 
-    private static DateTimeOffset? ToTime(long? timeUs) =>
-        timeUs is { } us ? DateTimeOffset.UnixEpoch.AddTicks(us * TimeSpan.TicksPerMicrosecond) : null;
+    private DateTimeOffset? ToTime(long? timeUs) => timeUs > 0 ? findDate(new Timestamp(timeUs.Value)).Date : null;
 
     private JobMessage? FindMessage(JobId id, bool isLetter)
     {

@@ -108,7 +108,7 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
         {
             waiting = await _client.PublishAsync("half", OutgoingMessage.Text("x") with { Delay = Soon });
             var round = new DeliveryRound(node.Context.Broker, new DelaySchedule(node.Context.Broker));
-            round.Add(new DuePlace(waiting.Offset!.Value, DueUs: 0, Target: 0));
+            round.Add(new DuePlace(waiting.Offset!.Value, Due: default, Target: 0));
             await node.Context.SubmitAsync(new ProposalBatch([.. round.Parts.Select(part => part.ToProposal())]));
             Assert.Single(await ReadAsync("half", 1));
             Assert.True(IsThere(waiting));

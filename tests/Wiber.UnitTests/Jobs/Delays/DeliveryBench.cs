@@ -12,6 +12,7 @@ using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Lookups;
+using Wiber.Simulation.Storage;
 using Wiber.UnitTests.Broker;
 using MissedRuns = Wiber.Client.Api.MissedRuns;
 
@@ -26,6 +27,7 @@ internal sealed class DeliveryBench
     public const string Topic = "jobs";
 
     private readonly IBrokerStore _store;
+    private readonly SimulatedDisk _disk = new();
     private readonly List<(string Name, DateTimeOffset Time)> _runs = [];
     private DelayedDeliveryJob _job = null!;
 
@@ -47,6 +49,8 @@ internal sealed class DeliveryBench
     public DelayedDelivery Delays { get; private set; } = null!;
 
     public StoredSchedule[] Blocked => Broker.Schedules.FindBlocked(Delays.Now, Delays.SchedulesAhead);
+
+    public long ElapsedMs { get; set; }
 
     public bool IsOverQuota { get; set; }
 
@@ -75,7 +79,7 @@ internal sealed class DeliveryBench
     public ApplyStatus Apply(BrokerCommand command) => Broker.Apply(Log.AppendCommand(command)).Status;
 
     /// <summary>Returns what the leader would propose next.</summary>
-    public Proposal[] Plan() => _job.Run(0).FirstOrDefault()?.Proposals ?? [];
+    public Proposal[] Plan() => _job.Run(ElapsedMs).FirstOrDefault()?.Proposals ?? [];
 
     public ApplyOutcome Commit(Proposal proposal)
     {
@@ -100,7 +104,7 @@ internal sealed class DeliveryBench
         do
         {
             Assert.True(++rounds < 1_000, "the job does not come to rest");
-            foreach (ProposalBatch batch in _job.Run(0))
+            foreach (ProposalBatch batch in _job.Run(ElapsedMs))
             {
                 batch.Submit(CommitAll, () => { });
             }
@@ -124,7 +128,7 @@ internal sealed class DeliveryBench
         Log.AppendNoOp();
         Broker = TestBroker.Open(_store, Log);
         Broker.ApplyAll(Log);
-        Delays = new DelayedDelivery(() => new CalendarReading(new(ToUs(Now)), IsAgreed: true), () => { });
+        Delays = new DelayedDelivery(() => new CalendarReading(new(ToUs(Now)), IsAgreed: true), () => { }) { Late = new LateDelays(_disk) };
         _job = new DelayedDeliveryJob(
             Broker,
             () => new ReplicaStatus(Role.Leader, Log.Term, null, default, Log.LastIndex, default, 0, [], Membership.Unknown, default, false),

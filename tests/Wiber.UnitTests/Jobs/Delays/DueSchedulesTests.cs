@@ -185,9 +185,49 @@ public sealed class DueSchedulesTests
         Assert.Equal(0, _bench.Delays.Late.LateMs);
     }
 
-    private void Delay(string topic, string text, int count = 1)
+    [Theory]
+    [InlineData(true, 7_200_000)]
+    [InlineData(false, 0)]
+    public void Only_messages_from_after_a_wrong_step_are_reported_after_a_restart(bool publishes, long lateMs)
     {
-        var message = new TestMessage(text) { Headers = [.. new PlannedDelivery { Topic = topic, Time = _bench.Now.AddHours(1) }.ToHeaders()] };
+        _bench.Apply(new CreateTopic(PlannedDelivery.WaitingTopic, TopicConfig.Default));
+        Delay(Topic, "on time", hours: 24);
+        _bench.Run();
+        RunAfter(120);
+        if (publishes)
+        {
+            Delay(Topic, "late");
+            _bench.Run();
+        }
+
+        _bench.ReplaceLeader();
+        RunAfter(-120);
+        _bench.ReplaceLeader();
+        _bench.Run();
+
+        Assert.Equal(lateMs, _bench.Delays.Late.LateMs);
+    }
+
+    [Fact]
+    public void A_rejected_delivery_is_retried_after_a_minute_even_if_the_clocks_step_back()
+    {
+        _bench.Apply(new CreateTopic(PlannedDelivery.WaitingTopic, TopicConfig.Default));
+        _bench.Apply(new AlterTopic(Topic, TopicConfig.Default with { MessageBytesMax = 1_024 }));
+        Delay(Topic, new string('x', 2_000));
+        RunAfter(60);
+        _bench.Apply(new AlterTopic(Topic, TopicConfig.Default));
+        RunAfter(5);
+        Assert.Equal(0, _bench.Broker.FindTopic(Topic)!.Partitions[0].EndOffset);
+
+        _bench.ElapsedMs += 60_000;
+        RunAfter(-120);
+
+        Assert.Equal(1, _bench.Broker.FindTopic(Topic)!.Partitions[0].EndOffset);
+    }
+
+    private void Delay(string topic, string text, int count = 1, int hours = 1)
+    {
+        var message = new TestMessage(text) { Headers = [.. new PlannedDelivery { Topic = topic, Time = _bench.Now.AddHours(hours) }.ToHeaders()] };
         _bench.Broker.Apply(_bench.Log.AppendMessages(PlannedDelivery.WaitingTopic, [.. Enumerable.Repeat(message, count)]));
     }
 
