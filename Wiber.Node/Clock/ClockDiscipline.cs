@@ -85,6 +85,7 @@ internal sealed class ClockDiscipline
     /// <summary>Decides anew, and sets the clock.</summary>
     public ClockVerdict Decide(ClockMoment now, ClusterView view)
     {
+        _clock.PeerResets = [.. _peers.Values.Select(peer => peer.Resets).OfType<ResetHistory>()];
         ClockSetting? own = _clock.Setting;
         _verdict = view.IsLeading && !(own?.Reign > view.Term)
             ? _leader.Decide(now, view, own, _peers.Values, _reference?.At(now.MonotonicUs, _clock.Drift))

@@ -21,6 +21,9 @@ internal sealed class PeerClock(string name, DriftLimit drift)
     /// <summary>What it said last; nothing if it was not reached.</summary>
     public ClockAnnouncement? Announced => IsReached ? _latest : null;
 
+    /// <summary>Its resets remain valid when it stops, but an unsettled lag would delay retention indefinitely.</summary>
+    public ResetHistory? Resets => !IsReached && _latest?.Resets is { } resets ? resets with { UnsettledUs = 0 } : _latest?.Resets;
+
     public void Add(ClockExchange sample, ClockAnnouncement announcement)
     {
         if (_latest is { } before && before.Epoch != announcement.Epoch)
@@ -75,6 +78,9 @@ internal sealed record ClockAnnouncement
 
     /// <summary>Whether it is that leader: then its clock is cluster time.</summary>
     public bool IsLeading { get; init; }
+
+    /// <summary>Null if it knows none, or runs release 0.4.0 or earlier.</summary>
+    public ResetHistory? Resets { get; init; }
 
     /// <summary>What a clock goes by, as it is told to others at a moment.</summary>
     public static ClockAnnouncement Of(ulong epoch, ClockMoment now, ClockSetting? setting, DriftLimit drift) => setting is null

@@ -22,6 +22,10 @@ internal sealed class SynchronizedClock(IClockSource source, DriftLimit drift)
     /// <summary>Whether <see cref="Read"/> rests on more than this node's wall clock.</summary>
     public bool IsConfirmed => Setting is not null || IsWallConfirmed;
 
+    public ResetHistory? OwnResets { get; set; }
+
+    public ResetHistory[] PeerResets { get; set; } = [];
+
     public IClockSource Source => source;
 
     public DriftLimit Drift => drift;
@@ -50,6 +54,10 @@ internal sealed class SynchronizedClock(IClockSource source, DriftLimit drift)
 
     /// <inheritdoc cref="StepHistory.FindDate"/>
     public CalendarTime FindDate(Timestamp past) => _steps.FindDate(past);
+
+    /// <summary>Discounts the resets by the history that makes messages youngest.</summary>
+    public Timestamp Discount(Timestamp now, long ageMs) =>
+        new(PeerResets.Append(OwnResets).Min(history => (history?.Discount(now, ageMs) ?? now).Us));
 
     public void SetCalendarStep(long stepUs)
     {

@@ -249,10 +249,7 @@ internal sealed class NodeServices : IAsyncDisposable
             JobMetrics.Of(_jobs),
             HealthMetrics.Of(() => Context.Health),
         ]);
-        _ages = new EntryAgeWatch(disk, broker, log, clock, synchronized.Read, () => Clocks.Elapsed)
-        {
-            CalendarStepUs = () => synchronized.CalendarStepUs,
-        };
+        _ages = new EntryAgeWatch(disk, broker, log, clock, synchronized, synchronized.Read, () => Clocks.Elapsed);
         var retention = new RetentionParts(broker, log, _snapshots, backups.Hold, _ages, _logger)
         {
             Status = () => Loop.Status,

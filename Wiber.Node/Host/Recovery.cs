@@ -58,7 +58,8 @@ internal static class Recovery
     /// <summary>
     /// A clock that is ahead of everything in the log; hybrid times grow from entry to entry, so the last one says it all.
     /// </summary>
-    public static HybridClock CreateClock(LogStore log, Func<ClockReading> physical, Func<ElapsedTime> elapsed, Func<bool>? isConfirmed = null)
+    public static HybridClock CreateClock(
+        LogStore log, Func<ClockReading> physical, Func<ElapsedTime> elapsed, Func<bool>? isConfirmed = null)
     {
         var clock = new HybridClock(physical, elapsed, isConfirmed);
         clock.Observe(log.Recovered.LatestHybridTime);

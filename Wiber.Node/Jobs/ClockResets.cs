@@ -10,7 +10,7 @@ namespace Wiber.Node.Jobs;
 /// <remarks>If the clocks were corrected instead, the earlier messages expire late, by at most their retention time.</remarks>
 internal sealed class ClockResets
 {
-    private const int ResetsMax = 64;
+    private const int ResetsMax = 16;
 
     private readonly NumbersFile _file;
     private List<(Timestamp At, long SkippedUs)> _resets = [];
@@ -27,6 +27,11 @@ internal sealed class ClockResets
             _resets = [.. pairs.Chunk(2).Select(pair => (new Timestamp(pair[0]), pair[^1]))];
         }
     }
+
+    /// <summary>Null if there is nothing to discount.</summary>
+    public ResetHistory? History => _lagUs == 0 && _resets.Count == 0
+        ? null
+        : new ResetHistory(_isMeasured ? 0 : _lagUs, [.. _resets.Select(reset => new ClockReset(reset.At.Us, reset.SkippedUs))]);
 
     /// <param name="now">Cluster time.</param>
     /// <param name="stepUs">Calendar time minus cluster time.</param>
@@ -52,17 +57,6 @@ internal sealed class ClockResets
 
         _isMeasured = true;
         _isSaved = _isSaved || _file.TryWrite([_lagUs, .. _resets.SelectMany(reset => new[] { reset.At.Us, reset.SkippedUs })]);
-    }
-
-    /// <summary>Returns cluster time without what it skipped within an age; null while a reset may be unnoticed.</summary>
-    public Timestamp? Discount(Timestamp now, long ageMs)
-    {
-        for (int i = _resets.Count - 1; i >= 0 && (now - _resets[i].At).TotalMilliseconds < ageMs; i--)
-        {
-            now = new Timestamp(now.Us - _resets[i].SkippedUs);
-        }
-
-        return _isMeasured || _lagUs == 0 ? now : null;
     }
 
     private void Add(Timestamp now, long skippedUs)

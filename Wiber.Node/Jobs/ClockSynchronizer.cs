@@ -75,7 +75,8 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     }
 
     /// <summary>What this node says of its clocks at a moment.</summary>
-    public ClockAnnouncement Announce(ClockMoment now) => ClockAnnouncement.Of(_epoch, now, Clock.Setting, Clock.Drift);
+    public ClockAnnouncement Announce(ClockMoment now) =>
+        ClockAnnouncement.Of(_epoch, now, Clock.Setting, Clock.Drift) with { Resets = Clock.OwnResets };
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {

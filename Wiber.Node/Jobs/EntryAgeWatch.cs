@@ -31,13 +31,22 @@ internal sealed class EntryAgeWatch : IJob
     private readonly Func<ElapsedTime> _elapsed;
     private readonly EntryAges _ages;
     private readonly ClockResets _resets;
+    private readonly SynchronizedClock _clock;
     private long _savedUs;
 
     public EntryAgeWatch(
-        IDisk disk, MessageBroker broker, LogStore log, HybridClock times, Func<ClockReading> clusterTime, Func<ElapsedTime> elapsed)
+        IDisk disk,
+        MessageBroker broker,
+        LogStore log,
+        HybridClock times,
+        SynchronizedClock clock,
+        Func<ClockReading> clusterTime,
+        Func<ElapsedTime> elapsed)
     {
         _disk = disk;
         _resets = new ClockResets(disk);
+        _clock = clock;
+        _clock.OwnResets = _resets.History;
         _broker = broker;
         _log = log;
         _times = times;
@@ -49,9 +58,6 @@ internal sealed class EntryAgeWatch : IJob
 
     public string Name => "entry_ages";
 
-    /// <inheritdoc cref="SynchronizedClock.CalendarStepUs"/>
-    public required Func<long?> CalendarStepUs { get; init; }
-
     /// <inheritdoc cref="EntryAges.Seen"/>
     public IReadOnlyList<SeenTime> Seen => _ages.Seen;
 
@@ -59,7 +65,7 @@ internal sealed class EntryAgeWatch : IJob
     public long FindExpired(long ageMs)
     {
         ClockReading reading = _clusterTime();
-        Timestamp? now = reading.BoundUs is null ? null : _resets.Discount(new Timestamp(reading.TimeUs), ageMs);
+        Timestamp? now = reading.BoundUs is null ? null : _clock.Discount(new Timestamp(reading.TimeUs), ageMs);
         return _ages.FindExpired(ageMs, now?.Us, _elapsed().Us);
     }
 
@@ -106,9 +112,10 @@ internal sealed class EntryAgeWatch : IJob
 
     private void NoteStep()
     {
-        if (CalendarStepUs() is { } stepUs)
+        if (_clock.CalendarStepUs is { } stepUs)
         {
             _resets.Note(new Timestamp(_clusterTime().TimeUs), stepUs);
+            _clock.OwnResets = _resets.History;
         }
     }
 

@@ -47,7 +47,8 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         json.WriteString("missed"u8, definition.Missed.ToString().ToLowerInvariant());
         json.WriteBoolean("paused"u8, !schedule.IsActive);
         JsonText.WriteTime(json, "nextRun"u8, schedule.IsActive ? schedule.NextUs : null);
-        JsonText.WriteTime(json, "lastRun"u8, schedule.LastUs > 0 ? node.Clocks.Clock.FindDate(new Timestamp(schedule.LastUs)).Us : null);
+        JsonText.WriteTime(
+            json, "lastRun"u8, schedule.LastUs > 0 ? node.Clocks.Clock.FindDate(new Timestamp(schedule.LastUs)).Us : null);
         bool showsOwner = definition.Owner == caller.Grant?.Name || caller.May(ClientAction.ManageTopic, definition.Topic);
         json.WriteString("owner"u8, showsOwner && definition.Owner.Length > 0 ? definition.Owner : null);
         json.WriteString("error"u8, FindError(schedule));

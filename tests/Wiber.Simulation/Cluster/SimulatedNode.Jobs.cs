@@ -49,10 +49,8 @@ internal sealed partial class SimulatedNode
 
     private void StartRetention(HybridClock times)
     {
-        var ages = new EntryAgeWatch(_owned!, Broker, _store!, times, ReadRetentionClock, () => new ElapsedTime(_world.Events.NowUs))
-        {
-            CalendarStepUs = () => _synchronizer?.Clock.CalendarStepUs,
-        };
+        SynchronizedClock clock = _synchronizer?.Clock ?? new SynchronizedClock(Clock, new DriftLimit(DriftPpmMax));
+        var ages = new EntryAgeWatch(_owned!, Broker, _store!, times, clock, ReadRetentionClock, () => new ElapsedTime(_world.Events.NowUs));
         var parts = new RetentionParts(Broker, _store!, _snapshots!, new BackupHold(), ages, NullLogger.Instance)
         {
             Status = ReadStatus,

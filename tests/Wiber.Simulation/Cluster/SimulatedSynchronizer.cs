@@ -101,6 +101,6 @@ internal sealed class SimulatedSynchronizer : IJob
             Wake();
         }
 
-        return (Now.MonotonicUs, ClockAnnouncement.Of((ulong)_node.Life, Now, Clock.Setting, Clock.Drift));
+        return (Now.MonotonicUs, ClockAnnouncement.Of((ulong)_node.Life, Now, Clock.Setting, Clock.Drift) with { Resets = Clock.OwnResets });
     }
 }

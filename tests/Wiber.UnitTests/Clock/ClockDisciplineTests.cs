@@ -347,6 +347,18 @@ public sealed class ClockDisciplineTests
     }
 
     [Fact]
+    public void A_node_that_missed_a_step_discounts_the_reset_that_a_peer_announced()
+    {
+        long nowUs = _source.MonotonicUs;
+        var announcement = new ClockAnnouncement { Epoch = 1, WallOffsetUs = 0, Resets = new(0, [new(9_000, 7_000)]) };
+        _discipline.Add("n2", new ClockExchange(nowUs, 0, 0, nowUs), announcement);
+        _discipline.Miss("n2");
+        Follow();
+
+        Assert.Equal(3_000, _clock.Discount(new Timestamp(10_000), ageMs: 5).Us);
+    }
+
+    [Fact]
     public void A_step_applies_neither_to_earlier_events_nor_before_the_upgrade()
     {
         Become(term: 1);

@@ -17,7 +17,7 @@ public sealed class ClockResetsTests
     [Fact]
     public void Downtime_counts_and_the_sleep_does_not()
     {
-        Assert.Null(new ClockResets(_disk).Discount(Hour(117), RetentionMs));
+        Assert.Equal(Hour(101), new ClockResets(_disk).History!.Discount(Hour(117), RetentionMs));
         Assert.Equal(Hour(101), Restart(117, stepHours: 0).Discount(Hour(117), RetentionMs));
         Assert.Equal(Hour(102), Restart(118, stepHours: 0).Discount(Hour(118), RetentionMs));
     }
@@ -32,10 +32,10 @@ public sealed class ClockResetsTests
 
     private static Timestamp Hour(int hour) => new(hour * HourUs);
 
-    private ClockResets Restart(int hour, int stepHours)
+    private ResetHistory Restart(int hour, int stepHours)
     {
         var resets = new ClockResets(_disk);
         resets.Note(Hour(hour), stepHours * HourUs);
-        return resets;
+        return resets.History!;
     }
 }

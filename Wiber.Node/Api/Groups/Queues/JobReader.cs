@@ -13,7 +13,8 @@ using Wiber.Node.Clock;
 namespace Wiber.Node.Api.Groups.Queues;
 
 /// <summary>Combines the state of a queue's jobs with their messages, for one request.</summary>
-internal sealed class JobReader(MessageBroker broker, string queue, Func<Timestamp, CalendarTime> toCalendar, Func<Timestamp, CalendarTime> findDate)
+internal sealed class JobReader(
+    MessageBroker broker, string queue, Func<Timestamp, CalendarTime> toCalendar, Func<Timestamp, CalendarTime> findDate)
 {
     /// <summary>Messages per read.</summary>
     public const int ReadCount = 128;
