@@ -85,6 +85,7 @@ internal sealed class ClockDiscipline
     /// <summary>Decides anew, and sets the clock.</summary>
     public ClockVerdict Decide(ClockMoment now, ClusterView view)
     {
+        _clock.PeerResets = [.. _peers.Values.Select(peer => peer.Resets).OfType<ResetHistory>()];
         ClockSetting? own = _clock.Setting;
         _verdict = view.IsLeading && !(own?.Reign > view.Term)
             ? _leader.Decide(now, view, own, _peers.Values, _reference?.At(now.MonotonicUs, _clock.Drift))
@@ -109,6 +110,7 @@ internal sealed class ClockDiscipline
     public void EndRound(ClockMoment now, ClusterView view)
     {
         _calendar.EndRound();
+        _clock.IsWallConfirmed = _peers.Values.All(peer => peer.Claim is null) && _calendar.ConfirmsWall(now, view, _peers.Values);
         DecideCalendar(now, view);
         bool isSuccess = _verdict.State == ClockState.Following
             || (_verdict.State == ClockState.Leading && _peers.Values.Count(IsHeardVoter) + 1 >= view.Majority);

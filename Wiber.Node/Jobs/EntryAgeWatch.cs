@@ -30,12 +30,23 @@ internal sealed class EntryAgeWatch : IJob
     private readonly Func<ClockReading> _clusterTime;
     private readonly Func<ElapsedTime> _elapsed;
     private readonly EntryAges _ages;
+    private readonly ClockResets _resets;
+    private readonly SynchronizedClock _clock;
     private long _savedUs;
 
     public EntryAgeWatch(
-        IDisk disk, MessageBroker broker, LogStore log, HybridClock times, Func<ClockReading> clusterTime, Func<ElapsedTime> elapsed)
+        IDisk disk,
+        MessageBroker broker,
+        LogStore log,
+        HybridClock times,
+        SynchronizedClock clock,
+        Func<ClockReading> clusterTime,
+        Func<ElapsedTime> elapsed)
     {
         _disk = disk;
+        _resets = new ClockResets(disk);
+        _clock = clock;
+        _clock.OwnResets = _resets.History;
         _broker = broker;
         _log = log;
         _times = times;
@@ -54,11 +65,13 @@ internal sealed class EntryAgeWatch : IJob
     public long FindExpired(long ageMs)
     {
         ClockReading reading = _clusterTime();
-        return _ages.FindExpired(ageMs, reading.BoundUs is null ? null : reading.TimeUs, _elapsed().Us);
+        Timestamp? now = reading.BoundUs is null ? null : _clock.Discount(new Timestamp(reading.TimeUs), ageMs);
+        return _ages.FindExpired(ageMs, now?.Us, _elapsed().Us);
     }
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
+        NoteStep();
         long nowUs = _elapsed().Us;
         long aheadUs = _clusterTime().TimeUs + AheadUsMin;
         if (_times.LatestUs > aheadUs && TimeOf(_broker.AppliedIndex) is { } latestUs && latestUs > aheadUs)
@@ -77,6 +90,7 @@ internal sealed class EntryAgeWatch : IJob
     /// <summary>Writes down what is known, for the next start.</summary>
     public void Save()
     {
+        NoteStep();
         if (_ages.Seen.Count == 0)
         {
             return;
@@ -93,6 +107,15 @@ internal sealed class EntryAgeWatch : IJob
         catch (StorageException)
         {
             // The next start then knows less, and lets go later.
+        }
+    }
+
+    private void NoteStep()
+    {
+        if (_clock.CalendarStepUs is { } stepUs)
+        {
+            _resets.Note(new Timestamp(_clusterTime().TimeUs), stepUs);
+            _clock.OwnResets = _resets.History;
         }
     }
 
