@@ -41,7 +41,7 @@ internal sealed partial class LogCheck(NodeConfig node, IClusterAdvice advice)
             return
             [
                 ClusterFinding.Error(
-                    "Log", node.Id, critical, $"Run {advice.ShowLog(node.Id)}. For corrupt files, see docs/internals/storage-format.md."),
+                    "Log", node.Id, critical, $"Run {advice.ShowLog(node.Id)}. For corrupt files, see docs/guides/recovery.md."),
             ];
         }
 

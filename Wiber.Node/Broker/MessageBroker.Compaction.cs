@@ -2,6 +2,7 @@ using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker;
@@ -12,7 +13,7 @@ internal sealed partial class MessageBroker
     /// <summary>The commands for the compacted partitions that are due.</summary>
     /// <param name="findExpired">Returns the latest timestamp of entries that have an age in milliseconds.</param>
     /// <param name="sealedThrough">The last entry before the active segment. Later messages stay.</param>
-    public IReadOnlyList<CompactPartitions> PlanCompaction(Func<long, long> findExpired, LogIndex sealedThrough) =>
+    public IReadOnlyList<CompactPartitions> PlanCompaction(Func<long, Timestamp> findExpired, LogIndex sealedThrough) =>
         CompactPartitions.Plan(_state.Topics, findExpired, sealedThrough);
 
     private TopicReadResult ReadCurrent(TopicRead read, IReadOnlyList<PartitionState> partitions, TopicCursor from) =>

@@ -2,6 +2,7 @@ using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 
 namespace Wiber.Node.Broker;
 
@@ -16,7 +17,7 @@ internal sealed partial class MessageBroker
         : null;
 
     /// <inheritdoc cref="RetentionPlanner.PlanFinished"/>
-    public PartitionBeginning[] PlanFinished(Func<long, long> findExpired, long defaultAgeMs) =>
+    public PartitionBeginning[] PlanFinished(Func<long, Timestamp> findExpired, long defaultAgeMs) =>
         new RetentionPlanner(_state.Topics).PlanFinished(Groups, findExpired, defaultAgeMs);
 
     /// <summary><see cref="ConsumerGroups.FindHolds"/> for those of the topics that delete finished messages.</summary>

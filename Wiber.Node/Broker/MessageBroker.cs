@@ -8,6 +8,7 @@ using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker;
@@ -212,13 +213,13 @@ internal sealed partial class MessageBroker
     /// may go.
     /// </summary>
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
-    public TrimPartitions? PlanRetention(Func<long, long> findExpired) => new RetentionPlanner(_state.Topics).Plan(findExpired, _keyExpiry);
+    public TrimPartitions? PlanRetention(Func<long, Timestamp> findExpired) => new RetentionPlanner(_state.Topics).Plan(findExpired, _keyExpiry);
 
     /// <summary>The messages that the limits of the whole log remove, as a command; null if there are none.</summary>
     /// <param name="limits">The limits.</param>
     /// <param name="findExpired">Returns the latest timestamp of entries that have an age in milliseconds.</param>
     /// <param name="sealedThrough">The last entry before the active segment. Later messages always stay.</param>
-    public TrimPartitions? PlanLogRetention(RetentionLimits limits, Func<long, long> findExpired, LogIndex sealedThrough) =>
+    public TrimPartitions? PlanLogRetention(RetentionLimits limits, Func<long, Timestamp> findExpired, LogIndex sealedThrough) =>
         new LogRetentionPlanner(_state.Topics).Plan(limits, findExpired, sealedThrough);
 
     /// <summary>

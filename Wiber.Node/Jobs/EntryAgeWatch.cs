@@ -62,11 +62,11 @@ internal sealed class EntryAgeWatch : IJob
     public IReadOnlyList<SeenTime> Seen => _ages.Seen;
 
     /// <inheritdoc cref="EntryAges.FindExpired"/>
-    public long FindExpired(long ageMs)
+    public Timestamp FindExpired(long ageMs)
     {
         ClockReading reading = _clusterTime();
         Timestamp? now = reading.BoundUs is null ? null : _clock.Discount(new Timestamp(reading.TimeUs), ageMs);
-        return _ages.FindExpired(ageMs, now?.Us, _elapsed().Us);
+        return new Timestamp(_ages.FindExpired(ageMs, now?.Us, _elapsed().Us));
     }
 
     public IEnumerable<ProposalBatch> Run(long nowMs)

@@ -1,5 +1,6 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
@@ -24,7 +25,7 @@ internal sealed class TransactionWatch(
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        List<AbortTransaction> due = _timeouts.FindDue(broker.Transactions, nowMs, heldKeysMax);
+        List<AbortTransaction> due = _timeouts.FindDue(broker.Transactions, new ElapsedTime(nowMs * 1_000), heldKeysMax);
         Volatile.Write(ref _oldestSeenMs, _timeouts.OldestSeenMs ?? long.MaxValue);
         if (due.Count == 0 || status().Role != Role.Leader)
         {

@@ -15,7 +15,7 @@ namespace Wiber.ClusterTests;
 /// node starts with each of them. <c>format-2</c> is of release 0.1.0, <c>version-2</c> of the cluster's version 2, and
 /// <c>0.2.0</c> of that release (commit 9e051f0). <c>version-3</c> has an archive, and <c>0.3.0</c> is of commit e7f775d.
 /// <c>version-4</c> has the formats that commit 2f88a8b introduced, and <c>version-5</c> those of b6d6d8a.
-/// <c>0.4.0</c> is of commit 1d6b129. <c>version-6</c> is of the commit that added it.
+/// <c>0.4.0</c> is of commit 1d6b129. <c>version-6</c> is of commit 32de74f3.
 /// </summary>
 public sealed class UpgradeTests
 {

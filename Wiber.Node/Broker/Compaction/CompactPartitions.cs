@@ -1,5 +1,6 @@
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Compaction;
@@ -28,7 +29,7 @@ internal sealed record CompactPartitions(IReadOnlyList<CompactionStep> Steps) : 
     /// <param name="topics">The topics.</param>
     /// <param name="findExpired">Returns the latest timestamp of entries that have an age in milliseconds.</param>
     /// <param name="sealedThrough">The last entry before the active segment. Later messages stay.</param>
-    public static List<CompactPartitions> Plan(TopicTable topics, Func<long, long> findExpired, LogIndex sealedThrough) =>
+    public static List<CompactPartitions> Plan(TopicTable topics, Func<long, Timestamp> findExpired, LogIndex sealedThrough) =>
     [
         .. FindCompacted(topics)
             .Select(each => each.Partition.PlanCompaction(
@@ -47,7 +48,7 @@ internal sealed record CompactPartitions(IReadOnlyList<CompactionStep> Steps) : 
         long nowUs = entry.Header.TimestampUs;
         foreach ((PartitionState partition, CompactionConfig config) in FindCompacted(state.Topics))
         {
-            partition.Compact(partition.FindCompactable(config, ageMs => nowUs - (ageMs * 1000)), 0, nowUs, state.Changes);
+            partition.Compact(partition.FindCompactable(config, ageMs => new Timestamp(nowUs - (ageMs * 1000))), 0, nowUs, state.Changes);
         }
 
         EndRemovedJobs(FindCompacted(state.Topics).Select(each => each.Partition.Topic), entry, state);

@@ -1,3 +1,4 @@
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
 
@@ -72,13 +73,13 @@ internal sealed partial class PartitionState
     }
 
     /// <summary>The first offset to keep if messages up to a time may go.</summary>
-    public long FindFirstUnexpired(long expiredUs)
+    public long FindFirstUnexpired(Timestamp expired)
     {
         lock (_gate)
         {
-            return _row.FirstOffset == _row.EndOffset || _row.TimestampUsMax <= expiredUs
+            return _row.FirstOffset == _row.EndOffset || _row.TimestampUsMax <= expired.Us
                 ? _row.EndOffset
-                : _index.FindTime(expiredUs + 1).BaseOffset;
+                : _index.FindTime(expired.Us + 1).BaseOffset;
         }
     }
 

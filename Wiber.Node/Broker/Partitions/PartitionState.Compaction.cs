@@ -1,5 +1,6 @@
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Partitions;
@@ -66,7 +67,7 @@ internal sealed partial class PartitionState
     }
 
     /// <summary>The first offset that is too young to be compacted, or undecided.</summary>
-    public long FindCompactable(CompactionConfig config, Func<long, long> findExpired) =>
+    public long FindCompactable(CompactionConfig config, Func<long, Timestamp> findExpired) =>
         config.LagMs == 0 ? StableOffset : Math.Min(StableOffset, FindFirstUnexpired(findExpired(config.LagMs)));
 
     /// <summary>
@@ -74,7 +75,7 @@ internal sealed partial class PartitionState
     /// have expired, or many conditions have failed.
     /// </summary>
     public CompactionStep? PlanCompaction(
-        CompactionConfig config, long? lagMsMax, Func<long, long> findExpired, LogIndex sealedThrough)
+        CompactionConfig config, long? lagMsMax, Func<long, Timestamp> findExpired, LogIndex sealedThrough)
     {
         lock (_gate)
         {
@@ -88,7 +89,7 @@ internal sealed partial class PartitionState
                 Math.Max(Math.Max(progress.CompactedBefore, overdue), FindFirstOffsetAfter(sealedThrough)),
                 FindCompactable(config, findExpired));
             long expireBefore =
-                progress.ExpiringSinceUs <= findExpired(config.TombstoneRetentionMs) ? progress.ExpiringBefore : 0;
+                new Timestamp(progress.ExpiringSinceUs) <= findExpired(config.TombstoneRetentionMs) ? progress.ExpiringBefore : 0;
             long worthBytes = Math.Max(SupersededBytesMin, _live!.Bytes / 2);
             bool isDue = before > progress.CompactedBefore
                 || expireBefore > progress.ExpiredBefore

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Partitions;
@@ -9,7 +10,7 @@ internal sealed partial class PartitionState
     /// <summary>Which offset the partition may begin at by its topic's retention; the first offset if all may stay.</summary>
     /// <param name="config">The topic's.</param>
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
-    public long FindRetained(TopicConfig config, Func<long, long> findExpired)
+    public long FindRetained(TopicConfig config, Func<long, Timestamp> findExpired)
     {
         lock (_gate)
         {

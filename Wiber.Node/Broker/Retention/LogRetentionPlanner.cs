@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Retention;
@@ -14,7 +15,7 @@ namespace Wiber.Node.Broker.Retention;
 internal sealed class LogRetentionPlanner(TopicTable topics)
 {
     /// <inheritdoc cref="MessageBroker.PlanLogRetention"/>
-    public TrimPartitions? Plan(RetentionLimits limits, Func<long, long> findExpired, LogIndex sealedThrough)
+    public TrimPartitions? Plan(RetentionLimits limits, Func<long, Timestamp> findExpired, LogIndex sealedThrough)
     {
         if (limits == default)
         {
@@ -28,10 +29,10 @@ internal sealed class LogRetentionPlanner(TopicTable topics)
                 .SelectMany(topic => topic.Partitions),
         ];
         LogIndex overLimit = limits.BytesMax > 0 ? FindOverLimit(partitions, limits.BytesMax, sealedThrough) : LogIndex.Zero;
-        long expiredUs = limits.AgeMsMax > 0 ? findExpired(limits.AgeMsMax) : long.MinValue;
+        Timestamp expired = limits.AgeMsMax > 0 ? findExpired(limits.AgeMsMax) : new Timestamp(long.MinValue);
         return TrimPartitions.Of(partitions.Select(partition => (partition, Math.Max(
             partition.FindFirstOffsetAfter(overLimit),
-            Math.Min(partition.FindFirstUnexpired(expiredUs), partition.FindFirstOffsetAfter(sealedThrough))))));
+            Math.Min(partition.FindFirstUnexpired(expired), partition.FindFirstOffsetAfter(sealedThrough))))));
     }
 
     /// <summary>The last entry after which the partitions still hold at least the limit; 0 if there is none.</summary>

@@ -2,6 +2,7 @@ using Wiber.Client.Api;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Retention;
@@ -19,13 +20,13 @@ internal sealed class RetentionPlanner(TopicTable topics)
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
     /// <param name="keys">Refines the result for compacted topics.</param>
     /// <remarks>What is over <see cref="BrokerLimits.PartitionsPerTrim"/> is found the next time.</remarks>
-    public TrimPartitions? Plan(Func<long, long> findExpired, KeyExpiry keys) => TrimPartitions.Of(topics.ToArray()
+    public TrimPartitions? Plan(Func<long, Timestamp> findExpired, KeyExpiry keys) => TrimPartitions.Of(topics.ToArray()
         .Where(topic => topic.Config is { HasRetention: true, DeletesFinished: false } && topic.Name != PlannedDelivery.WaitingTopic)
         .SelectMany(topic => topic.Partitions.Select(partition => (partition, FindRetained(partition, topic.Config, findExpired, keys)))));
 
     /// <summary>The partitions of topics with <see cref="TopicConfig.DeletesFinished"/> that can be trimmed, and how far.</summary>
     /// <remarks>The default age applies to topics without retention limits; 0 keeps no finished messages.</remarks>
-    public PartitionBeginning[] PlanFinished(ConsumerGroups groups, Func<long, long> findExpired, long defaultAgeMs)
+    public PartitionBeginning[] PlanFinished(ConsumerGroups groups, Func<long, Timestamp> findExpired, long defaultAgeMs)
     {
         TopicState[] selected = Array.FindAll(
             topics.ToArray(), topic => topic.Config.DeletesFinished && topic.Partitions.Any(each => each.Bounds.FirstOffset < each.StableOffset));
@@ -49,11 +50,11 @@ internal sealed class RetentionPlanner(TopicTable topics)
         .Select(partition => partition.FirstEntry?.Previous ?? applied)
         .Aggregate(applied, LogIndex.Min);
 
-    private static long FindRetained(PartitionState partition, TopicConfig config, Func<long, long> findExpired, KeyExpiry keys)
+    private static long FindRetained(PartitionState partition, TopicConfig config, Func<long, Timestamp> findExpired, KeyExpiry keys)
     {
         long first = partition.FindRetained(config, findExpired);
         return config is { Compaction: not null, RetentionMs: > 0 }
-            ? keys.FindRetained(partition, first, config.RetentionMs, findExpired(config.RetentionMs))
+            ? keys.FindRetained(partition, first, config.RetentionMs, findExpired(config.RetentionMs).Us)
             : first;
     }
 }

@@ -1,3 +1,4 @@
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Transactions;
@@ -14,14 +15,14 @@ internal sealed class TransactionTimeouts
     public long? OldestSeenMs => _firstSeenMs.Values.Min(seenMs => (long?)seenMs);
 
     /// <summary>The commands that abort the transactions that have timed out, or that hold back too many keys.</summary>
-    public List<AbortTransaction> FindDue(TransactionTable table, long nowMs, long heldKeysMax = TransactionLimits.HeldKeysMax)
+    public List<AbortTransaction> FindDue(TransactionTable table, ElapsedTime now, long heldKeysMax = TransactionLimits.HeldKeysMax)
     {
         TransactionDescription[] open = table.DescribeOpen();
-        _firstSeenMs = open.ToDictionary(each => each.BeganAt, each => _firstSeenMs.GetValueOrDefault(each.BeganAt, nowMs));
+        _firstSeenMs = open.ToDictionary(each => each.BeganAt, each => _firstSeenMs.GetValueOrDefault(each.BeganAt, now.Ms));
         LogIndex? holder = table.FindKeyHolder(heldKeysMax)?.BeganAt;
         return
         [
-            .. open.Where(each => nowMs - _firstSeenMs[each.BeganAt] >= each.TimeoutMs || each.BeganAt == holder)
+            .. open.Where(each => now.Ms - _firstSeenMs[each.BeganAt] >= each.TimeoutMs || each.BeganAt == holder)
                 .Select(each => new AbortTransaction(each.Id, each.BeganAt)),
         ];
     }

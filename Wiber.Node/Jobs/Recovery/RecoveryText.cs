@@ -43,7 +43,7 @@ internal static class RecoveryText
 
     public static Wait NoMajority(Survey survey) => new(
         "its data is corrupt, but may include the last copy of acknowledged messages; it will rebuild when a majority without it "
-        + $"has a leader, free space and all data. {WayOut(survey, Salvage)}");
+        + $"has a leader, free space and all data, and may repair itself once all members respond. {WayOut(survey, Salvage)}");
 
     public static Wait NoSpace(NodeId self, long bytes) => new(
         $"its data is corrupt, and a second copy would take the disk space that producers need. Free {(bytes >> 20) + 1} MiB. "

@@ -17,7 +17,7 @@ internal sealed class GroupExpiryJob(RetentionParts parts) : IJob
         }
 
         IReadOnlyList<ExpireGroup> expired = parts.Broker.Groups.ListUnused(
-            parts.Ages.FindExpired(ClassicLimits.UnusedMsMax), parts.Ages.FindExpired(ClassicLimits.WithoutOffsetsMsMax));
+            parts.Ages.FindExpired(ClassicLimits.UnusedMsMax).Us, parts.Ages.FindExpired(ClassicLimits.WithoutOffsetsMsMax).Us);
         foreach (ExpireGroup[] chunk in expired.Chunk(GroupsPerBatch))
         {
             var batch = ProposalBatch.Of(chunk);

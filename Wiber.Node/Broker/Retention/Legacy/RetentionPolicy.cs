@@ -1,3 +1,4 @@
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Retention.Legacy;
@@ -19,11 +20,11 @@ internal static class RetentionPolicy
     /// the next, and a log has no holes.
     /// </remarks>
     public static LogIndex? FindTrim(
-        IReadOnlyList<RetainedSegment> segments, RetentionLimits limits, Func<long, long> findExpired, LogIndex dead)
+        IReadOnlyList<RetainedSegment> segments, RetentionLimits limits, Func<long, Timestamp> findExpired, LogIndex dead)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(limits.BytesMax);
         ArgumentOutOfRangeException.ThrowIfNegative(limits.AgeMsMax);
-        long expiredUs = limits.AgeMsMax > 0 ? findExpired(limits.AgeMsMax) : long.MinValue;
+        Timestamp expired = limits.AgeMsMax > 0 ? findExpired(limits.AgeMsMax) : new Timestamp(long.MinValue);
         long bytesLeft = segments.Sum(segment => segment.Bytes);
         LogIndex? trim = null;
         for (int i = 0; i < segments.Count - 1; i++)
@@ -31,7 +32,7 @@ internal static class RetentionPolicy
             RetainedSegment segment = segments[i];
             bytesLeft -= segment.Bytes;
             bool isTooMuch = limits.BytesMax > 0 && bytesLeft >= limits.BytesMax;
-            bool isTooOld = segment.LastTimestampUs <= expiredUs;
+            bool isTooOld = segment.LastTimestampUs <= expired.Us;
             bool isDead = segment.Last <= dead;
             if (!isTooMuch && !isTooOld && !isDead)
             {

@@ -9,6 +9,7 @@ using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Clock;
 using Wiber.Node.Host;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
@@ -48,7 +49,7 @@ public sealed class ArchiveSpaceTests
         for (int round = 0; round < 30; round++)
         {
             Publish("metrics", 100);
-            Apply(_node.Broker.PlanRetention(_ => long.MinValue)!);
+            Apply(_node.Broker.PlanRetention(_ => new Timestamp(long.MinValue))!);
             _node.Work();
         }
 
@@ -421,7 +422,7 @@ public sealed class ArchiveSpaceTests
         Publish("new", 300);
         _node.Settle();
 
-        Apply(_node.Broker.PlanLogRetention(new RetentionLimits(bytesMax, ageMsMax), _ => expiredUs, _log.LastIndex)!);
+        Apply(_node.Broker.PlanLogRetention(new RetentionLimits(bytesMax, ageMsMax), _ => new Timestamp(expiredUs), _log.LastIndex)!);
 
         Assert.Single(Payloads(PlannedDelivery.WaitingTopic));
         Assert.Empty(Payloads("old"));

@@ -3,6 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Lookups;
 
@@ -24,7 +25,7 @@ public sealed class WaitingPartitionTests
         broker.Apply(_log.AppendTopic(Waiting, TopicConfig.Default with { RetentionMessages = 1, RetentionMs = 1 }));
         broker.Apply(AppendBatch());
 
-        Assert.Null(broker.PlanRetention(_ => long.MaxValue - 1));
+        Assert.Null(broker.PlanRetention(_ => new Timestamp(long.MaxValue - 1)));
     }
 
     [Fact]

@@ -9,6 +9,7 @@ using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
@@ -220,7 +221,7 @@ public sealed class CompactionModelTests : IDisposable
         Apply(_log.AppendCommand(new Reclaim()));
 
         Assert.Null(_broker.PlanRetention(FindExpired));
-        Assert.Null(_broker.PlanLogRetention(new RetentionLimits(1, 1), _ => long.MaxValue - 1, _log.LastIndex));
+        Assert.Null(_broker.PlanLogRetention(new RetentionLimits(1, 1), _ => new Timestamp(long.MaxValue - 1), _log.LastIndex));
         Assert.Equal(1000, _broker.FindTopic("t")!.Partitions[0].MessageCount);
 
         Apply(_log.AppendCommand(
@@ -303,7 +304,7 @@ public sealed class CompactionModelTests : IDisposable
         }
     }
 
-    private long FindExpired(long ageMs) => _log.TimestampUs - (ageMs * 1000);
+    private Timestamp FindExpired(long ageMs) => new(_log.TimestampUs - (ageMs * 1000));
 
     private void Compact()
     {

@@ -8,6 +8,7 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Lookups;
 
@@ -103,8 +104,8 @@ public sealed class ConditionTests
         Publish(Value);
         Assert.All(Enumerable.Range(0, 5_000), _ => Assert.Equal(Failed, Put(-1)));
 
-        Apply(Assert.Single(_broker.PlanCompaction(_ => 0, LogIndex.Zero)));
-        Assert.Empty(_broker.PlanCompaction(_ => 0, LogIndex.Zero));
+        Apply(Assert.Single(_broker.PlanCompaction(_ => new Timestamp(0), LogIndex.Zero)));
+        Assert.Empty(_broker.PlanCompaction(_ => new Timestamp(0), LogIndex.Zero));
         Restart();
 
         Assert.InRange(_store.Load().Skipped.Count, 0, 2 * BrokerLimits.EntriesPerIndexItem);

@@ -3,6 +3,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker.Compaction;
@@ -33,14 +34,14 @@ public sealed class LockTests : IDisposable
         long takenUs = Write(0, Value);
         Write(0, Value with { Key = "other" });
 
-        Assert.Null(_bench.Broker.PlanRetention(_ => takenUs - 500_000));
+        Assert.Null(_bench.Broker.PlanRetention(_ => new Timestamp(takenUs - 500_000)));
         long reads = _bench.Log.EntriesRead;
-        Assert.Null(_bench.Broker.PlanRetention(_ => takenUs - 1));
+        Assert.Null(_bench.Broker.PlanRetention(_ => new Timestamp(takenUs - 1)));
         Assert.Equal(reads, _bench.Log.EntriesRead);
 
-        Assert.NotNull(_bench.Broker.PlanRetention(_ => takenUs));
-        Assert.Null(_bench.Broker.PlanRetention(_ => takenUs - 500_000));
-        Assert.Equal(1, _bench.Apply(_bench.Broker.PlanRetention(_ => takenUs)!).RemovedCount);
+        Assert.NotNull(_bench.Broker.PlanRetention(_ => new Timestamp(takenUs)));
+        Assert.Null(_bench.Broker.PlanRetention(_ => new Timestamp(takenUs - 500_000)));
+        Assert.Equal(1, _bench.Apply(_bench.Broker.PlanRetention(_ => new Timestamp(takenUs))!).RemovedCount);
         Assert.True(Put(0, -1));
     }
 
@@ -52,7 +53,7 @@ public sealed class LockTests : IDisposable
         Write(0, Value);
         _bench.Apply(new Reclaim());
 
-        Assert.Equal(1, Assert.Single(_bench.Broker.PlanRetention(_ => expiredUs)!.Beginnings).FirstOffset);
+        Assert.Equal(1, Assert.Single(_bench.Broker.PlanRetention(_ => new Timestamp(expiredUs))!.Beginnings).FirstOffset);
     }
 
     [Fact]

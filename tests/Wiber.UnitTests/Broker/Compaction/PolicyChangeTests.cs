@@ -4,6 +4,7 @@ using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Clock;
 
 namespace Wiber.UnitTests.Broker.Compaction;
 
@@ -68,7 +69,7 @@ public sealed class PolicyChangeTests : IDisposable
         _bench.Apply(new AlterTopic("t", TopicConfig.Default with { RetentionMessages = count }));
         Publish("aa");
 
-        Assert.Equal(5 - count, _bench.Apply(_bench.Broker.PlanRetention(_ => 0)!).RemovedCount);
+        Assert.Equal(5 - count, _bench.Apply(_bench.Broker.PlanRetention(_ => new Timestamp(0))!).RemovedCount);
         Assert.Equal(firstOffset, Compact()[0]);
     }
 

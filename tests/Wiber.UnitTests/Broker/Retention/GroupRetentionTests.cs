@@ -2,6 +2,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 
 namespace Wiber.UnitTests.Broker.Retention;
 
@@ -89,8 +90,8 @@ public sealed class GroupRetentionTests : IDisposable
         _bench.Apply(new AlterTopic("t", Finished with { RetentionMessages = 4 }));
         MoveTo("g", 2);
 
-        Assert.Null(_bench.Broker.PlanRetention(_ => long.MaxValue));
-        Assert.Null(_bench.Broker.PlanLogRetention(new RetentionLimits(1, 1), _ => long.MaxValue, _bench.Broker.AppliedIndex));
+        Assert.Null(_bench.Broker.PlanRetention(_ => new Timestamp(long.MaxValue)));
+        Assert.Null(_bench.Broker.PlanLogRetention(new RetentionLimits(1, 1), _ => new Timestamp(long.MaxValue), _bench.Broker.AppliedIndex));
         Assert.Equal(2, _bench.Apply(Plan()!).RemovedCount);
         MoveTo("g", 10);
         Assert.Equal(4, _bench.Apply(Plan()!).RemovedCount);
@@ -99,7 +100,7 @@ public sealed class GroupRetentionTests : IDisposable
     [Fact]
     public void Finished_messages_stay_for_the_default_age_unless_the_topic_has_a_limit()
     {
-        static long FindExpired(long ageMs) => ageMs > 10_000 ? -1 : long.MaxValue;
+        static Timestamp FindExpired(long ageMs) => new(ageMs > 10_000 ? -1 : long.MaxValue);
 
         _bench.Apply(new AlterTopic("t", Finished));
         MoveTo("g", 10);
@@ -168,7 +169,7 @@ public sealed class GroupRetentionTests : IDisposable
     private TopicHold FindHold(Func<string, bool> isVisible) => _bench.Broker.FindHolds(_bench.Broker.ListTopics(), isVisible)[0];
 
     private TrimPartitions? Plan() =>
-        _bench.Broker.PlanFinished(_ => 0, 0) is [_, ..] due ? new TrimPartitions(due) { KeepsUnfinished = true } : null;
+        _bench.Broker.PlanFinished(_ => new Timestamp(0), 0) is [_, ..] due ? new TrimPartitions(due) { KeepsUnfinished = true } : null;
 
     private void MoveTo(string group, long offset) => _bench.Apply(new ResetOffsets(group, [new PartitionOffset(default, offset)]));
 }

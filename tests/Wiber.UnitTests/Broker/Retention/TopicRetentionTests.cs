@@ -2,6 +2,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Lookups;
 
@@ -111,7 +112,7 @@ public sealed class TopicRetentionTests
     {
         Fill(TopicConfig.Default with { RetentionMs = 1000 });
 
-        _broker.Apply(_log.AppendCommand(_broker.PlanRetention(ageMs => Expired(ageMs) + 1_000_000)!));
+        _broker.Apply(_log.AppendCommand(_broker.PlanRetention(ageMs => Expired(ageMs - 1_000))!));
 
         Assert.Equal(new PartitionDescription(0, Messages, Messages, 0), Partition);
         Assert.Empty(_broker.Read("t", 0, 0, 10, 1000).Messages);
@@ -125,7 +126,7 @@ public sealed class TopicRetentionTests
         Fill(TopicConfig.Default);
         _broker.Apply(_log.AppendTopic("u", TopicConfig.Default with { Partitions = 3, RetentionMs = 1, RetentionMessages = 1 }));
 
-        Assert.Null(_broker.PlanRetention(_ => long.MaxValue - 1));
+        Assert.Null(_broker.PlanRetention(_ => new Timestamp(long.MaxValue - 1)));
     }
 
     [Fact]
@@ -232,7 +233,7 @@ public sealed class TopicRetentionTests
 
     private long NowUs => StartUs + (Messages * UsPerMessage) - UsPerMessage;
 
-    private long Expired(long ageMs) => NowUs - (ageMs * 1000);
+    private Timestamp Expired(long ageMs) => new(NowUs - (ageMs * 1000));
 
     private BrokerState Stored()
     {

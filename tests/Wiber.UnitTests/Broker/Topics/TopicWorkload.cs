@@ -1,6 +1,7 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker.Topics;
@@ -39,7 +40,7 @@ internal sealed class TopicWorkload(TestLog log, int seed)
                 return log.AppendCommand(RandomDelete(topic));
             case 12 when topic is not null:
                 return log.AppendCommand(Late(RandomBeginning(topic)));
-            case 13 when leader.PlanRetention(ageMs => log.TimestampUs - (ageMs * 1000)) is { } retention:
+            case 13 when leader.PlanRetention(ageMs => new Timestamp(log.TimestampUs - (ageMs * 1000))) is { } retention:
                 return log.AppendCommand(Late(retention));
             case 14 when leader.PlanTrim(RandomIndex(leader)) is { } trim:
                 return log.AppendCommand(Late(trim));

@@ -10,6 +10,7 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Lookups;
 
@@ -143,7 +144,7 @@ public sealed class TransactionStateTests
         Publish(new TestMessage("a1", Key: "a"), new TestMessage("b1", Key: "b"));
         Write(new TestMessage("aborted", Key: "a"));
         Publish(new TestMessage("b2", Key: "b"));
-        Assert.Single(new TransactionTimeouts().FindDue(_broker.Transactions, nowMs: 0, heldKeysMax: 1));
+        Assert.Single(new TransactionTimeouts().FindDue(_broker.Transactions, now: default, heldKeysMax: 1));
         Apply(new Reclaim());
         Assert.Equal(["a1", "b1"], Read());
         Assert.Equal(["b1"], ReadKey("b"));
@@ -165,7 +166,7 @@ public sealed class TransactionStateTests
         Apply(new CreateTopic("t", TopicConfig.Default with { RetentionMessages = 1 }));
         Publish(new TestMessage("old"), new TestMessage("kept"));
         Write(new TestMessage("1"), new TestMessage("2"));
-        Apply(_broker.PlanRetention(_ => 0)!);
+        Apply(_broker.PlanRetention(_ => new Timestamp(0))!);
         Assert.Equal(["kept"], Read());
 
         Apply(new TrimPartitions([new PartitionBeginning(0, 0, 4)]));

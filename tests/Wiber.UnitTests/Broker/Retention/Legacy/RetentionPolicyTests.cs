@@ -1,5 +1,6 @@
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker.Retention.Legacy;
@@ -81,7 +82,7 @@ public sealed class RetentionPolicyTests
         Assert.Equal(last is null ? null : new LogIndex((ulong)last.Value), trim);
     }
 
-    private static long Expired(long ageMs) => NowUs - (ageMs * 1000);
+    private static Timestamp Expired(long ageMs) => new(NowUs - (ageMs * 1000));
 
     private static RetainedSegment Segment(ulong first, long hoursOld) =>
         new(new LogIndex(first), new LogIndex(first + 9), 100, NowUs - (hoursOld * HourMs * 1000));
