@@ -7,11 +7,14 @@ internal sealed class CancelledDuplicates
 {
     private string? _firstId;
     private long _count;
+    private bool _isDelayed;
 
     /// <summary>The error, or null if there is no such message.</summary>
     public string? Problem => _count switch
     {
         0 => null,
+        _ when _isDelayed => $"a cancelled job has the ID \"{_firstId}\", so the delayed message runs only if the topic has forgotten that ID "
+            + "when it is due; cancel the message before you send it again",
         1 => $"the message \"{_firstId}\" will not run, because a cancelled job has its ID",
         _ => $"{_count} messages will not run, because cancelled jobs have their IDs, such as \"{_firstId}\"",
     };
@@ -22,6 +25,7 @@ internal sealed class CancelledDuplicates
         {
             _firstId ??= result.Id;
             _count++;
+            _isDelayed |= result.DeliverAt is not null;
         }
     }
 

@@ -215,6 +215,9 @@ internal sealed record ClockVerdict(ClockState State)
 /// <param name="Voters">The names of those who vote, this node among them if it does.</param>
 internal sealed record ClusterView(bool IsLeading, ulong Term, IReadOnlyCollection<string> Voters)
 {
+    /// <summary>The timestamp of the last log entry.</summary>
+    public Timestamp Latest { get; init; }
+
     public int Majority => (Voters.Count / 2) + 1;
 }
 

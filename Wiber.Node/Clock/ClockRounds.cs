@@ -75,10 +75,14 @@ internal sealed class ClockRounds(SynchronizedClock clock, ClockDiscipline disci
     {
         long jumpUs = now.DifferenceUs - (_wallOffsetUs ?? now.DifferenceUs);
         _wallOffsetUs = now.DifferenceUs;
-        if (Math.Abs(jumpUs) >= WallJumpUsMin)
+        if (Math.Abs(jumpUs) >= CalendarRule.StepUsMin)
         {
             // After a sleep, the reference is behind by the time for which the monotonic clock stopped.
             discipline.SetReference(null);
+        }
+
+        if (Math.Abs(jumpUs) >= WallJumpUsMin)
+        {
             _hasWallJumped = true;
             onWallJump(jumpUs);
         }

@@ -58,13 +58,17 @@ internal sealed class LeaderRule(string self, DisciplineOptions options, DriftLi
         ClockInterval? told = ClaimAgreement.Find(now.MonotonicUs, view, claims, claimsMin: 1, drift)?.Interval;
         return told is { } known
             ? Begin(now, view, known.MidpointUs, known.HalfWidthUs)
-            : Begin(now, view, FindStartUs(Walls(now, heard), view.Majority), 0);
+            : Begin(now, view, FindStartUs(Walls(now, heard), view.Majority, view.Latest.Us - now.MonotonicUs), 0);
     }
 
-    /// <summary>Without agreement, takes the latest time that a majority has reached. A time that is too late would delete messages.</summary>
-    private static long FindStartUs(List<ClockInterval> walls, int majority) => Agreement.Find(walls) is { } agreed && agreed.Count >= majority
-        ? agreed.Interval.MidpointUs
-        : walls.Select(wall => wall.MidpointUs).OrderDescending().ElementAt(majority - 1);
+    /// <summary>Without agreement, time moves away from that of the log only as far as a majority of the clocks has.</summary>
+    private static long FindStartUs(List<ClockInterval> walls, int majority, long logUs)
+    {
+        long[] times = [.. walls.Select(wall => wall.MidpointUs).Order()];
+        return Agreement.Find(walls) is { } agreed && agreed.Count >= majority
+            ? agreed.Interval.MidpointUs
+            : Math.Max(times[^majority], Math.Min(logUs, times[majority - 1]));
+    }
 
     private static ClockSetting Begin(ClockMoment now, ClusterView view, long offsetUs, long boundUs) => new()
     {

@@ -4,6 +4,7 @@ namespace Wiber.Node.Clock;
 internal sealed class PeerClock(string name, DriftLimit drift)
 {
     private ClockAnnouncement? _latest;
+    private long _latestWallUs;
 
     public string Name => name;
 
@@ -21,8 +22,10 @@ internal sealed class PeerClock(string name, DriftLimit drift)
     /// <summary>What it said last; nothing if it was not reached.</summary>
     public ClockAnnouncement? Announced => IsReached ? _latest : null;
 
-    /// <summary>Its resets remain valid when it stops, but an unsettled lag would delay retention indefinitely.</summary>
-    public ResetHistory? Resets => !IsReached && _latest?.Resets is { } resets ? resets with { UnsettledUs = 0 } : _latest?.Resets;
+    /// <summary>The unsettled lag of a stopped peer would delay retention indefinitely, so it counts as a reset at its last response.</summary>
+    public ResetHistory? Resets => !IsReached && _latest?.Resets is { UnsettledUs: > 0 } history
+        ? new ResetHistory(0, [.. history.Resets, new ClockReset(_latestWallUs, history.UnsettledUs)])
+        : _latest?.Resets;
 
     public void Add(ClockExchange sample, ClockAnnouncement announcement)
     {
@@ -35,6 +38,7 @@ internal sealed class PeerClock(string name, DriftLimit drift)
         IsReached = true;
         JumpUs = Window.Add(sample);
         ClockInterval offset = Window.FindOffset(sample.ReceivedUs)!.Value;
+        _latestWallUs = sample.ReceivedUs + offset.HighUs + announcement.WallOffsetUs;
         Claim = announcement.ClusterOffsetUs is not { } clusterOffsetUs
             ? null
             : new ClusterTimeClaim(

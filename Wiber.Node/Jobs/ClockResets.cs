@@ -13,7 +13,8 @@ internal sealed class ClockResets
     private const int ResetsMax = 16;
 
     private readonly NumbersFile _file;
-    private List<(Timestamp At, long SkippedUs)> _resets = [];
+    private readonly List<(Timestamp At, long SkippedUs)> _resets = [];
+    private Timestamp _earliest = new(long.MaxValue);
     private long _lagUs;
     private bool _isMeasured;
     private bool _isSaved = true;
@@ -31,7 +32,7 @@ internal sealed class ClockResets
     /// <summary>Null if there is nothing to discount.</summary>
     public ResetHistory? History => _lagUs == 0 && _resets.Count == 0
         ? null
-        : new ResetHistory(_isMeasured ? 0 : _lagUs, [.. _resets.Select(reset => new ClockReset(reset.At.Us, reset.SkippedUs))]);
+        : new ResetHistory(_isMeasured ? 0 : _lagUs, [.. _resets.Select(reset => new ClockReset(Math.Min(reset.At.Us, _earliest.Us), reset.SkippedUs))]);
 
     /// <param name="now">Cluster time.</param>
     /// <param name="stepUs">Calendar time minus cluster time.</param>
@@ -48,13 +49,9 @@ internal sealed class ClockResets
             (_lagUs, _isSaved) = (lagUs, false);
         }
 
-        // A reset can also set cluster time back, and an earlier one must not stop retention until that time returns.
-        if (_resets.Exists(reset => reset.At > now))
-        {
-            _resets = _resets.ConvertAll(reset => (reset.At > now ? now : reset.At, reset.SkippedUs));
-            _isSaved = false;
-        }
-
+        // A reset can also set cluster time back, and an earlier one must not stop retention until that time returns. The file
+        // keeps the original times, because this start may be the one with the wrong clock.
+        _earliest = now < _earliest ? now : _earliest;
         _isMeasured = true;
         _isSaved = _isSaved || _file.TryWrite([_lagUs, .. _resets.SelectMany(reset => new[] { reset.At.Us, reset.SkippedUs })]);
     }

@@ -96,6 +96,9 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         return new CalendarTime(deadline.Us - (aheadUs > _skewUsMax ? aheadUs : 0) + (Clock.CalendarStepUs ?? 0));
     }
 
+    /// <summary>Converts the time of a past event for display. Its timestamp is in the future while timestamps are ahead.</summary>
+    public CalendarTime FindDate(Timestamp past) => past.Us - Clock.Read().TimeUs > _skewUsMax ? ToCalendar(past) : Clock.FindDate(past);
+
     public void RequestRound()
     {
         lock (_sync)
@@ -172,7 +175,10 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         return new ClusterView(
             role?.Role == Role.Leader,
             role?.Term.Value ?? 0,
-            [.. _network.Members.Voters.Select(voter => voter.Value)]);
+            [.. _network.Members.Voters.Select(voter => voter.Value)])
+        {
+            Latest = new Timestamp(_times.LatestUs),
+        };
     }
 
     private void Decide(ClockMoment now)

@@ -48,7 +48,7 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         json.WriteBoolean("paused"u8, !schedule.IsActive);
         JsonText.WriteTime(json, "nextRun"u8, schedule.IsActive ? schedule.NextUs : null);
         JsonText.WriteTime(
-            json, "lastRun"u8, schedule.LastUs > 0 ? node.Clocks.Clock.FindDate(new Timestamp(schedule.LastUs)).Us : null);
+            json, "lastRun"u8, schedule.LastUs > 0 ? node.Clocks.FindDate(new Timestamp(schedule.LastUs)).Us : null);
         bool showsOwner = definition.Owner == caller.Grant?.Name || caller.May(ClientAction.ManageTopic, definition.Topic);
         json.WriteString("owner"u8, showsOwner && definition.Owner.Length > 0 ? definition.Owner : null);
         json.WriteString("error"u8, FindError(schedule));
@@ -124,7 +124,8 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         ScheduleState.Active when node.Admission.Quotas.IsFull(schedule.Definition.Topic) =>
             "the owner of its topic has reached its quota of stored bytes",
         ScheduleState.Active when node.Delays.SchedulesAhead.Contains(schedule) =>
-            "its next occurrences were published while the clock was ahead; pause and resume the schedule to plan them again",
+            "its next occurrences were published while the clock was ahead; pause and resume the schedule to plan them again. "
+                + "The topic drops those whose messages it still has, so use a new schedule name to run them a second time",
         _ => null,
     };
 }

@@ -141,7 +141,7 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
     /// </summary>
     public void SetOffset(TopicPartition partition, CommittedOffset? committed, bool isReset = false)
     {
-        if (!isReset && committed is { } next && Group.FindOffset(partition) is { StartOffset: > 0 } before)
+        if (!isReset && committed is { } next && Group.FindOffset(partition) is { Offset: > 0 } before)
         {
             committed = next with { StartOffset = Math.Min(before.StartOffset, next.Offset) };
         }

@@ -15,6 +15,8 @@ internal sealed partial class SimulatedNode
 
     public Timestamp Timestamp => _times!.Now;
 
+    public Timestamp LatestTimestamp => new(_times!.LatestUs);
+
     private HybridClock OpenClocks()
     {
         _synchronizer = _world.Load.SynchronizesClocks ? new SimulatedSynchronizer(_world, this, Calls) : null;

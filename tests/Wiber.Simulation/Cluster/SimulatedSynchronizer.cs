@@ -38,7 +38,10 @@ internal sealed class SimulatedSynchronizer : IJob
     private ClockMoment Now => ClockMoment.Of(_node.Clock);
 
     private ClusterView View =>
-        new(_node.Core.Role == Role.Leader, _node.Core.CurrentTerm.Value, [.. _node.Core.Membership.Voters.Select(voter => voter.Value)]);
+        new(_node.Core.Role == Role.Leader, _node.Core.CurrentTerm.Value, [.. _node.Core.Membership.Voters.Select(voter => voter.Value)])
+        {
+            Latest = _node.LatestTimestamp,
+        };
 
     public void Wake() => _lane.Wake();
 

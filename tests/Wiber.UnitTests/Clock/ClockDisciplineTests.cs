@@ -321,16 +321,16 @@ public sealed class ClockDisciplineTests
     }
 
     [Theory]
-    [InlineData(31_536_000, 0)]
-    [InlineData(-31_536_000, -31_536_000)]
-    public void Two_clocks_that_disagree_start_at_the_earlier_one(int second, int expected)
+    [InlineData(31_536_000)]
+    [InlineData(-31_536_000)]
+    public void Two_clocks_that_disagree_start_at_the_one_that_fits_the_log(int second)
     {
         Lead(term: 1);
         _source.Pass(LeaderRule.PatienceUs);
         Hear("n2", wallUs: second * 1_000_000L);
-        Lead(term: 1);
+        _discipline.Decide(_source.Now, View(isLeading: true, term: 1) with { Latest = new Timestamp(_source.WallUs) });
 
-        Assert.Equal(expected, MeasureCalendar(second, null));
+        Assert.Equal(0, MeasureCalendar(second, null));
         Assert.Equal(0, _clock.CalendarStepUs);
     }
 

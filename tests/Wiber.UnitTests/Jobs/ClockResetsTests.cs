@@ -30,6 +30,15 @@ public sealed class ClockResetsTests
     public void The_restart_of_one_node_skips_nothing() =>
         Assert.Equal(Hour(101), Restart(101, stepHours: 16).Discount(Hour(101), RetentionMs));
 
+    [Fact]
+    public void A_start_with_clocks_that_are_behind_does_not_erase_a_reset()
+    {
+        Restart(117, stepHours: 0);
+        Restart(50, stepHours: 0);
+
+        Assert.Equal(Hour(102), Restart(118, stepHours: 0).Discount(Hour(118), RetentionMs));
+    }
+
     private static Timestamp Hour(int hour) => new(hour * HourUs);
 
     private ResetHistory Restart(int hour, int stepHours)

@@ -353,7 +353,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         {
             string lines = string.Concat(Enumerable.Repeat($"{{\"id\":\"bad\",\"payload\":\"x\"{delay}}}\n", 200));
             ConsoleRun many = await ConsoleRun.OfAsync(["send", "early", "--ndjson", "-c", _config], lines);
-            Assert.Contains("200 messages will not run", many.Error, StringComparison.Ordinal);
+            Assert.Contains(delay == "" ? "200 messages will not run" : "cancel the message before", many.Error, StringComparison.Ordinal);
         }
     }
 

@@ -101,7 +101,7 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
     {
         await gate.PassAsync(context, ReadGate.Linearizable);
         node.Limits.RequireAnswerRoom();
-        return new JobReader(node.Broker, GroupPath.Group(context), node.Clocks.ToCalendar, node.Clocks.Clock.FindDate);
+        return new JobReader(node.Broker, GroupPath.Group(context), node.Clocks.ToCalendar, node.Clocks.FindDate);
     }
 
     private TopicPartition Resolve(string queue, GroupPartitions partitions, JobRange range, Func<int, bool> isRead)

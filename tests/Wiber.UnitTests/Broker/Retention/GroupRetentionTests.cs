@@ -144,6 +144,16 @@ public sealed class GroupRetentionTests : IDisposable
     }
 
     [Fact]
+    public void Only_the_first_commit_sets_the_start()
+    {
+        _bench.Apply(new AlterTopic("t", Finished));
+        _bench.Apply(new CommitOffsets("work", null, default, [new(default, 4)]));
+        _bench.Apply(new CommitOffsets("work", null, default, [new(default, 6) { StartOffset = 6 }]));
+
+        Assert.Equal(6, _bench.Apply(Plan()!).RemovedCount);
+    }
+
+    [Fact]
     public void A_reset_declares_skipped_messages_finished()
     {
         _bench.Apply(new AlterTopic("t", Finished));
