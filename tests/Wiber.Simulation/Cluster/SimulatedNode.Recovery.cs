@@ -222,8 +222,9 @@ internal sealed partial class SimulatedNode
 
     private RecoveryPorts CreatePorts() => new(_owned!, AskPeers, () => Config!.Nodes, () => NowMs, NullLogger.Instance);
 
-    private List<PeerLog> AskPeers(IReadOnlyList<Member> members, PeerLogRequest request) =>
-        [.. members.Select(member => Calls.Connect(this, member.Id.Value)?.Respond(PeerLogCodec.Encode(request))).OfType<PeerLog>()];
+    private List<PeerLog> AskPeers(IReadOnlyList<Member> members, PeerLogRequest request) => IsFetchBlocked && request.Messages is not null
+        ? []
+        : [.. members.Select(member => Calls.Connect(this, member.Id.Value)?.Respond(PeerLogCodec.Encode(request))).OfType<PeerLog>()];
 
     private PeerLog? Respond(byte[] body)
     {
