@@ -10,7 +10,7 @@ internal sealed class ClockFaults(World world, IReadOnlyList<SimulatedNode> node
     /// <summary>The time for which the latest fault keeps machines suspended.</summary>
     public long SuspendedUs { get; private set; }
 
-    /// <summary>Whether the latest fault restarted all nodes, which sets cluster time to the wall clocks.</summary>
+    /// <summary>Whether the latest fault restarted all synchronized nodes, which sets cluster time to the wall clocks.</summary>
     public bool HasReset { get; private set; }
 
     /// <summary>How far the synchronized clocks can be apart, because only some machines were suspended.</summary>
@@ -39,7 +39,7 @@ internal sealed class ClockFaults(World world, IReadOnlyList<SimulatedNode> node
         };
         SuspendedUs = choice == 3 ? world.Random.Next(1_000_000, count < Quorum.Size(nodes.Count) ? 45_000_000 : 5_000_000) : 0;
         bool restarts = choice == 4 || (SuspendedUs == 0 && world.Random.Next(3) == 0);
-        HasReset = restarts && count == nodes.Count;
+        HasReset = restarts && count >= Quorum.Size(nodes.Count) && nodes.Except(victims).All(node => node.Synchronizer.Clock.Setting is null);
         SpreadUs = HasReset ? 0 : SpreadUs + (count == nodes.Count ? 0 : SuspendedUs);
 
         string name = $"clocks: {kind} of {scope}{(restarts ? ", with a restart" : "")}";
