@@ -26,8 +26,7 @@ internal sealed class FolderInspection
         OwnerStamp.VerifyAll(disk, number ?? 0);
         Term? term = Read<Term?>(ReadTerm, LostVote);
 
-        var log = new ClosedLog(
-            disk, options.Group, term ?? LogEnd.Unknown.Term, CommitMark.ReadLink(disk, number), CommitMark.IsFinal(disk, number));
+        var log = new ClosedLog(disk, options.Group, term ?? LogEnd.Unknown.Term, number);
         if (term < log.Newest.Term)
         {
             Fault ??= LostVote($"{disk.Root}/{StorageLayout.Vote}: corrupt: the stored Raft vote is older than the log");

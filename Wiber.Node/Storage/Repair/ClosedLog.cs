@@ -14,18 +14,21 @@ internal sealed class ClosedLog
     /// <param name="disk">The data folder.</param>
     /// <param name="group">The Raft group.</param>
     /// <param name="term">The node's term, which no entry exceeds.</param>
-    /// <param name="mark">See <see cref="CommitMark"/>.</param>
-    /// <param name="isMarkFinal">Whether the log ended at the mark when the node stopped.</param>
-    public ClosedLog(IDisk disk, uint group, Term term, LogLink? mark, bool isMarkFinal)
+    /// <param name="diskNumber">Selects the <see cref="CommitMark"/>; null accepts any.</param>
+    public ClosedLog(IDisk disk, uint group, Term term, ulong? diskNumber)
     {
+        LogLink? mark = CommitMark.ReadLink(disk, diskNumber);
         (_disk, _group, _mark) = (disk, group, mark);
         _segments = [.. SegmentFile.List(disk, StorageLayout.LogFolder).Select(file => (file, file.ReadHeader(disk)))];
         _segments.RemoveRange(0, Math.Max(0, _segments.FindLastIndex(each => each.Header is { BeginsLog: true })));
         Synced = LogEnd.Of(mark ?? default);
         bool isEndKnown = false;
         _segments.ForEach(each => isEndKnown = Scan(each.File, each.Header));
+
+        // A torn mark, like one of release 0.4.0, has only the index.
+        Synced = mark is null ? LogEnd.Max(Synced, EndAt(CommitMark.Read(disk, diskNumber))) : Synced;
         Possible = isEndKnown && Newest >= Synced ? Newest
-            : isMarkFinal && Newest.Index <= mark?.Index ? LogEnd.Max(Newest, Synced)
+            : CommitMark.IsFinal(disk, diskNumber) && Newest.Index <= mark?.Index ? LogEnd.Max(Newest, Synced)
             : LogEnd.OfTerm(term);
         Synced = _segments.Count == 0 && mark is null ? Possible : Synced;
     }

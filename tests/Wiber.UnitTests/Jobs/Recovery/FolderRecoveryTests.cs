@@ -113,6 +113,15 @@ public sealed class FolderRecoveryTests : IDisposable
     }
 
     [Fact]
+    public void A_torn_commit_mark_still_proves_that_the_last_write_was_synced()
+    {
+        _intact.Flip(StorageLayout.CommitMark, 30, 1);
+        _intact.Flip(Segments[^1], _peer.Segments[^1].Bytes - 20, 1);
+
+        Assert.Equal(_entries.Last, new FolderInspection(_intact, Own, default).Report.Synced.Index);
+    }
+
+    [Fact]
     public void A_waiting_node_notices_at_its_next_step_that_a_file_is_back()
     {
         byte[] identity = _intact.ReadAll(StorageLayout.Identity);
