@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Repair;
 
 namespace Wiber.Node.Storage;
 
@@ -58,6 +59,7 @@ internal sealed class LogWriter(IDisk disk, LogStoreOptions options, LogRecovery
         {
             kind = LogChangeKind.Truncate;
             (kept, last) = Keep(first);
+            RequireSameHistory(plan.Entries, last);
         }
 
         Check(plan.Entries, last, term);
@@ -126,6 +128,20 @@ internal sealed class LogWriter(IDisk disk, LogStoreOptions options, LogRecovery
 
         long end = LogReader.Locate(span, last, out LogRecordHeader header) + LogRecordHeader.RecordBytes(header.BodyBytes);
         return (new SegmentSpan(span.Segment, last, end), LogLink.To(header));
+    }
+
+    /// <summary>
+    /// After a restart, the core does not know the checksum of the entry before a truncation, and compares only its term. A reverted
+    /// majority can have used that term again.
+    /// </summary>
+    private void RequireSameHistory(List<LogEntry> entries, LogLink kept)
+    {
+        if (entries is [var first, ..] && first.Index == kept.Index.Next && first.Header.Chain != kept.Checksum)
+        {
+            var conflict = new ConflictMark(LogIndex.Zero, $"the messages of log entries {kept.Index} to {Last.Index}, and possibly earlier ones");
+            conflict.Save(disk);
+            throw conflict.ToException(disk);
+        }
     }
 
     private void Check(List<LogEntry> entries, LogLink last, Term term)

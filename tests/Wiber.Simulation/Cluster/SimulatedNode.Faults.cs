@@ -63,7 +63,7 @@ internal sealed partial class SimulatedNode
             Id = new NodeId(Name);
         }
 
-        (_isDamaged, _refetchesThrough) = (false, LogIndex.Zero);
+        (_isDamaged, _refetchesThrough) = (_disk.IsUnreadable is not null, LogIndex.Zero);
         IsStateLost = false;
         _world.Trace.Line(Name, $"has an empty disk");
     }

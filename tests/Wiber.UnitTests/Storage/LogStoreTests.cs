@@ -1,6 +1,7 @@
 using Wiber.Node;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Repair;
 using Wiber.Simulation.Storage;
 using static Wiber.UnitTests.Storage.StoreFixture;
 
@@ -158,6 +159,22 @@ public sealed class LogStoreTests
         other.AppendMany(2, 11);
         using LogStore reopened = LogStore.Open(_disk, Options);
         Assert.Throws<InvariantException>(() => reopened.Persist([Batch(other[2])]));
+    }
+
+    [Fact]
+    public void A_truncation_for_another_history_is_a_conflict_and_keeps_the_log()
+    {
+        var other = new LogBuilder();
+        other.AppendMany(3, 11);
+        using (LogStore store = LogStore.Open(_disk, Options))
+        {
+            store.Persist([InTerm(1, _log.AppendMany(5, 10))]);
+            Assert.Throws<StorageException>(() => store.Persist([Truncate(3), Batch(other[3])]));
+        }
+
+        Assert.NotNull(ConflictMark.Read(_disk));
+        using LogStore reopened = LogStore.Open(_disk, Options);
+        AssertHolds(reopened, [.. _log.Entries]);
     }
 
     [Fact]
