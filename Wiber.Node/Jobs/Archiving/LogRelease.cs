@@ -19,7 +19,7 @@ internal sealed class LogRelease(ArchiverParts parts)
     private readonly Backoff _backoff = new(parts.Options.BackoffMs);
     private readonly Backoff _spaceBackoff = new(parts.Options.BackoffMs);
     private readonly RetryLog _retries = new("writing the checkpoint", parts.Logger);
-    private LogIndex? _versionAppliedAt;
+    private LogIndex? _versionAppliedAt = parts.Broker.HasArchive ? parts.Broker.AppliedIndex : null;
     private long _earlyAtMs = long.MinValue;
     private ulong _removable;
 
