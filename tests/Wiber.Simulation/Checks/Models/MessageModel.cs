@@ -17,6 +17,7 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
 {
     private readonly HashSet<ulong> _stored = [];
     private readonly HashSet<LogIndex> _conflicts = [];
+    private readonly Dictionary<(int Topic, ulong Number), int> _idBytes = [];
 
     /// <summary>Whether a message was ever stored anywhere.</summary>
     public bool WasStored(ulong number) => _stored.Contains(number);
@@ -204,7 +205,11 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
             Check.That(
                 !isKnown || batch.ProducerId == 0,
                 $"entry {index} stores message {number} again, which is in topic {topic.Name} at {place} already");
-            if (isKnown && topic.Partitions[place.Partition].RemembersId(place.Offset))
+
+            // Cluster version 3 lengthens the id of a delayed message, and a deleted first copy cannot be compared. See upgrades.md.
+            bool isUnrecognized = isKnown && topic.Partitions[place.Partition].IsHole(place.Offset)
+                && _idBytes[(topic.Number, number)] < batch.Current.Id.Length;
+            if (isKnown && !isUnrecognized && topic.Partitions[place.Partition].RemembersId(place.Offset))
             {
                 places.Add(place);
                 continue;
@@ -215,6 +220,7 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
             topic.Partitions[batch.Partition].Keys.Append(
                 Encoding.UTF8.GetString(batch.Current.Key), batch.Current.IsPayloadNull);
             topic.Places[number] = place;
+            _idBytes[(topic.Number, number)] = batch.Current.Id.Length;
             _stored.Add(number);
             places.Add(place);
             if (isKnown)
