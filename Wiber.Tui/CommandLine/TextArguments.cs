@@ -20,7 +20,7 @@ internal static class TextArguments
         for (int i = 0; i < end; i++)
         {
             string arg = args[i];
-            if (given == 0 && verb.Subcommands.FirstOrDefault(each => each.Name == arg) is { } inner)
+            if (given == 0 && verb.Subcommands.FirstOrDefault(each => each.Name == arg || each.Aliases.Contains(arg)) is { } inner)
             {
                 verb = inner;
                 options = options.Concat(OptionsOf(inner)).DistinctBy(each => each.Key).ToDictionary();

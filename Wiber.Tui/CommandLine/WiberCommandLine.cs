@@ -5,7 +5,6 @@ using System.CommandLine.Parsing;
 using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Services;
-using Wiber.Client.Text;
 using Wiber.Tui.Terminal;
 using Wiber.Tui.Verbs;
 
@@ -53,6 +52,11 @@ internal static class WiberCommandLine
         }
 
         ParseResult parsed = root.Parse(TextArguments.Protect(args, root), Configuration);
+        if (CommandNames.WithoutList(args, parsed) is { } shortened)
+        {
+            parsed = root.Parse(shortened, Configuration);
+        }
+
         string[] errors = [.. EmptyValues.Find(parsed.CommandResult)];
         if (errors.Length + parsed.Errors.Count > 0 && parsed.Action is not (HelpWithNotes or PrintVersion))
         {
@@ -92,13 +96,10 @@ internal static class WiberCommandLine
         command.Parent is CommandResult parent ? Path(parent).Append(command.Command.Name) : ["wiber"];
 
     /// <summary>After an unknown command every argument is an error too, so only the command is reported.</summary>
-    private static IEnumerable<string> DescribeErrors(ParseResult parsed)
-    {
-        string[] commands = [.. parsed.CommandResult.Command.Subcommands.Where(each => !each.Hidden).Select(each => each.Name)];
-        return commands.Length > 0 && parsed.UnmatchedTokens is [[not '-', ..] word, ..]
-            ? [$"unknown command \"{word}\"; {Spelling.Suggest(word, commands)}"]
+    private static IEnumerable<string> DescribeErrors(ParseResult parsed) =>
+        parsed.CommandResult.Command is { Subcommands.Count: > 0 } parent && parsed.UnmatchedTokens is [[not '-', ..] word, ..]
+            ? [$"unknown command \"{word}\"; {CommandNames.Suggest(word, parent)}"]
             : parsed.Errors.Select(Describe).Distinct();
-    }
 
     private static string Describe(ParseError error) =>
         error.SymbolResult is ArgumentResult { Tokens.Count: 0, Parent: CommandResult } missing
@@ -137,26 +138,32 @@ internal static class WiberCommandLine
         }
 
         var runner = new CommandRunner(options, streams, clientDefaults ?? new());
-        Func<CommandRunner, Verb>[] verbs =
-        [
-            UpVerb.Create, DownVerb.Create,
-            NodeVerbs.CreateStart, NodeVerbs.CreateStop, NodeVerbs.CreateKill, RestartVerb.Create, ReloadVerb.Create,
-            IsolationVerbs.CreateCut, IsolationVerbs.CreateSlow, IsolationVerbs.CreateHeal,
-            MemberVerbs.Create, StatusVerb.Create, MonitorVerb.Create, GatewayVerb.Create,
-            SendVerb.Create, ReceiveVerb.Create, HistoryVerb.Create, RequestVerb.Create, RunVerb.Create, DeadVerb.Create, TopicsVerb.Create,
-            GroupsVerb.Create, JobsVerb.Create, ScheduleVerb.Create, TransactionsVerb.Create, MirrorVerb.Create, TimeVerb.Create,
-            LogsVerb.Create, DiagnosticsVerb.Create,
-            DoctorVerb.Create, ReclaimVerb.Create, BackupVerbs.CreateBackup, BackupVerbs.CreateRestore,
-            BenchVerb.Create, DemoVerb.Create, InitVerb.Create,
-            SetupVerbs.CreateSetup, SetupVerbs.CreateBundle, SetupVerbs.CreateInstall,
-            ServiceVerb.Create, WorkerVerb.Create, CertVerb.Create, TokenVerb.Create, QuotasVerb.Create,
-        ];
-        foreach (Func<CommandRunner, Verb> create in verbs)
-        {
-            root.Subcommands.Add(create(runner));
-        }
-
+        Add("First steps", DemoVerb.Create, InitVerb.Create, UpVerb.Create, SendVerb.Create, ReceiveVerb.Create, DownVerb.Create);
+        Add("Health and monitoring",
+            DoctorVerb.Create, StatusVerb.Create, MonitorVerb.Create, GatewayVerb.Create, LogsVerb.Create, TimeVerb.Create,
+            DiagnosticsVerb.Create);
+        Add("Queues, jobs and schedules",
+            RunVerb.Create, JobsVerb.Create, ScheduleVerb.Create, GroupsVerb.Create, DeadVerb.Create, WorkerVerb.Create);
+        Add("Topics and messages", TopicsVerb.Create, HistoryVerb.Create, RequestVerb.Create, TransactionsVerb.Create, MirrorVerb.Create);
+        Add("Nodes and data",
+            NodeVerbs.CreateStart, NodeVerbs.CreateStop, RestartVerb.Create, ReloadVerb.Create, MemberVerbs.Create,
+            BackupVerbs.CreateBackup, BackupVerbs.CreateRestore, ReclaimVerb.Create);
+        Add("Production and security",
+            SetupVerbs.CreateSetup, SetupVerbs.CreateBundle, SetupVerbs.CreateInstall, ServiceVerb.Create, CertVerb.Create,
+            TokenVerb.Create, QuotasVerb.Create);
+        Add("Fault injection and benchmarks",
+            NodeVerbs.CreateKill, IsolationVerbs.CreateCut, IsolationVerbs.CreateSlow, IsolationVerbs.CreateHeal, BenchVerb.Create);
         return root;
+
+        void Add(string section, params Func<CommandRunner, Verb>[] verbs)
+        {
+            foreach (Verb verb in verbs.Select(create => create(runner)))
+            {
+                verb.Section = section;
+                CommandNames.AddAliases(verb);
+                root.Subcommands.Add(verb);
+            }
+        }
     }
 }
 
@@ -165,6 +172,9 @@ internal sealed class Verb(string name, string description, string notes) : Comm
 {
     /// <summary>What help shows after the options.</summary>
     public string Notes { get; } = notes;
+
+    /// <summary>The heading under which <c>wiber --help</c> lists a top-level command.</summary>
+    public string? Section { get; set; }
 }
 
 /// <summary>Prints the help of a command, and after it the verb's notes and examples.</summary>
@@ -174,15 +184,23 @@ internal sealed class HelpWithNotes(HelpAction help, string rootNotes) : Synchro
 
     public override int Invoke(ParseResult parseResult)
     {
-        // A parent's arguments do not apply to its subcommands, but the usage line would list them.
-        Argument[] inherited = [.. (parseResult.CommandResult.Parent as CommandResult)?.Command.Arguments ?? []];
-        Array.ForEach(inherited, argument => argument.Hidden = true);
-        int exitCode = help.Invoke(parseResult);
-        Array.ForEach(inherited, argument => argument.Hidden = false);
         TextWriter output = parseResult.InvocationConfiguration.Output;
+        if (parseResult.CommandResult.Command is RootCommand root)
+        {
+            RootHelp.Write(root, output);
+        }
+        else
+        {
+            // A parent's arguments do not apply to its subcommands, but the usage line would list them.
+            Argument[] inherited = [.. (parseResult.CommandResult.Parent as CommandResult)?.Command.Arguments ?? []];
+            Array.ForEach(inherited, argument => argument.Hidden = true);
+            help.Invoke(parseResult);
+            Array.ForEach(inherited, argument => argument.Hidden = false);
+        }
+
         output.WriteLine((parseResult.CommandResult.Command as Verb)?.Notes ?? rootNotes);
         output.Flush();
-        return exitCode;
+        return ExitCode.Done;
     }
 }
 

@@ -37,7 +37,17 @@ public sealed class CommandLineTests : IDisposable
         Assert.Equal((ExitCode.Usage, ""), (run.ExitCode, run.Output));
         Assert.Contains("Usage:", run.Error);
         Assert.Contains("wiber demo", run.Error);
+        Assert.Matches(@"--help\s+First steps:\s+demo ", run.Error);
     }
+
+    [Theory]
+    [InlineData("topics list")]
+    [InlineData("groups --json list")]
+    [InlineData("jobs list render --state dead")]
+    [InlineData("transactions list")]
+    [InlineData("quotas list")]
+    public async Task A_command_that_lists_by_default_accepts_list(string arguments) => Assert.Equal(
+        ExitCode.NoLeader, (await ConsoleRun.OfAsync([.. arguments.Split(' '), "--timeout", "0.1", "--config", _config])).ExitCode);
 
     [Theory]
     [MemberData(nameof(Verbs))]
@@ -62,6 +72,14 @@ public sealed class CommandLineTests : IDisposable
 
     [Theory]
     [InlineData("frobnicate", "frobnicate")]
+    [InlineData("publish chat hello", "did you mean send?")]
+    [InlineData("consume chat", "did you mean receive?")]
+    [InlineData("queues", "did you mean groups or jobs?")]
+    [InlineData("dashboard", "did you mean gateway?")]
+    [InlineData("topics remove", "TOPIC is missing")]
+    [InlineData("groups remove", "GROUP is missing")]
+    [InlineData("schedule delete", "NAME is missing")]
+    [InlineData("token remove", "NAME is missing")]
     [InlineData("recieve chat", "unknown command \"recieve\"; did you mean receive?")]
     [InlineData("send", "TOPIC")]
     [InlineData("kill", "NODE")]
@@ -241,6 +259,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("node add n4 --no-start")]
     [InlineData("node remove n3")]
     [InlineData("node list")]
+    [InlineData("node delete n3")]
     public async Task Members_of_a_cluster_that_is_down_cannot_be_changed_and_the_file_stays_as_it_was(string arguments)
     {
         byte[] before = await File.ReadAllBytesAsync(_config);
