@@ -52,6 +52,7 @@
         'New-WiberToken'
         'New-WiberTopic'
         'Optimize-WiberCluster'
+        'Receive-WiberJob'
         'Receive-WiberMessage'
         'Register-WiberBackup'
         'Register-WiberHandler'

@@ -11,4 +11,7 @@ internal interface IRunningJob
 
     /// <inheritdoc cref="Message.Postpone"/>
     public void Postpone(TimeSpan delay);
+
+    /// <inheritdoc cref="Message.StoreOutputAsync"/>
+    public Task StoreOutputAsync(OutgoingMessage output, bool isTruncated, CancellationToken cancellationToken);
 }

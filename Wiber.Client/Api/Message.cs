@@ -277,6 +277,17 @@ public sealed record Message
         "only a job of a queue can be postponed; in a consumer group, fail the message or publish it again with a delay"))
         .Postpone(delay);
 
+    /// <summary>
+    /// Stores the payload and content type of a message as this job's output, replacing any earlier one. Await it before the handler
+    /// returns. It retries until the output is stored, and that time does not count toward the attempt's time limit.
+    /// </summary>
+    /// <exception cref="ArgumentException">The payload is larger than 512 KiB, or the content type is invalid.</exception>
+    /// <exception cref="InvalidOperationException">The message is not a running job of a queue.</exception>
+    /// <exception cref="OperationCanceledException">The token was canceled, or the worker has lost the job.</exception>
+    public Task StoreOutputAsync(OutgoingMessage output, CancellationToken cancellationToken = default) =>
+        (Job ?? throw new InvalidOperationException("only a job of a queue can store output; in a consumer group, publish it to a topic"))
+        .StoreOutputAsync(output, isTruncated: false, cancellationToken);
+
     /// <summary>Returns all headers in order.</summary>
     public IReadOnlyList<MessageHeader> GetHeaders() =>
         HeaderList ?? [.. Headers?.Select(header => new MessageHeader(header.Key, header.Value)) ?? []];

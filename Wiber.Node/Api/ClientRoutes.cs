@@ -63,7 +63,7 @@ internal sealed class ClientRoutes(
         var letters = new DeadLetterWriter(node.Broker, node.Leadership, publisher);
         var attempts = new AttemptsEndpoint(node.Broker, node.Leadership, proposer, gate, letters);
         var jobs = new JobsEndpoint(node, gate, new DeadJobSender(node, publisher));
-        var leases = new LeasesEndpoint(node, gate, letters);
+        var leases = new LeasesEndpoint(node, gate, letters, new JobOutputWriter(node, publisher));
         routes.MapGet("/v1/groups", groups.HandleListAsync);
         routes.MapGet("/v1/groups/{group}", WithoutQuery(groups.HandleOneAsync));
         routes.MapDelete("/v1/groups/{group}", ToLeader(WithoutQuery(groups.HandleDeleteAsync)));

@@ -164,6 +164,10 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [Parameter]
     public SwitchParameter AsJson { get; set; }
 
+    /// <summary>Stores up to 512 KiB of each successful job's serialized output in the cluster, for Receive-WiberJob.</summary>
+    [Parameter(ParameterSetName = nameof(Queue))]
+    public SwitchParameter KeepOutput { get; set; }
+
     /// <summary>
     /// Specifies a script block that runs once in each runspace, to import modules, define functions and variables, or log in. If it
     /// fails, the handler is not registered.
@@ -253,7 +257,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         }
 
         TimeSpan? initializationLimit = InitializationScript is null ? null : options.TimeLimit;
-        var script = new HandlerScript(source, new RunspaceTemplate(this), allowsWhatIf, initializationLimit);
+        var script = new HandlerScript(source, new RunspaceTemplate(this), allowsWhatIf, initializationLimit) { KeepsOutput = KeepOutput };
         WiberClient client = connection.Reopen();
         HandlerRun run;
         try

@@ -67,7 +67,7 @@ internal sealed class HandlerLog
         }
     }
 
-    private static string Describe(PSObject value)
+    public static string Describe(PSObject value)
     {
         try
         {

@@ -105,7 +105,7 @@ internal sealed class HandlerRunspace : IDisposable
         _current = attempt;
         _host.ExitCode = 0;
         _exitCode.Reset(_session.PSVariable);
-        string? failure = attempt.Invoke(shell, new Output(value => _output.Add(attempt.Message, value)), _children);
+        string? failure = attempt.Invoke(shell, new Output(Write), _children);
         _current = null;
         attempt.UsesPrograms |= _exitCode.WasSetByProgram;
         attempt.SkippedCommand = _skipped.First;
@@ -116,11 +116,18 @@ internal sealed class HandlerRunspace : IDisposable
         object code = exit?.Code ?? _host.ExitCode;
         return failure ?? (code is 0 ? null : attempt.Describe($"exit code {code}", exit?.StackTrace));
 
+        void Write(PSObject? value)
+        {
+            attempt.Transcript?.AddOutput(value);
+            _output.Add(attempt.Message, value);
+        }
+
         void Forward<T>(PSDataCollection<T> stream, HandlerLog? log) => stream.DataAdded += (_, _) =>
         {
             foreach (T record in stream.ReadAll())
             {
                 attempt.KeepStandardError(record);
+                attempt.Transcript?.AddRecord(record);
                 log?.Add(attempt.Message, record);
             }
         };

@@ -33,6 +33,9 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     private readonly SignalSentinel _signals = new();
     private TimeSpan? _replacementLimit;
 
+    /// <summary>Whether a job that succeeds stores its output.</summary>
+    public bool KeepsOutput { get; init; }
+
     /// <summary>The block's recent output.</summary>
     public HandlerLog Output { get; } = new();
 
@@ -72,7 +75,7 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
             await AddRunspaceAsync(_replacementLimit, shutdown).ConfigureAwait(false);
         }
 
-        var attempt = new ScriptAttempt(message, cancellationToken);
+        var attempt = new ScriptAttempt(message, cancellationToken) { Transcript = KeepsOutput ? new() : null };
         int signals = _signals.Mark();
         await RunOrStopAsync(runner, attempt, cancellationToken).ConfigureAwait(false);
         Task<string?> outcome = attempt.Outcome.Task;
@@ -98,7 +101,17 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
             throw AttemptError.WithDetail(error, attempt.Detail);
         }
 
-        return !allowsWhatIf && attempt.SkippedCommand is { } command ? throw DryRunError(command) : true;
+        if (!allowsWhatIf && attempt.SkippedCommand is { } command)
+        {
+            throw DryRunError(command);
+        }
+
+        if (attempt.Transcript is { } transcript && message.Stored.Job is { Postponement: null } job)
+        {
+            await transcript.StoreAsync(job, cancellationToken).ConfigureAwait(false);
+        }
+
+        return true;
     }
 
     /// <summary>Closes the idle runspaces.</summary>

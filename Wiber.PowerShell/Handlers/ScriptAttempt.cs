@@ -1,6 +1,7 @@
 using System.Management.Automation;
 using Wiber.Client.Processes;
 using Wiber.Client.Text;
+using Wiber.PowerShell.Jobs;
 using Wiber.PowerShell.Messages;
 using Shell = System.Management.Automation.PowerShell;
 
@@ -23,6 +24,9 @@ internal sealed class ScriptAttempt(WiberMessage? message, CancellationToken can
     private Task? _stopping;
 
     public WiberMessage? Message => message;
+
+    /// <summary>Records the output for -KeepOutput, or is null.</summary>
+    public JobTranscript? Transcript { get; init; }
 
     /// <summary>The call stack of the error, and the end of its programs' standard error.</summary>
     public string Detail => $"{_location}\n{_standardError}".Trim();

@@ -225,12 +225,14 @@ public abstract class JobCommand : ClusterCommand
     {
         QueueJob[] jobs = [.. JobList.Read(this, Queue, state: null, Key, Id, long.MaxValue)];
         RequireMatch(jobs.Length);
-        foreach (QueueJob job in jobs.Where(each => Id is not null
+        foreach (QueueJob job in jobs.Where(each => Id is not null || Operation is null
             || WiberJob.StateOf(each) is not (WiberJobState.Done or WiberJobState.Cancelled or WiberJobState.Expired)))
         {
             Add(connection, job.ToRange());
         }
     }
+
+    private protected virtual void WriteJob(ClusterConnection connection, QueueJob state, WiberJob job) => WriteObject(job);
 
     private void Add(ClusterConnection connection, JobRange job)
     {
@@ -254,7 +256,7 @@ public abstract class JobCommand : ClusterCommand
             }
             else if (ReturnsJobs)
             {
-                WriteObject(job);
+                WriteJob(connection, state, job);
             }
         }
     }

@@ -33,7 +33,7 @@ internal static class JobsText
     }
 
     /// <summary>Returns every field of a job, with its whole last error.</summary>
-    public static IEnumerable<string> ToDetails(QueueJob job)
+    public static IEnumerable<string> ToDetails(QueueJob job, params string[] output)
     {
         (string Name, string? Value)[] fields =
         [
@@ -47,6 +47,7 @@ internal static class JobsText
             ("retry at", job.NextRetry is { } next ? TimestampConverter.ToText(next) : null),
             ("payload", job.Preview),
             .. (job.LastError?.Split('\n') ?? []).Select(line => ("error", (string?)line.TrimEnd('\r'))),
+            .. output.Select(line => ("output", (string?)line)),
         ];
         return fields.Select(field => $"{field.Name,-10}{Escape(field.Value).Text}").Append("");
     }

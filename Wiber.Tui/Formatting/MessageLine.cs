@@ -79,6 +79,8 @@ internal static class JsonLine
 
     public static string Of(QueueJob job) => Write(job, Api.QueueJob);
 
+    public static string Of(JobOutput output) => Write(output, Api.JobOutput);
+
     public static string Of(GroupDescription group) => Write(group, Api.GroupDescription);
 
     public static string Of(MemberList members) => Write(members, Api.MemberList);

@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
-using Wiber.Client.Messages;
 using Wiber.Client.Processes;
 using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
@@ -33,6 +32,9 @@ internal sealed class MessageProgram(
     /// <summary>Whether the program stays on the worker's terminal, where it can prompt but also receives Ctrl+C.</summary>
     public bool UsesTerminal { get; init; }
 
+    /// <summary>Whether the standard output is stored as the job's output instead of being shown.</summary>
+    public bool KeepsOutput { get; init; }
+
     /// <summary>Detects a signal to the worker's process group; null if the programs are not in that group.</summary>
     public SignalSentinel? Signals { get; init; }
 
@@ -48,7 +50,7 @@ internal sealed class MessageProgram(
         using RunningProgram program = Start(message, postponement);
         var lastWords = new LastText();
         Task listening = ListenAsync(program.Error, lastWords);
-        Task<byte[]> answering = program.Output is { } output ? ReadAsync(output) : Task.FromResult<byte[]>([]);
+        var output = new CapturedOutput(program.Output);
         await ((Task)program.Exit).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool isStopped = !program.Exit.IsCompleted;
         if (isStopped)
@@ -57,22 +59,20 @@ internal sealed class MessageProgram(
         }
 
         int exitCode = await program.Exit;
-        await Task.WhenAny(Task.WhenAll(listening, answering), Task.Delay(ErrorPatience, CancellationToken.None));
+        await Task.WhenAny(Task.WhenAll(listening, output.Reading), Task.Delay(ErrorPatience, CancellationToken.None));
 
         // Many programs exit with 0 after SIGINT or SIGTERM, without having finished their work.
         bool isSignaled = Signals?.WasSignaledSince(mark) == true;
         if (exitCode == 0 && !isStopped && !isSignaled)
         {
             postponement.Apply(message);
-            return !answering.IsCompletedSuccessfully
-                ? throw new MessageFailedException(
-                    "cannot read the reply: the program exited, but its standard output is still open, "
-                    + "probably in a child process; redirect that process's output, or wait for it")
-                : answering.Result.Length > MessageBatchLimits.PayloadBytesMax
-                ? throw new MessageFailedException(
-                    $"the program's standard output exceeds the maximum reply size of {MessageBatchLimits.PayloadBytesMax} bytes"
-                    + "; write a smaller reply")
-                : answering.Result;
+            byte[] reply = answers ? output.ToReply() : [];
+            if (KeepsOutput && message.Job is { Postponement: null } job)
+            {
+                await output.StoreAsync(job, cancellationToken);
+            }
+
+            return reply;
         }
 
         if ((isSignaled || IsInterrupted(exitCode)) && !isStopped)
@@ -92,29 +92,12 @@ internal sealed class MessageProgram(
     /// <summary>SIGHUP, SIGINT, SIGTERM, or STATUS_CONTROL_C_EXIT.</summary>
     private static bool IsInterrupted(int exitCode) => exitCode is 129 or 130 or 143 or unchecked((int)0xC000013A);
 
-    /// <summary>Reads to the end, and keeps a little more than a message may have.</summary>
-    private static async Task<byte[]> ReadAsync(Stream output)
-    {
-        using Stream owned = output;
-        byte[] buffer = new byte[16 * 1024];
-        using var kept = new MemoryStream();
-        while (await output.ReadAsync(buffer) is > 0 and var count)
-        {
-            if (kept.Length <= MessageBatchLimits.PayloadBytesMax)
-            {
-                kept.Write(buffer, 0, count);
-            }
-        }
-
-        return kept.ToArray();
-    }
-
     private RunningProgram Start(Message message, PostponeFile postponement)
     {
         var start = new ProcessStartInfo(command[0], command.Skip(1))
         {
             RedirectStandardError = true,
-            RedirectStandardOutput = answers,
+            RedirectStandardOutput = answers || KeepsOutput,
         };
         MessageEnvironment.Set(start.Environment, message, group);
         start.Environment[PostponeFile.Variable] = postponement.Location;

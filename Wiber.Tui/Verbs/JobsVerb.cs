@@ -53,9 +53,12 @@ internal static class JobsVerb
     private static async Task<int> ListAsync(CommandContext context, JobSelection selection, string? queue, long? max)
     {
         using WiberClient client = await context.ConnectToLeaderAsync();
-        IEnumerable<string> queues = queue is not null
-            ? [queue]
-            : (await client.GetGroupsAsync(context.CancellationToken)).Where(each => each.Kind == "queue").Select(each => each.Group);
+        string[] queues = queue is null or CommandNames.List
+            ? [.. (await client.GetGroupsAsync(context.CancellationToken)).Where(each => each.Kind == "queue").Select(each => each.Group)]
+            : [queue];
+
+        // The word is the name of a queue if there is such a queue.
+        queues = queues.Contains(queue) ? [queue!] : queues;
         int limit = (int?)max ?? (context.Streams.IsOutputTerminal ? TableRows : int.MaxValue);
         IAsyncEnumerable<QueueJob> jobs =
             queues.ToAsyncEnumerable().SelectMany(name => selection.ListAsync(client, context, name, limit)).Take(limit);
@@ -85,19 +88,35 @@ internal static class JobsVerb
 
     private static void AddShow(CommandRunner runner, Verb parent)
     {
-        var verb = new Verb("show", "Show jobs with their whole last error.", """
+        var verb = new Verb("show", "Show jobs with their whole last error and their output.", """
+            A job that is done has output if its worker runs with --keep-output. Binary output is shown in base64.
+            With --output --json, prints one line per job: {"job", "payloadBase64", "contentType", "truncated"}.
+
             Examples:
               wiber jobs show render videos@41
               wiber jobs show render --state retrying
+              wiber jobs show render --id intro.mp4 --output > report.txt
             """);
+        var onlyOutput = new Option<bool>("--output") { Description = "Print only the output. Exit with 1 if it is missing or truncated." };
+        verb.Options.Add(onlyOutput);
         AddForJobs(runner, parent, verb, async (context, client, queue, jobs, _) =>
         {
+            bool isComplete = true;
             foreach (QueueJob job in await client.SendJobsAsync(queue, "status", jobs, context.CancellationToken))
             {
-                context.Output.WriteLine(context.IsJson ? JsonLine.Of(job) : string.Join('\n', JobsText.ToDetails(job)));
+                if (context.Arguments.GetValue(onlyOutput))
+                {
+                    isComplete &= await JobOutputPrinter.PrintAsync(context, client, job);
+                }
+                else
+                {
+                    context.Output.WriteLine(context.IsJson
+                        ? JsonLine.Of(job)
+                        : string.Join('\n', JobsText.ToDetails(job, await JobOutputPrinter.DescribeAsync(client, job, context.CancellationToken))));
+                }
             }
 
-            return ExitCode.Done;
+            return isComplete ? ExitCode.Done : ExitCode.Failed;
         });
     }
 

@@ -96,15 +96,23 @@ internal static class RunVerb
         {
             Description = "Reply to each request with the program's standard output. Requests that have already timed out are skipped.",
         };
+        var keepOutput = new Option<bool>("--keep-output")
+        {
+            Description = "With --queue, store up to 512 KiB of each successful job's standard output instead of printing it. "
+                + "See wiber jobs show.",
+        };
         var retries = new RetryArguments();
         verb.Arguments.Add(topic);
         verb.Arguments.Add(program);
-        foreach (Option option in (Option[])[.. membership.All, latest, max, parallel, timeLimit, shutdownGrace, reply, .. retries.All])
+        Array.ForEach<Option>(
+            [.. membership.All, latest, max, parallel, timeLimit, shutdownGrace, reply, keepOutput, .. retries.All], verb.Options.Add);
+        verb.Validators.Add(result =>
         {
-            verb.Options.Add(option);
-        }
-
-        verb.Validators.Add(result => membership.Validate(result, isRequired: true));
+            if (membership.Validate(result, isRequired: true) == "--group" && result.GetResult(keepOutput) is { Implicit: false })
+            {
+                result.AddError("--keep-output requires --queue");
+            }
+        });
         retries.AddRules(verb);
         runner.AddKafka(verb);
         runner.Bind(verb, async context =>
@@ -129,6 +137,7 @@ internal static class RunVerb
             {
                 UsesTerminal = usesTerminal,
                 Signals = signals,
+                KeepsOutput = arguments.GetValue(keepOutput),
             };
             using var work = new ProgramWork(arguments.GetValue(max) ?? long.MaxValue, grace, context.Error, context.CancellationToken);
             GroupConsumerOptions options = membership.Read(context, arguments.GetRequiredValue(topic)) with

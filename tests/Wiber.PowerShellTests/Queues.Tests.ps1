@@ -450,3 +450,38 @@ Describe 'The guide to nightly jobs' {
         }
     }
 }
+
+Describe 'Receive-WiberJob' {
+    BeforeAll {
+        Register-WiberHandler kept -Queue kept -KeepOutput -Attempts 1 {
+            switch ($_.Payload) {
+                objects {
+                    $row = [pscustomobject] @{ Day = [datetime] '2026-03-04'; Sizes = @{ Small = 1L } }
+                    $row
+                    $row.Day = 'changed'
+                    Write-Warning careful
+                    , (1, 2)
+                    Write-Host shown
+                    "a`0b"
+                }
+                large { 1..10 | ForEach-Object { 'x' * 100000 } }
+                failing { 'partial'; throw 'no price' }
+            }
+        } | Out-Null
+        $jobs = 'objects', 'silent', 'large', 'failing' | Send-WiberMessage kept -PassThru | Wait-WiberJob kept -Timeout 60
+    }
+
+    It 'returns the objects as they were written, and the other streams in order' {
+        $row, $warning, $pair, $shown, $text = $jobs[0, 1] | Receive-WiberJob -ErrorAction Stop *>&1
+        $row.Day | Should -Be ([datetime] '2026-03-04')
+        $row.Sizes.Small | Should -BeOfType long
+        $warning | Should -BeOfType System.Management.Automation.WarningRecord
+        "$warning|$pair|$shown|$text" | Should -BeExactly "careful|1 2|shown|a`0b"
+    }
+
+    It 'reports truncated output and the error of a dead job' {
+        $jobs[2, 3] | Receive-WiberJob -ErrorAction SilentlyContinue -ErrorVariable errors | Should -HaveCount 2
+        $errors.FullyQualifiedErrorId -replace ',.*' | Should -Be IncompleteJobOutput, NoJobOutput
+        "$($errors[1])" | Should -BeLike '*dead: no price*'
+    }
+}

@@ -34,6 +34,10 @@ public sealed record LeaseRequest
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<JobFailure>? Failed { get; init; }
 
+    /// <summary>Gets the output of a job that the member holds. The node stores it before it applies the results.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public JobOutput? Output { get; init; }
+
     /// <inheritdoc cref="GroupAttempt.Attempts"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? Attempts { get; init; }

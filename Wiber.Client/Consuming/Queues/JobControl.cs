@@ -22,9 +22,18 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
 
     public static string PositionOf(QueueJob job) => $"{job.Topic}[{job.Partition}]@{job.Offset}";
 
+    /// <param name="job">A job without output.</param>
+    /// <param name="option">The front end's option that keeps output.</param>
+    public static string DescribeMissingOutput(QueueJob job, string option) => job.State is "done" or "unknown"
+        ? $"job {PositionOf(job)} has no output: its worker ran without {option}, or retention has removed the output"
+        : $"job {PositionOf(job)} has no output, because it is {job.State}{(job.LastError is { } error ? $": {error}" : "")}";
+
     /// <summary>Counts jobs by state, as in "2 dead, 40 done".</summary>
     public static string Summarize(IEnumerable<QueueJob> jobs) => string.Join(
         ", ", jobs.GroupBy(job => job.State).OrderBy(each => each.Key, StringComparer.Ordinal).Select(each => $"{each.Count()} {each.Key}"));
+
+    public Task<IReadOnlyList<QueueJob>> ReadAsync(IReadOnlyList<JobRange> jobs, CancellationToken cancellationToken) =>
+        client.SendJobsAsync(queue, "status", jobs, cancellationToken);
 
     public async Task<IReadOnlyList<QueueJob>> CancelAsync(IReadOnlyList<JobRange> jobs, CancellationToken cancellationToken)
     {

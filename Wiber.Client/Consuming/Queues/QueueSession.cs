@@ -128,6 +128,37 @@ internal sealed class QueueSession
         return lease;
     }
 
+    /// <summary>
+    /// Stores a job's output. Even a rejection is retried, and reported as a stall: failing the job would repeat its work, and
+    /// acknowledging it would lose its output.
+    /// </summary>
+    public async Task StoreOutputAsync(JobOutput output, CancellationToken cancellationToken)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(Ended, cancellationToken);
+        try
+        {
+            while (true)
+            {
+                long sentAt = Time.GetTimestamp();
+                try
+                {
+                    await _client.StoreOutputAsync(_requests.Group, _requests.Member, CreateRequest() with { Output = output }, stop.Token)
+                        .ConfigureAwait(false);
+                    return;
+                }
+                catch (WiberApiException error)
+                {
+                    _stalls.NoteFailure(output, sentAt, "store the output of a job", error.Message);
+                    await Task.Delay(IsRetriable(error) ? RequestLimits.RetryPause : PollWait, Time, stop.Token).ConfigureAwait(false);
+                }
+            }
+        }
+        finally
+        {
+            _stalls.Clear(output);
+        }
+    }
+
     /// <summary>Determines whether the queue has no job for a free slot, after applying all results.</summary>
     public async Task<bool> IsDrainedAsync(CancellationToken cancellationToken)
     {

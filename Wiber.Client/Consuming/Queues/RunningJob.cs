@@ -1,4 +1,6 @@
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Messages;
 using Wiber.Client.Processes;
 
 namespace Wiber.Client.Consuming.Queues;
@@ -26,4 +28,47 @@ internal sealed class RunningJob(LeasedJob job) : IRunningJob
         : delay < TimeSpan.Zero || delay.TotalDays > PostponeDaysMax
         ? throw new ArgumentException($"a job can be postponed by 0 to {PostponeDaysMax} days, but the delay is {delay}")
         : delay;
+
+    public async Task StoreOutputAsync(OutgoingMessage output, bool isTruncated, CancellationToken cancellationToken)
+    {
+        Validate(output);
+        if (IsSettled)
+        {
+            throw new InvalidOperationException("cannot store the job's output, because its result was already reported");
+        }
+
+        Message message = job.Message;
+        var stored = new JobOutput
+        {
+            Job = new() { Topic = message.Topic, TopicNumber = job.TopicNumber, Partition = message.Partition, Offset = message.Offset },
+            Payload = output.Payload,
+            ContentType = output.ContentType,
+            Truncated = isTruncated,
+        };
+        message.Timer?.Pause();
+        try
+        {
+            await job.Session.StoreOutputAsync(stored, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            message.Timer?.Resume();
+        }
+    }
+
+    /// <summary>The session would retry invalid output indefinitely.</summary>
+    private static void Validate(OutgoingMessage output)
+    {
+        ArgumentNullException.ThrowIfNull(output);
+        if (output.Payload.Length > JobOutput.BytesMax)
+        {
+            throw new ArgumentException(
+                $"the output has {output.Payload.Length} bytes, which exceeds the limit of {JobOutput.BytesMax}; store a reference to it");
+        }
+
+        if (output.ContentType is { } type && (type.Length is 0 or > MessageBatchLimits.ContentTypeBytesMax || type.Any(c => c is < ' ' or > '~')))
+        {
+            throw new ArgumentException($"a content type must have 1 to {MessageBatchLimits.ContentTypeBytesMax} printable ASCII characters");
+        }
+    }
 }

@@ -1,4 +1,6 @@
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Topics;
 
 namespace Wiber.Node.Api.Topics;
@@ -12,10 +14,18 @@ internal static class TopicDefaults
     /// <summary>An answer is read at once, or by nobody.</summary>
     private const long ReplyRetentionMs = 10 * 60 * 1_000;
 
+    private static readonly TopicConfig OfJobOutput = TopicConfig.Default with
+    {
+        RetentionMs = 7 * TimeSpan.MillisecondsPerDay,
+        RetentionBytes = 1L << 30,
+        Compaction = CompactionConfig.Default with { HasRetention = true },
+    };
+
     /// <summary>The configuration of a topic that is made by its name alone.</summary>
     /// <param name="topic">The name.</param>
     /// <param name="partitions">How many partitions topics get in this cluster.</param>
     public static TopicConfig Of(string topic, int partitions) => topic == ReplyAddress.RepliesTopic
         ? TopicConfig.Default with { Partitions = ReplyPartitions, RetentionMs = ReplyRetentionMs }
+        : topic.EndsWith(JobOutput.TopicSuffix, StringComparison.Ordinal) ? OfJobOutput
         : TopicConfig.Default with { Partitions = partitions };
 }

@@ -54,7 +54,7 @@ public sealed class ParityTests
         ["groups resume"] = "Resume-WiberConsumerGroup",
         ["groups limit"] = "Set-WiberConsumerGroup N=MaxRunning",
         ["jobs"] = "Get-WiberJob --max=First",
-        ["jobs show"] = "Get-WiberJob JOB=Offset",
+        ["jobs show"] = "Get-WiberJob JOB=Offset --output=Receive-WiberJob",
         ["jobs cancel"] = "Get-WiberJob Stop-WiberJob JOB=Offset",
         ["jobs retry"] = "Get-WiberJob Restart-WiberJob JOB=Offset",
         ["jobs wait"] = "Get-WiberJob Wait-WiberJob JOB=Offset --within=Timeout",

@@ -31,6 +31,12 @@ internal sealed class JobRequest
                 + $"which exceeds the limit of {QueueLimits.ResultsPerCommand}; split them across several requests"));
         }
 
+        if (wanted.Output is { } output)
+        {
+            GroupProblems.RequireRange(Count([output.Job], "output.job"), "the number of jobs in output.job", 1, 1);
+            GroupProblems.RequireRange(output.Payload.Length, "the size of the output in bytes", 0, JobOutput.BytesMax);
+        }
+
         Retry = RetrySettings.Of(wanted.Attempts, wanted.PauseMs, wanted.PauseMsMax, wanted.DeadTopic);
         Poll = new ExchangeJobs(group, member, new LogIndex((ulong)wanted.JoinedAt), new LogIndex((ulong)wanted.After))
         {
@@ -41,6 +47,8 @@ internal sealed class JobRequest
     }
 
     public RetrySettings Retry { get; }
+
+    public JobOutput? Output => _wanted.Output;
 
     /// <summary>The command without the results.</summary>
     public ExchangeJobs Poll { get; }

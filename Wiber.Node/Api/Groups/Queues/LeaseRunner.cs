@@ -11,8 +11,8 @@ namespace Wiber.Node.Api.Groups.Queues;
 
 /// <summary>Admits one lease request, and runs the steps of its <see cref="LeaseExchange"/> with the caller's permissions.</summary>
 internal sealed class LeaseRunner(
-    NodeContext node, ReadGate gate, DeadLetterWriter letters, QueueRequests queue, JobRequest request, HttpContext context)
-    : ILeaseCaller
+    NodeContext node, ReadGate gate, DeadLetterWriter letters, JobOutputWriter outputs,
+    QueueRequests queue, JobRequest request, HttpContext context) : ILeaseCaller
 {
     private readonly ExchangeJobs _poll = request.Poll;
     private bool _isWatcher;
@@ -29,6 +29,11 @@ internal sealed class LeaseRunner(
     {
         QueueOutlook outlook = await RequireMemberAsync();
         ExchangeJobs command = request.ToCommand(node.Broker, Caller.Of(context.Request), out List<JobFailure> failures);
+        if (request.Output is { } output)
+        {
+            await outputs.StoreAsync(output, _poll, context.Request);
+        }
+
         var exchange = new LeaseExchange(node.Broker, this, command, failures, outlook, waitMs);
         try
         {

@@ -17,7 +17,7 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// Responds with a <see cref="LeaseResponse"/>, whose messages are encoded like those of a fetch. Errors: 307 not_leader, 400
 /// invalid_argument, 404 unknown_member, 409 member_replaced, 503 no_leader, not_ready, overloaded, 504 outcome_unknown.
 /// </remarks>
-internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetterWriter letters)
+internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetterWriter letters, JobOutputWriter outputs)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, QueueRequests> _queues = new(StringComparer.Ordinal);
@@ -40,7 +40,7 @@ internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetter
         LeaseResult result;
         try
         {
-            result = await new LeaseRunner(node, gate, letters, queue, request, context).RunAsync(waitMs);
+            result = await new LeaseRunner(node, gate, letters, outputs, queue, request, context).RunAsync(waitMs);
         }
         finally
         {

@@ -1,0 +1,42 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Serialization;
+using System.Text.Unicode;
+
+namespace Wiber.Client.Api.Groups;
+
+/// <summary>Represents the output that a worker has stored for a job.</summary>
+public sealed class JobOutput
+{
+    internal const int BytesMax = 512 * 1024;
+    internal const string TopicSuffix = ".job-output";
+    internal const string TruncatedHeader = "wiber-output-truncated";
+
+    /// <summary>The text, followed by the serialized objects. A NUL character precedes each object.</summary>
+    internal const string PowerShellType = "application/vnd.wiber.powershell";
+
+    /// <summary>Gets the position of the job.</summary>
+    public required JobRange Job { get; init; }
+
+    /// <summary>Gets the output, up to 512 KiB.</summary>
+    [JsonPropertyName("payloadBase64")]
+    public required ReadOnlyMemory<byte> Payload { get; init; }
+
+    /// <summary>Gets the content type, or null.</summary>
+    public string? ContentType { get; init; }
+
+    /// <summary>Gets a value indicating whether the worker discarded the end of the output.</summary>
+    public bool Truncated { get; init; }
+
+    internal bool IsText => Utf8.IsValid(Payload.Span);
+
+    /// <summary>Returns the output for display: PowerShell objects as one line each, and binary output in base64.</summary>
+    public string GetText() =>
+        !IsText ? Convert.ToBase64String(Payload.Span)
+        : ContentType == PowerShellType && Payload.Span.IndexOf((byte)0) is >= 0 and var end ? Encoding.UTF8.GetString(Payload.Span[..end])
+        : Encoding.UTF8.GetString(Payload.Span);
+
+    /// <summary>The topic number keeps a recreated topic's jobs from getting the output of earlier ones.</summary>
+    internal static string KeyOf(string queue, int topicNumber, int partition, long offset) =>
+        string.Create(CultureInfo.InvariantCulture, $"{queue}/{topicNumber}/{partition}/{offset}");
+}
