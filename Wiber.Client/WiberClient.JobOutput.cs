@@ -14,9 +14,7 @@ public sealed partial class WiberClient
     {
         ArgumentNullException.ThrowIfNull(job);
         string topic = job.Topic + JobOutput.TopicSuffix;
-
-        // The output can outlast the queue's record of the job.
-        if (job.State is not ("done" or "unknown") || !TopicName.TryValidate(topic, out _))
+        if (job.State != "done" || !TopicName.TryValidate(topic, out _))
         {
             return null;
         }

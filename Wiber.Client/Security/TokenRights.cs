@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 
 namespace Wiber.Client.Security;
@@ -72,7 +73,10 @@ public sealed class TokenRights : IEquatable<TokenRights>
     }
 
     /// <summary>Determines whether an operation is allowed on a resource.</summary>
-    public bool Allows(AccessOperation operation, ResourceKind kind, string name) => RulesOf(kind).Allows(operation, name);
+    /// <remarks>The rules for a topic also apply to the topic that contains the output of its jobs.</remarks>
+    public bool Allows(AccessOperation operation, ResourceKind kind, string name) => FindJobTopic(kind, name) is { } jobs
+        ? (RulesOf(kind).Allows(operation, name) || RulesOf(kind).Allows(operation, jobs)) && !Denies(operation, kind, name)
+        : RulesOf(kind).Allows(operation, name);
 
     /// <summary>Determines whether an operation is allowed on every resource of a kind, or on the cluster.</summary>
     public bool AllowsEvery(AccessOperation operation, ResourceKind kind) =>
@@ -83,7 +87,8 @@ public sealed class TokenRights : IEquatable<TokenRights>
 
     /// <summary>Determines whether a rule explicitly denies an operation on a resource.</summary>
     public bool Denies(AccessOperation operation, ResourceKind kind, string name) =>
-        RulesOf(kind).Denies(BitsOf(operation), name);
+        RulesOf(kind).Denies(BitsOf(operation), name)
+        || (FindJobTopic(kind, name) is { } jobs && RulesOf(kind).Denies(BitsOf(operation), jobs));
 
     /// <summary>Determines whether two rights have the same rules, in any order.</summary>
     public bool Equals(TokenRights? other) => other?.Rules.Count == Rules.Count && Rules.ToHashSet().SetEquals(other.Rules);
@@ -96,6 +101,11 @@ public sealed class TokenRights : IEquatable<TokenRights>
 
     /// <summary>Returns the text form: the rules, separated by spaces.</summary>
     public override string ToString() => string.Join(' ', Rules);
+
+    private static string? FindJobTopic(ResourceKind kind, string? name) =>
+        kind == ResourceKind.Topic && name?.EndsWith(JobOutput.TopicSuffix, StringComparison.Ordinal) == true
+            ? name[..^JobOutput.TopicSuffix.Length]
+            : null;
 
     private static IEnumerable<string> WithDeadLetters(string pattern)
     {

@@ -96,6 +96,19 @@ internal sealed class JobTranscript
         }
     }
 
+    /// <summary>An object that cannot be serialized is kept as text, because its job has not failed.</summary>
+    private static string Serialize(object? value, string line)
+    {
+        try
+        {
+            return PSSerializer.Serialize(value);
+        }
+        catch (Exception error) when (error is not PipelineStoppedException)
+        {
+            return PSSerializer.Serialize(line.TrimEnd());
+        }
+    }
+
     private void Add(char stream, object? value)
     {
         if (_isTruncated)
@@ -104,7 +117,7 @@ internal sealed class JobTranscript
         }
 
         string line = value is null ? "" : HandlerLog.Describe(PSObject.AsPSObject(value)).Replace(Separator, ' ') + "\n";
-        string record = $"{Separator}{stream}{PSSerializer.Serialize(value)}";
+        string record = $"{Separator}{stream}{Serialize(value, line)}";
         lock (_records)
         {
             _bytes += Encoding.UTF8.GetByteCount(line) + Encoding.UTF8.GetByteCount(record);

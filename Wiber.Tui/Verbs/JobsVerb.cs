@@ -117,7 +117,7 @@ internal static class JobsVerb
             }
 
             return isComplete ? ExitCode.Done : ExitCode.Failed;
-        });
+        }, requiresMatch: onlyOutput);
     }
 
     private static void AddChanges(CommandRunner runner, Verb parent)
@@ -202,14 +202,14 @@ internal static class JobsVerb
         });
     }
 
-    private static void AddForJobs(CommandRunner runner, Verb parent, Verb verb, JobAction run) =>
+    private static void AddForJobs(CommandRunner runner, Verb parent, Verb verb, JobAction run, Option<bool>? requiresMatch = null) =>
         Add(runner, parent, verb, needsSelection: true, async (context, client, queue, selection) =>
         {
             JobRange[] jobs = await selection.FindAsync(client, context, queue);
             if (jobs.Length == 0)
             {
                 context.Error.WriteLine($"wiber: queue {queue} has no matching job");
-                return ExitCode.Done;
+                return requiresMatch is not null && context.Arguments.GetValue(requiresMatch) ? ExitCode.Failed : ExitCode.Done;
             }
 
             return await run(context, client, queue, jobs, selection.IsExact(context.Arguments));

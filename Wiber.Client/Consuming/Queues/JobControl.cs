@@ -24,7 +24,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
 
     /// <param name="job">A job without output.</param>
     /// <param name="option">The front end's option that keeps output.</param>
-    public static string DescribeMissingOutput(QueueJob job, string option) => job.State is "done" or "unknown"
+    public static string DescribeMissingOutput(QueueJob job, string option) => job.State == "done"
         ? $"job {PositionOf(job)} has no output: its worker ran without {option}, or retention has removed the output"
         : $"job {PositionOf(job)} has no output, because it is {job.State}{(job.LastError is { } error ? $": {error}" : "")}";
 

@@ -134,7 +134,7 @@ internal sealed class QueueSession
     /// </summary>
     public async Task StoreOutputAsync(JobOutput output, CancellationToken cancellationToken)
     {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(Ended, cancellationToken);
+        LeaseRequest request = CreateRequest() with { Output = output };
         try
         {
             while (true)
@@ -142,14 +142,13 @@ internal sealed class QueueSession
                 long sentAt = Time.GetTimestamp();
                 try
                 {
-                    await _client.StoreOutputAsync(_requests.Group, _requests.Member, CreateRequest() with { Output = output }, stop.Token)
-                        .ConfigureAwait(false);
+                    await _client.StoreOutputAsync(_requests.Group, _requests.Member, request, cancellationToken).ConfigureAwait(false);
                     return;
                 }
                 catch (WiberApiException error)
                 {
                     _stalls.NoteFailure(output, sentAt, "store the output of a job", error.Message);
-                    await Task.Delay(IsRetriable(error) ? RequestLimits.RetryPause : PollWait, Time, stop.Token).ConfigureAwait(false);
+                    await Task.Delay(IsRetriable(error) ? RequestLimits.RetryPause : PollWait, Time, cancellationToken).ConfigureAwait(false);
                 }
             }
         }

@@ -146,6 +146,7 @@ internal sealed class QueueWorker(
             CancellationToken unconfirmed = job.Message is { Key: null, KeyBytes: null } ? default : job.Session.Timer.Elapsed;
             using var cancel = CancellationTokenSource.CreateLinkedTokenSource(abort, job.Session.Ended, unconfirmed);
             job.Session.Cancellations.Add(cancel, job);
+            running.Stopping = cancel.Token;
             AttemptError? error;
             try
             {

@@ -16,6 +16,9 @@ internal sealed class RunningJob(LeasedJob job) : IRunningJob
 
     public TimeSpan Duration { get; set; }
 
+    /// <summary>Canceled when the job's handler must stop.</summary>
+    public CancellationToken Stopping { get; set; }
+
     /// <summary>Whether the job has a result. With manual acknowledgements, it changes under their lock.</summary>
     public bool IsSettled { get; set; }
 
@@ -45,10 +48,11 @@ internal sealed class RunningJob(LeasedJob job) : IRunningJob
             ContentType = output.ContentType,
             Truncated = isTruncated,
         };
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(job.Session.Ended, Stopping, cancellationToken);
         message.Timer?.Pause();
         try
         {
-            await job.Session.StoreOutputAsync(stored, cancellationToken).ConfigureAwait(false);
+            await job.Session.StoreOutputAsync(stored, stop.Token).ConfigureAwait(false);
         }
         finally
         {
@@ -57,9 +61,14 @@ internal sealed class RunningJob(LeasedJob job) : IRunningJob
     }
 
     /// <summary>The session would retry invalid output indefinitely.</summary>
-    private static void Validate(OutgoingMessage output)
+    private void Validate(OutgoingMessage output)
     {
         ArgumentNullException.ThrowIfNull(output);
+        if (!TopicName.TryValidate(job.Message.Topic + JobOutput.TopicSuffix, out string problem))
+        {
+            throw new InvalidOperationException($"the jobs of this topic cannot store output: {problem}");
+        }
+
         if (output.Payload.Length > JobOutput.BytesMax)
         {
             throw new ArgumentException(

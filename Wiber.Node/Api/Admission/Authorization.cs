@@ -1,6 +1,5 @@
 using System.Text;
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 using Wiber.Client.Security;
@@ -37,9 +36,7 @@ internal static class Authorization
             || (operation == AccessOperation.Create && rights.AllowsEvery(operation, ResourceKind.Cluster))
             || (name is null
                 ? kind != ResourceKind.Cluster && rights.AllowsAny(operation, kind)
-                : rights.Allows(operation, kind, name) && !(kind == ResourceKind.Topic && NeedsEveryTopic(action, name)))
-            || (kind == ResourceKind.Topic && FindJobTopic(name) is { } jobs
-                && !rights.Denies(operation, kind, name!) && Allows(rights, action, jobs));
+                : rights.Allows(operation, kind, name) && !(kind == ResourceKind.Topic && NeedsEveryTopic(action, name)));
     }
 
     /// <summary>Like <see cref="Allows"/>, but includes the cases in which a request needs less than its operation.</summary>
@@ -115,10 +112,4 @@ internal static class Authorization
     public static bool MaySeeOwner(Grant? grant, string? owner) =>
         grant is null || owner is null || grant.Name == owner || IsAdmin(grant)
         || grant.Rights.AllowsEvery(AccessOperation.Describe, ResourceKind.Topic);
-
-    /// <summary>The topic whose jobs have their output in the given one, or null. A right on the jobs covers their output.</summary>
-    private static string? FindJobTopic(string? topic) =>
-        topic is { Length: <= MessageBatchLimits.TopicCharsMax } && topic.EndsWith(JobOutput.TopicSuffix, StringComparison.Ordinal)
-            ? topic[..^JobOutput.TopicSuffix.Length]
-            : null;
 }

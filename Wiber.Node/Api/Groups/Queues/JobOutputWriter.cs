@@ -19,8 +19,10 @@ internal sealed class JobOutputWriter(NodeContext node, Publisher publisher)
     /// <exception cref="ProblemException">The output was rejected, or the outcome is unknown.</exception>
     public async Task StoreAsync(JobOutput output, ExchangeJobs poll, HttpRequest request)
     {
-        Caller caller = Caller.Of(request);
         JobRange job = output.Job;
+
+        // If only acknowledgements free the backlog's space, rejecting the output would keep the disk or the quota full.
+        Caller caller = Caller.Of(request) with { MayUseReserve = node.Broker.FindConfig(job.Topic)?.DeletesFinished == true };
         if (new GroupPartitions(node.Broker, caller).Find(job.Topic, job.TopicNumber, job.Partition) is not { } partition
             || !node.Broker.Groups.TryFindJobs(poll.Group, jobs => jobs.Find(new JobId(partition, job.Offset)), out FoundJob found)
             || found.State?.Holder != poll.Member)

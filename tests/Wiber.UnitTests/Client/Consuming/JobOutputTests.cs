@@ -42,6 +42,17 @@ public sealed class JobOutputTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNo
         }
     }
 
+    [Theory]
+    [InlineData("team-secret", false)]
+    [InlineData("team-open", true)]
+    public void A_rule_that_denies_a_topic_also_denies_its_output(string topic, bool isAllowed)
+    {
+        var rights = new TokenRights(
+            [new(AccessOperation.Read, ResourceKind.Topic, "team-", true), new(AccessOperation.Read, ResourceKind.Topic, "team-secret", false, true)]);
+
+        Assert.Equal(isAllowed, rights.Allows(AccessOperation.Read, ResourceKind.Topic, topic + JobOutput.TopicSuffix));
+    }
+
     [Fact]
     public async Task A_worker_that_stores_nothing_creates_no_topic()
     {
