@@ -272,6 +272,9 @@ public sealed record WiberClientOptions
     /// </summary>
     internal string? Kafka { get; init; }
 
+    /// <summary>Receives a line, at most once a minute, while the token's publish rate delays calls. It can run on any thread.</summary>
+    internal Action<string>? ReportThrottling { get; init; }
+
     /// <summary>The clock of the transport, readers and consumers. Publishers use the system's.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 

@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Net;
+using Wiber.Client.Api;
 using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
@@ -11,6 +13,8 @@ namespace Wiber.Client.Transport;
 /// <param name="clock">The time; null for the machine's.</param>
 internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = null)
 {
+    private static readonly TimeSpan ThrottlingInterval = TimeSpan.FromMinutes(1);
+
     private readonly TimeProvider _clock = clock ?? TimeProvider.System;
     private readonly object _sync = new();
 
@@ -22,6 +26,10 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
     private TimeSpan _interval;
     private bool _isTold;
     private (Uri? Leader, Uri? Through) _route;
+    private long? _throttledAt;
+
+    /// <inheritdoc cref="WiberClientOptions.ReportThrottling"/>
+    public Action<string>? ReportThrottling { get; init; }
 
     /// <summary>Reports an attempt at a node, and the step that follows it.</summary>
     public void Note(Uri node, Attempt attempt, CallStep step, Uri next)
@@ -38,6 +46,10 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
         else if (step.Failure is { } reason)
         {
             NoteFailure(reason, next, TimeSpan.FromMilliseconds(step.DelayMs));
+            if (attempt.Error is { Code: WiberErrorCodes.Overloaded, Status: (int)HttpStatusCode.TooManyRequests })
+            {
+                NoteThrottling(reason);
+            }
         }
     }
 
@@ -118,6 +130,21 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
         {
             tell?.Invoke(line);
         }
+    }
+
+    private void NoteThrottling(string reason)
+    {
+        lock (_sync)
+        {
+            if (_throttledAt is { } last && _clock.GetElapsedTime(last) < ThrottlingInterval)
+            {
+                return;
+            }
+
+            _throttledAt = _clock.GetTimestamp();
+        }
+
+        ReportThrottling?.Invoke($"publishing is throttled: {reason}");
     }
 
     private string Describe(long now) => string.Create(

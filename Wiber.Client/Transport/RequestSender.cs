@@ -31,7 +31,7 @@ internal sealed partial class RequestSender : IDisposable
         links ??= new LinkTable([]);
         links.HasTokens = HasToken;
         Policy = new PolicyDriver(new ClientPolicy(links, options, Random.Shared), options.Time, probe => _ = SendProbeAsync(probe));
-        _report = new AttemptReport(options.Report, options.Time);
+        _report = new AttemptReport(options.Report, options.Time) { ReportThrottling = options.ReportThrottling };
         var connector = new Connector(Policy, connections, options.ConnectTimeout);
         _pool = new HttpMessageInvoker(options.Handler ?? connector.CreatePool(Timing.ConnectionLifetimeMs));
         _upgrades = new HttpMessageInvoker(options.Handler ?? connector.CreatePool(lifetimeMs: 0));

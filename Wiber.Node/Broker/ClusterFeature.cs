@@ -43,6 +43,8 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>Resources have owners with quotas, and the ids in shared topics are kept apart.</summary>
     public static ClusterFeature Owners => new(ClusterVersion.Schedules);
 
+    public static ClusterFeature MemberQuotas => new(ClusterVersion.Clocks);
+
     public static ClusterFeature Transactions => new(ClusterVersion.Archive);
 
     /// <summary>A transaction's timeout can exceed 15 minutes.</summary>

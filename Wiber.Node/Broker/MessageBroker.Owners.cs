@@ -2,6 +2,8 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Owners;
+using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Clock;
 
 namespace Wiber.Node.Broker;
 
@@ -18,8 +20,48 @@ internal sealed partial class MessageBroker
     /// <inheritdoc cref="AppliedState.Contains"/>
     public bool Contains(OwnedResource resource, string name) => _state.Contains(resource, name);
 
-    /// <summary>The bytes of a topic's messages; 0 if it does not exist.</summary>
-    public long MeasureTopic(string name) => _state.Topics.Find(name) is { } topic ? CountBytes(topic.Number) : 0;
+    /// <summary>The bytes of a topic's messages that count against a quota; 0 if it does not exist.</summary>
+    /// <param name="name">The topic.</param>
+    /// <param name="now">Reads the time for its compaction lag.</param>
+    /// <param name="visited">Grows by the partitions and blocks that were visited.</param>
+    public long MeasureTopic(string name, Func<Timestamp> now, ref long visited)
+    {
+        long bytes = 0;
+        if (_state.Topics.Find(name) is { } topic)
+        {
+            foreach (PartitionState partition in topic.Partitions)
+            {
+                visited++;
+                bytes += topic.Config.Compaction is { } config
+                    ? partition.MeasureCompacted(config, now, ref visited)
+                    : partition.KeptBytes;
+            }
+        }
+
+        return bytes;
+    }
+
+    /// <summary>Whether a compacted topic has a value or a tombstone for every key of a batch.</summary>
+    public bool HasKeys(MessageBatchReader batch)
+    {
+        lock (_applyGate)
+        {
+            if (_state.Topics.Find(batch.Topic)?.FindPartition(batch.Partition) is not { HasKeyIndex: true } partition)
+            {
+                return false;
+            }
+
+            while (batch.MoveNext())
+            {
+                if (_state.Keys.FindLatest(partition, batch.Current.Key) is null)
+                {
+                    return false;
+                }
+            }
+
+            return true;
+        }
+    }
 
     /// <summary>Whether the same messages are stored under the batch's producer id and sequence number.</summary>
     public bool IsRetry(MessageBatchReader batch)

@@ -5,6 +5,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Limits;
+using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Schedules;
 using Wiber.Node.Api.Tokens;
@@ -177,7 +178,8 @@ internal sealed class NodeServices : IAsyncDisposable
         var backups = new BackupSource(log, archive, _archiving.Archiver, _storage, _brokerStore, broker, identity);
         var leadership = new Leadership(Loop, addresses, cluster.Raft.ElectionTimeoutMsMax);
         var admission = new AdmissionControl(
-            security.Tokens is not null, settings, broker, new ClusterLimits(cluster.Limits, broker), budget, _logger, delays.Tally);
+            security.Tokens is not null, settings, broker, new ClusterLimits(cluster.Limits, broker), budget, _logger, delays.Tally,
+            new QuotaClocks(() => Environment.TickCount64, () => clock.Now));
         var proposer = new LogProposer(Loop, leadership, admission);
         var stall = new StallWatch(() => Loop.Status, () => Applier.AppliedIndex, cluster.Raft.ElectionTimeoutMsMax);
         var tokenPeers = new TokenPeers(self, Loop, addresses, PeerClient);

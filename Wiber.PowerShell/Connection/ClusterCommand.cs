@@ -155,7 +155,7 @@ public abstract class ClusterCommand : WiberCommand
     {
         get
         {
-            var options = new WiberClientOptions { Report = Detail, Token = Reveal(Token) };
+            var options = new WiberClientOptions { Report = Detail, ReportThrottling = Warn, Token = Reveal(Token) };
             return Timeout is not null || MyInvocation.BoundParameters.ContainsKey(nameof(RequestTimeout))
                 ? options with { CallTimeout = (TimeSpan)(Timeout ?? RequestTimeout) }
                 : options;

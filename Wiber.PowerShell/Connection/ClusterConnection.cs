@@ -108,7 +108,7 @@ internal sealed class ClusterConnection : IDisposable
     }
 
     /// <summary>A client of the same cluster that is not told of to anyone, for what outlives the cmdlet.</summary>
-    public WiberClient Reopen() => CreateClient(Options with { Report = null });
+    public WiberClient Reopen() => CreateClient(Options with { Report = null, ReportThrottling = null });
 
     public void Dispose() => Client.Dispose();
 

@@ -19,7 +19,7 @@ internal static class ConnectionPool
     /// <summary>Returns an idle connection that is equivalent to a new one, or else a new one.</summary>
     public static PooledConnection Rent(ClusterTarget target, WiberClientOptions options)
     {
-        WiberClientOptions key = options with { Report = null };
+        WiberClientOptions key = options with { Report = null, ReportThrottling = null };
 
         // A client throttles its reports, so those that a quiet cmdlet discarded would be missing from the next verbose one.
         bool isVerbose = options.Report is not null;
@@ -38,12 +38,14 @@ internal static class ConnectionPool
 
         connection ??= new PooledConnection(target, key) { IsVerbose = isVerbose };
         connection.Report = options.Report;
+        connection.ReportThrottling = options.ReportThrottling;
         return connection;
     }
 
     public static void Return(PooledConnection connection)
     {
         connection.Report = null;
+        connection.ReportThrottling = null;
         lock (Idle)
         {
             if (Idle.Count == IdleCountMax)

@@ -20,7 +20,8 @@ internal sealed class PooledConnection
         Watch(target.ConfigPath);
         Watch(Environment.GetEnvironmentVariable(ApiToken.FileVariable));
         Watch(Environment.GetEnvironmentVariable(WiberClient.AuthorityVariable));
-        Connection = ClusterConnection.Open(target, options with { Report = line => Report?.Invoke(line) }, config =>
+        options = options with { Report = line => Report?.Invoke(line), ReportThrottling = line => ReportThrottling?.Invoke(line) };
+        Connection = ClusterConnection.Open(target, options, config =>
         {
             Watch(config.Tls?.Authority);
             Watch(ClientLogin.PathOf(config));
@@ -37,6 +38,9 @@ internal sealed class PooledConnection
 
     /// <summary>The verbose stream of the cmdlet that uses the connection, or null.</summary>
     public Action<string>? Report { get; set; }
+
+    /// <summary>The warning stream of that cmdlet, or null.</summary>
+    public Action<string>? ReportThrottling { get; set; }
 
     /// <summary>When it was last returned, in <see cref="Environment.TickCount64"/> milliseconds.</summary>
     public long IdleSince { get; set; }

@@ -87,6 +87,12 @@ public sealed class SetWiberQuotaCommand : TokenCommand
     [ValidateRange(0, long.MaxValue)]
     public long? Groups { get; set; }
 
+    /// <summary>Limits the members of all its groups and queues.</summary>
+    [Parameter]
+    [NotBlank]
+    [ValidateRange(0, long.MaxValue)]
+    public long? Members { get; set; }
+
     /// <summary>Limits its transactional IDs.</summary>
     [Parameter]
     [NotBlank]
@@ -122,7 +128,7 @@ public sealed class SetWiberQuotaCommand : TokenCommand
     [ValidateNotNullOrEmpty]
     [ValidateSet(
         "connections", "topics", "partitions", "groups", "transactional_ids", "delayed_messages", "schedules", "stored_bytes",
-        "publish_rate")]
+        "publish_rate", "group_members")]
     public string[] Remove { get; set; } = [];
 
     /// <summary>Makes the token the owner of existing topics.</summary>
@@ -139,7 +145,7 @@ public sealed class SetWiberQuotaCommand : TokenCommand
         [
             ("connections", Connections), ("topics", Topics), ("partitions", Partitions), ("groups", Groups),
             ("transactional_ids", TransactionalIds), ("delayed_messages", DelayedMessages), ("schedules", Schedules),
-            ("stored_bytes", StoredBytes), ("publish_rate", PublishRate),
+            ("stored_bytes", StoredBytes), ("publish_rate", PublishRate), ("group_members", Members),
         ];
         string[] removed = Array.ConvertAll(Remove, each => each.ToLowerInvariant());
         if (ShouldProcess($"token {Name}", "Set quotas"))

@@ -186,6 +186,7 @@ internal sealed class CommandContext(
             {
                 Token = Arguments.GetValue(options.TokenFile) is { } path ? ApiToken.ReadFile(path) : null,
                 TokenPath = Arguments.GetValue(options.TokenFile),
+                ReportThrottling = text => Error.WriteLine($"wiber: {text}"),
             };
             return HasTimeout ? client with { CallTimeout = Timeout } : client;
         }

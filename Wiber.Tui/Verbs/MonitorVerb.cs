@@ -89,7 +89,7 @@ internal static class MonitorVerb
         {
             ConfigPath = context.ConfigPath,
             UsesColor = context.Streams.UsesColor,
-            Client = context.ClientOptions,
+            Client = context.ClientOptions with { ReportThrottling = null },
         }).RunAsync(context.CancellationToken);
         return ExitCode.Done;
     }

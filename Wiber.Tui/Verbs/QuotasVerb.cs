@@ -16,6 +16,7 @@ internal static class QuotasVerb
         ("topics", "Limit the topics that the token owns."),
         ("partitions", "Limit the partitions of its topics."),
         ("groups", "Limit its consumer groups and queues."),
+        ("group_members", "Limit the members of all its groups and queues."),
         ("transactional_ids", "Limit its transactional ids."),
         ("delayed_messages", "Limit the delayed messages that wait for its topics."),
         ("schedules", "Limit its schedules."),

@@ -22,6 +22,7 @@ static int RunOne(SimulationCommandLine commandLine, int seed)
     var options = new SimulationOptions(seed, commandLine.Ticks, commandLine.Nodes, commandLine.Mutant)
     {
         IsClockDrill = commandLine.IsClockDrill,
+        IsQuotaDrill = commandLine.IsQuotaDrill,
     };
     SimulationResult result = SimulationRun.Run(options, commandLine.IsTraced ? output : null);
     PrintCounts(result.Counts, output);
@@ -36,6 +37,7 @@ static int RunMany(SimulationCommandLine commandLine)
     {
         KeepsGoing = commandLine.KeepsGoing,
         IsClockDrill = commandLine.IsClockDrill,
+        IsQuotaDrill = commandLine.IsQuotaDrill,
     };
     runner.Run(Console.Out);
     PrintCounts(runner.Counts, Console.Out);
@@ -49,12 +51,12 @@ static int RunMany(SimulationCommandLine commandLine)
     }
 
     string nodes = commandLine.Nodes > 0 ? $" --nodes {commandLine.Nodes}" : "";
-    string clocks = commandLine.IsClockDrill ? " --clocks" : "";
+    string drill = commandLine.IsQuotaDrill ? " --quotas" : commandLine.IsClockDrill ? " --clocks" : "";
     string mutant = commandLine.Mutant != Mutant.None ? $" --mutant {commandLine.Mutant}" : "";
     Console.WriteLine($"seed {failed.Seed}: {failed.Failure}");
     Console.WriteLine(
         $"replay: dotnet run -c Release --project tests/Wiber.Simulation -- "
-        + $"--seed {failed.Seed} --ticks {commandLine.Ticks}{nodes}{clocks}{mutant} --trace");
+        + $"--seed {failed.Seed} --ticks {commandLine.Ticks}{nodes}{drill}{mutant} --trace");
     return 1;
 }
 

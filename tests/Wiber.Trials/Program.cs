@@ -54,6 +54,7 @@ return args switch
     ["idle", ("all" or "partitions" or "readers" or "groups" or "transactions") and var selection, .. var rest] =>
         await new IdleTrial(nodes: rest is [_, "1"] ? 1 : 3, messages: Number([.. rest.Take(1)], 3_000_000)).RunAsync(selection),
     ["job-cost", var before, var after, .. var rest] => await JobCostTrial.RunAsync(before, after, Number(rest, 1_000_000)),
+    ["fair-rate", .. var rest] => await FairRateTrial.RunAsync(seconds: Number(rest, 120)),
     ["latencies"] => await LatenciesTrial.RunAsync(),
     ["full-disk"] => await FullDiskTrial.RunAsync(),
     _ => Usage(),
@@ -118,6 +119,8 @@ static int Usage()
                                  N (10,000) jobs of 1 ms to 30 s on eight workers of all three kinds, while workers are stopped,
                                  killed and added and leaders are killed: no job is lost or out of order (bash 5)
           delays [MESSAGES]      MESSAGES (1,000) that are due 20 ms apart, over a restart of all nodes: each within 100 ms
+          fair-rate [SECONDS]    eight producers of both protocols offer five times their token's rate for SECONDS (120): each gets half
+                                 of an equal share or more, the total is within 10 % of the quota, and nothing is stored twice
           latencies              clocks agree within 5 ms, a stopped leader exits in 2 s, an isolated one steps down in 5 s, and a
                                  rolling restart pauses publishers for at most 5 s
           test-clusters [TIMES]  clusters of Wiber.Client.Testing, TIMES (20) and one to begin with: each within a second

@@ -36,6 +36,7 @@ namespace Wiber.Node.Api.Admission;
 /// <param name="disk">The space that is left on the voters' disks.</param>
 /// <param name="logger">Receives the audit log.</param>
 /// <param name="delayed">Counts the delayed messages for quotas.</param>
+/// <param name="clocks">The clocks of quotas.</param>
 internal sealed class AdmissionControl(
     bool needsTokens,
     LiveSettings settings,
@@ -43,7 +44,8 @@ internal sealed class AdmissionControl(
     ClusterLimits limits,
     DiskBudget disk,
     ILogger logger,
-    DelayTally? delayed = null)
+    DelayTally? delayed = null,
+    QuotaClocks? clocks = null)
 {
     private readonly CommandRules _commands = new(settings, broker);
 
@@ -51,7 +53,7 @@ internal sealed class AdmissionControl(
 
     public AuditLog Audit { get; } = new(logger);
 
-    public QuotaControl Quotas { get; } = new(broker, new ConnectedClients(), delayed ?? new DelayTally());
+    public QuotaControl Quotas { get; } = new(broker, new ConnectedClients(), delayed ?? new DelayTally(), clocks ?? QuotaClocks.Stopped);
 
     /// <summary>Authorizes an operation and validates the name of its topic or group.</summary>
     /// <returns>The reason to reject it, or null if it is admitted.</returns>
@@ -108,6 +110,12 @@ internal sealed class AdmissionControl(
         if (command is OwnerCommand && !broker.Supports(ClusterFeature.Owners))
         {
             throw new ProblemException(QuotaProblems.NotUpgraded());
+        }
+
+        if (command is SetQuotas set && !broker.Supports(ClusterFeature.MemberQuotas)
+            && set.Quotas.Any(each => each.Resource == OwnedResource.GroupMembers))
+        {
+            throw new ProblemException(QuotaProblems.MembersNotUpgraded());
         }
 
         limits.Require(command);

@@ -90,8 +90,8 @@ internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, Admis
     {
         for (int i = 0; i < batches.Count; i++)
         {
-            (PublishMeter? meter, ClaimResource? claim) = batches[i].Charge;
-            meter?.Charge(batches[i].Proposal.BodyBytes, Environment.TickCount64);
+            (PublishMeter? meter, RateKey producer, ClaimResource? claim) = batches[i].Charge;
+            meter?.Charge(producer, batches[i].Proposal.BodyBytes);
             if (claim is not null && _claimsInFlight.TryAdd(claim, 0))
             {
                 _ = ClaimAsync(claim);

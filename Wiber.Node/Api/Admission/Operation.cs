@@ -1,5 +1,6 @@
 using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Security;
 
 namespace Wiber.Node.Api.Admission;
@@ -144,8 +145,8 @@ internal readonly record struct Caller
     /// <summary>Whether its messages may use half of the disk reserve, as dead letters do.</summary>
     public bool MayUseReserve { get; init; }
 
-    /// <summary>How far its protocol can throttle it. Beyond that, a batch that exceeds the publish rate is rejected.</summary>
-    public int ThrottleMsMax { get; init; }
+    /// <summary>The producer that has already waited for the publish rate. If null, a batch that exceeds the rate is rejected.</summary>
+    public RateKey? ThrottledAs { get; init; }
 
     /// <summary>Whether the node wrote the dead-letter headers of its messages.</summary>
     public bool StoresDeadLetter { get; init; }

@@ -20,6 +20,13 @@ internal sealed class ClientConnection : IDisposable
     /// <summary>A connection that is silent for so long is asked for by TCP.</summary>
     private const int KeepAliveSeconds = 30;
 
+    // TCP_INFO of Linux, and its field tcpi_min_rtt in microseconds.
+    private const int TcpInfo = 11;
+    private const int RoundTripOffset = 148;
+
+    private const int AssumedRoundTripMs = 10;
+    private const int RoundTripMsMax = 500;
+
     /// <summary>A client that sends nothing for so long after its last answer is done.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(1);
 
@@ -53,6 +60,29 @@ internal sealed class ClientConnection : IDisposable
 
     /// <summary>What the client sends.</summary>
     public PipeReader Input => _connection.Transport.Input;
+
+    /// <summary>Whether the client has closed its side, even if some of its requests are unread.</summary>
+    public bool IsInputClosed => Transport is { IsInputClosed: true };
+
+    private ClientSocket? Transport => _connection.Features.Get<IConnectionSocketFeature>() as ClientSocket;
+
+    /// <inheritdoc cref="ClientSocket.MeasureInput"/>
+    public (long Bytes, bool IsFull) MeasureInput() => Transport?.MeasureInput() ?? default;
+
+    public int MeasureRoundTripMs()
+    {
+        Span<byte> info = stackalloc byte[RoundTripOffset + sizeof(uint)];
+        try
+        {
+            return OperatingSystem.IsLinux() && _socket?.GetRawSocketOption((int)SocketOptionLevel.Tcp, TcpInfo, info) == info.Length
+                ? (int)Math.Min((BitConverter.ToUInt32(info[RoundTripOffset..]) / 1_000) + 1, RoundTripMsMax)
+                : AssumedRoundTripMs;
+        }
+        catch (Exception error) when (error is SocketException or ObjectDisposedException)
+        {
+            return 0;
+        }
+    }
 
     /// <summary>
     /// Whether the system knows by now that the client is gone; for a connection that nothing is read from any more.

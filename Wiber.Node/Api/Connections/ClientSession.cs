@@ -113,7 +113,7 @@ internal abstract class ClientSession : IDisposable
             MessagesMax = ApiLimits.StreamMessagesMax,
             BytesMax = ApiLimits.StreamBytesMax,
         };
-        return new MessageSource(Node.Broker, Node.Limits, read, Node.Broker.FindEnd(topic, null));
+        return new MessageSource(Node.Broker, Node.Limits, read, Node.Broker.FindEnd(topic, null)) { Owner = Access.Caller.Grant?.Name };
     }
 
     /// <summary>

@@ -42,6 +42,7 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
     private readonly ResourceLimit _threads;
     private readonly QuietSocket _quiet;
     private readonly PipeWriter _input;
+    private readonly PipeReader _unread;
     private readonly PipeReader _output;
     private readonly LendingWriter _lending;
     private readonly List<ArraySegment<byte>> _segments = [];
@@ -75,7 +76,7 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
         ConnectionClosed = _closed.Token;
         var input = new Pipe(OptionsOf(InputBytesMax));
         var output = new Pipe(OptionsOf(OutputBytesMax));
-        (_input, _output) = (input.Writer, output.Reader);
+        (_input, _unread, _output) = (input.Writer, input.Reader, output.Reader);
         _lending = new LendingWriter(output.Writer, WaitSentAsync, socket);
         Transport = new Pipes(input.Reader, _lending);
         Features.Set<IConnectionSocketFeature>(this);
@@ -124,6 +125,26 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
         FastPath?.OnPassedToKestrel(_input.GetSpan()[..received]);
         _input.Advance(received);
         return received > 0 && await _input.FlushAsync() is { IsCompleted: false, IsCanceled: false };
+    }
+
+    /// <summary>The bytes that have arrived and are unread, and whether receiving has paused. No read may be pending.</summary>
+    public (long Bytes, bool IsFull) MeasureInput()
+    {
+        long bytes = 0;
+        if (_unread.TryRead(out ReadResult read))
+        {
+            bytes = read.Buffer.Length;
+            _unread.AdvanceTo(read.Buffer.Start);
+        }
+
+        try
+        {
+            return (bytes + Socket.Available, bytes >= InputBytesMax / 2);
+        }
+        catch (Exception error) when (error is SocketException or ObjectDisposedException)
+        {
+            return (bytes, false);
+        }
     }
 
     /// <summary>Begins to receive and to send.</summary>

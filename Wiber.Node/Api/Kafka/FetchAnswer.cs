@@ -197,7 +197,7 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
     /// <summary>While the node's responses are at their limit, a consumer gets what was read so far, or waits.</summary>
     private bool HasRoom(FetchPass pass)
     {
-        pass.IsThrottled = pass.IsThrottled || !node.Limits.AnswerBytes.HasRoom();
+        pass.IsThrottled = pass.IsThrottled || !node.Limits.AnswerBytes.HasRoom(pass.Caller.Grant?.Name);
         return !pass.IsThrottled;
     }
 

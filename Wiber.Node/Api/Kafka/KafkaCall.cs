@@ -30,6 +30,9 @@ internal sealed record KafkaCall(
     /// <summary>Whether a follower has forwarded the request. It is not forwarded again.</summary>
     public bool IsForwarded { get; init; }
 
+    /// <summary>Null for a forwarded request.</summary>
+    public ProduceThrottle? Throttle { get; init; }
+
     /// <summary>The SASL state of the connection.</summary>
     public SaslLogin? Login { get; init; }
 
@@ -59,12 +62,17 @@ internal sealed record KafkaCall(
             : KafkaError.None;
 
     /// <summary>Charges a group to the client, before the coordinator creates it on the client's behalf.</summary>
-    public KafkaError ChargeGroup(string group)
+    public KafkaError ChargeGroup(string group, bool addsMember, IEnumerable<(string Group, int Count)> unlogged)
     {
         try
         {
             if (Access.Caller.Grant is { } grant)
             {
+                if (addsMember)
+                {
+                    Admission.Quotas.RequireMember(grant, group, unlogged);
+                }
+
                 Admission.Quotas.ReserveGroup(grant, group);
             }
 

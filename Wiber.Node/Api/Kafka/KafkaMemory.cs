@@ -7,7 +7,7 @@ namespace Wiber.Node.Api.Kafka;
 /// Counts the memory of one Kafka request against the node's limits: the request, its decoded form and its decompressed records against
 /// <c>request_bytes_max</c>, and the response against <c>answer_bytes_max</c>. Not thread-safe.
 /// </summary>
-internal sealed class KafkaMemory(NodeLimits limits) : IMemoryBudget, IDisposable
+internal sealed class KafkaMemory(NodeLimits limits, string? owner = null) : IMemoryBudget, IDisposable
 {
     /// <summary>The limit for one response other than Fetch. A request can name the same large group or topic many times.</summary>
     public const int ResponseBytesMax = 64 * 1024 * 1024;
@@ -17,6 +17,8 @@ internal sealed class KafkaMemory(NodeLimits limits) : IMemoryBudget, IDisposabl
 
     /// <summary>An estimate for one object of a response, such as a partition.</summary>
     private const int ResponseItemBytes = 128;
+
+    private const int SuspendedBytesMax = 2 * 1024 * 1024;
 
     private long _responseBytes;
 
@@ -39,6 +41,18 @@ internal sealed class KafkaMemory(NodeLimits limits) : IMemoryBudget, IDisposabl
     }
 
     /// <summary>
+    /// Stops counting a throttled request of the usual size, and returns the amount to reserve again. Like a connection's input buffer,
+    /// it is bounded by the number of connections, and must not use up the memory for other tokens' requests.
+    /// </summary>
+    public long Suspend()
+    {
+        long bytes = Math.Min(Reserved, SuspendedBytesMax);
+        limits.RequestBytes.Return(bytes);
+        Reserved -= bytes;
+        return bytes;
+    }
+
+    /// <summary>
     /// Counts a part of the response. As over HTTP, a response may exceed what is left of the limit, unless other responses have used it up.
     /// </summary>
     /// <param name="items">The number of objects.</param>
@@ -54,7 +68,8 @@ internal sealed class KafkaMemory(NodeLimits limits) : IMemoryBudget, IDisposabl
                 KafkaError.InvalidRequest, $"the response would take more than {ResponseBytesMax} bytes; request fewer topics or groups");
         }
 
-        if (total > SmallResponseBytes && limits.AnswerBytes.Used - _responseBytes >= limits.AnswerBytes.Max && !limits.AnswerBytes.HasRoom())
+        if (total > SmallResponseBytes && limits.AnswerBytes.Total.Used - _responseBytes >= limits.AnswerBytes.Total.Max
+            && !limits.AnswerBytes.HasRoom(owner))
         {
             throw new KafkaException(
                 KafkaError.NotEnoughReplicas,
@@ -67,7 +82,7 @@ internal sealed class KafkaMemory(NodeLimits limits) : IMemoryBudget, IDisposabl
     /// <summary>Counts a part of the response that already exists.</summary>
     public void CountResponse(long bytes)
     {
-        limits.AnswerBytes.Take(bytes);
+        limits.AnswerBytes.Take(owner, bytes);
         _responseBytes += bytes;
     }
 

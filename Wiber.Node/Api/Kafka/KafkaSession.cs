@@ -49,6 +49,7 @@ internal sealed class KafkaSession : ClientSession
     private readonly KafkaRequestReader _input;
     private readonly ProducerRuns _runs = new();
     private readonly SaslLogin _login;
+    private readonly ProduceThrottle _throttle;
     private readonly string _host;
     private readonly ConnectedClient? _client;
     private readonly ILogger _logger;
@@ -58,6 +59,7 @@ internal sealed class KafkaSession : ClientSession
     private Task _answered = Task.CompletedTask;
     private Task? _evictionWatch;
     private int _openBytes;
+    private bool _hasSentProbe;
 
     public KafkaSession(
         ClientConnection connection, NodeContext node, ReadGate gate, KafkaRouter router, KafkaEviction eviction, ILogger logger)
@@ -68,6 +70,7 @@ internal sealed class KafkaSession : ClientSession
         _eviction = eviction;
         _logger = logger;
         _close = Close;
+        _throttle = new ProduceThrottle(connection, SendProbeAsync);
         _client = connection.Client;
         _login = new SaslLogin(node.Tokens, Access, node.Admission.Audit);
         _host = (connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "";
@@ -97,9 +100,26 @@ internal sealed class KafkaSession : ClientSession
         }
 
         await _answered;
+        if (_throttle.HasTimedOut)
+        {
+            // Closing with unread requests resets the connection, which could discard the last response.
+            await Task.Delay(TimeSpan.FromSeconds(1), Ended);
+        }
     }
 
-    protected override Task LeaveAsync() => _evictionWatch ?? Task.CompletedTask;
+    protected override Task LeaveAsync()
+    {
+        _throttle.Disconnect();
+        return _evictionWatch ?? Task.CompletedTask;
+    }
+
+    /// <summary>A response begins with its size, whose first byte is 0 below 16 MiB.</summary>
+    private async Task SendProbeAsync()
+    {
+        await _answered;
+        await Connection.WriteAsync<ReadOnlyMemory<byte>>([new byte[1]], WritePiece, Ended);
+        _hasSentProbe = true;
+    }
 
     /// <summary>
     /// Handles a SASL message after SaslHandshake v0, which can report a failure only by closing the connection.
@@ -160,9 +180,10 @@ internal sealed class KafkaSession : ClientSession
             {
                 Admission = Node.Admission,
                 Login = _login,
+                Throttle = _throttle,
                 Close = _close,
                 Action = api.Action,
-                Memory = new KafkaMemory(Node.Limits),
+                Memory = new KafkaMemory(Node.Limits, Access.Caller.Grant?.Name),
             };
             call.Memory.Reserve(request.Bytes.Length);
             while (_open.TryPeek(out (Task Response, int Bytes) oldest)
@@ -173,18 +194,13 @@ internal sealed class KafkaSession : ClientSession
             }
 
             int bytes = request.Bytes.Length;
+            _throttle.NoteRead(sizeof(int) + bytes);
             Task<KafkaAnswer?> answer = await api.BeginAsync(body, call);
             call.Request = request;
             _answered = AnswerBehindAsync(_answered, answer, header, call, new Metered(api.Meter, started));
             _open.Enqueue((_answered, bytes));
             _openBytes += bytes;
             (call, request) = (null, KafkaRequest.None);
-            while (header.ApiKey == ProduceRequest.ApiKey && Node.Admission.Quotas.FindThrottleMs(Access.Caller.Grant) is > 0 and var ms)
-            {
-                // As in Kafka, the response is sent and the connection is muted. A raised quota ends the wait early.
-                await Task.Delay(Math.Min(ms, 1_000), Ended);
-            }
-
             return true;
         }
         catch (ProblemException exception) when (!Access.IsOpen)
@@ -263,7 +279,16 @@ internal sealed class KafkaSession : ClientSession
                 _writer.EndResponse();
                 error = _writer.Error;
                 call.Memory.CountResponse(_writer.Written.Length);
-                await Connection.WriteAsync(_writer.Cut(PieceBytes), WritePiece, Ended);
+                List<ReadOnlyMemory<byte>> pieces = _writer.Cut(PieceBytes);
+                if (_hasSentProbe)
+                {
+                    _hasSentProbe = false;
+                    pieces[0] = pieces[0].Span[0] == 0
+                        ? pieces[0][1..]
+                        : throw new KafkaException(KafkaError.InvalidRequest, "the response exceeds 16 MiB; send smaller requests");
+                }
+
+                await Connection.WriteAsync(pieces, WritePiece, Ended);
                 _writer = _writer.Written.Length > KeptBytesMax ? NewWriter() : _writer;
                 _writer.Clear();
             }

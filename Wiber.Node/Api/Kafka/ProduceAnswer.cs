@@ -24,9 +24,6 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
     /// <summary>An estimate for the proposal and the result of a batch, beyond its records.</summary>
     private const int BatchOverheadBytes = 1_024;
 
-    /// <summary>Beyond this, batches get a retriable error. Otherwise each new connection could send one more request.</summary>
-    private const int ThrottleMsMax = 30_000;
-
     public KafkaApi Api => new(ProduceRequest.ApiKey, 0, 12, ClientAction.Publish, Handle) { IsPipelined = true };
 
     private ValueTask<Task<KafkaAnswer?>> Handle(ref KafkaReader body, KafkaCall call) =>
@@ -35,6 +32,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
     /// <summary>Proposes what a request holds; what is awaited here keeps the requests behind it.</summary>
     private async ValueTask<Task<KafkaAnswer?>> BeginAsync(ProduceRequest request, KafkaCall call)
     {
+        await call.Throttle!.WaitAsync(request, call);
         KafkaError requestError = await FindRefusalAsync(request, call);
         TransactionalProduce transaction = await TransactionalProduce.FindAsync(request, call, node.Broker, cluster);
         var parts = new List<ProducedPart>();
@@ -88,7 +86,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             node.Proposer.ProposeEach(proposals);
         }
 
-        Task<KafkaAnswer?> answer = EndAsync(request, call.Version, parts, node.Admission.Quotas.FindThrottleMs(call.Access.Caller.Grant));
+        Task<KafkaAnswer?> answer = EndAsync(request, call.Version, parts, call.Throttle.Promise());
         int next = 0;
         foreach (ProduceRequest.TopicProduceData topic in request.TopicData)
         {
@@ -178,7 +176,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
     {
         try
         {
-            Caller caller = call.Access.Caller with { ThrottleMsMax = ThrottleMsMax };
+            Caller caller = call.Access.Caller with { ThrottledAs = call.Throttle!.Key };
             call.Memory.Reserve(BatchOverheadBytes);
             using RecordBatch batch = RecordBatch.Open(
                 data.Records ?? default, Math.Clamp(bytesLeft, 0, MessageBatchLimits.BatchBytesMax), call.Memory);

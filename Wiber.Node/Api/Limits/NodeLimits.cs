@@ -21,10 +21,10 @@ internal sealed class NodeLimits(LimitOptions options, OpenFiles? files = null)
     public ResourceLimit RequestBytes { get; } = new(options.RequestBytesMax);
 
     /// <summary>Bytes of messages in answers that are being taken.</summary>
-    public ResourceLimit AnswerBytes { get; } = new(options.AnswerBytesMax);
+    public FairMemory AnswerBytes { get; } = new(options.AnswerBytesMax);
 
     /// <summary>Bytes of messages that streams and subscriptions are giving out.</summary>
-    public ResourceLimit StreamBytes { get; } = new(options.StreamBytesMax);
+    public FairMemory StreamBytes { get; } = new(options.StreamBytesMax);
 
     /// <summary>Bytes that ordered reads hold back.</summary>
     public ResourceLimit OrderedBytes { get; } = new(ApiLimits.OrderedBytesHeldMax);
@@ -61,8 +61,8 @@ internal sealed class NodeLimits(LimitOptions options, OpenFiles? files = null)
     public IReadOnlyList<(string Name, ResourceLimit Limit)> All =>
     [
         ("request_bytes", RequestBytes),
-        ("answer_bytes", AnswerBytes),
-        ("stream_bytes", StreamBytes),
+        ("answer_bytes", AnswerBytes.Total),
+        ("stream_bytes", StreamBytes.Total),
         ("ordered_bytes", OrderedBytes),
         ("connections", Connections),
         ("peer_connections", PeerConnections),
@@ -75,9 +75,9 @@ internal sealed class NodeLimits(LimitOptions options, OpenFiles? files = null)
 
     /// <summary>Before messages of an answer are read: only then it is known how much they are.</summary>
     /// <exception cref="ProblemException">The node holds as much as it may for readers who take it slowly.</exception>
-    public void RequireAnswerRoom()
+    public void RequireAnswerRoom(in Caller caller)
     {
-        if (!AnswerBytes.HasRoom())
+        if (!AnswerBytes.HasRoom(caller.Grant?.Name))
         {
             throw new ProblemException(Problem.Overloaded() with
             {
@@ -89,8 +89,8 @@ internal sealed class NodeLimits(LimitOptions options, OpenFiles? files = null)
     }
 
     /// <summary>Counts messages of an answer until they are given out.</summary>
-    public LimitUse HoldAnswer(IEnumerable<StoredMessage> messages) =>
-        LimitUse.Of(AnswerBytes, messages.Sum(message => (long)message.Bytes));
+    public MemoryUse HoldAnswer(in Caller caller, IEnumerable<StoredMessage> messages) =>
+        AnswerBytes.Hold(caller.Grant?.Name, messages.Sum(message => (long)message.Bytes));
 
     /// <summary>Counts a stream until it ends.</summary>
     /// <exception cref="ProblemException">As many are open as may be.</exception>

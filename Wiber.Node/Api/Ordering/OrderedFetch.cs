@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
@@ -55,7 +56,7 @@ internal sealed class OrderedFetch(NodeContext node, OrderedReads reads)
         int held = feed.Status.Held;
         bool isComplete = feed.IsCaughtUp;
         feed.Dispose();
-        using LimitUse answer = node.Limits.HoldAnswer(messages.Select(each => each.Message));
+        using MemoryUse answer = node.Limits.HoldAnswer(Caller.Of(context.Request), messages.Select(each => each.Message));
         await MessageListAnswer.WriteAsync(
             context.Response,
             messages,

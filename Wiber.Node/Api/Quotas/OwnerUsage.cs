@@ -9,10 +9,12 @@ using Wiber.Node.Jobs.Delays;
 namespace Wiber.Node.Api.Quotas;
 
 /// <summary>Measures what each owner uses, as this node sees it. Thread-safe.</summary>
-internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients, DelayTally delayed)
+internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients, DelayTally delayed, QuotaClocks clocks)
 {
-    /// <summary>A sum is reused for 1 ms per this many partitions, which keeps its cost near 1 % of a core.</summary>
+    /// <summary>A sum is reused for 1 ms per this many partitions or blocks of offsets, which keeps its cost near 1 % of a core.</summary>
     private const int PartitionsPerMs = 50;
+
+    private const int ReuseMsMax = 2_000;
 
     private readonly ConcurrentDictionary<string, PublishMeter> _meters = new();
     private readonly ConcurrentDictionary<string, Stored> _stored = new();
@@ -20,15 +22,16 @@ internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients,
     /// <summary>The resources that each node counts for itself.</summary>
     public static IReadOnlyList<OwnedResource> LocalResources { get; } = [OwnedResource.Connections, OwnedResource.PublishRate];
 
-    public PublishMeter MeterOf(string owner) => _meters.GetOrAdd(owner, static _ => new PublishMeter());
+    public PublishMeter MeterOf(string owner) => _meters.GetOrAdd(owner, static (name, self) => self.CreateMeter(name), this);
 
     public long Measure(string owner, OwnedResource resource) => resource switch
     {
         OwnedResource.Connections => clients.Count(owner),
-        OwnedResource.PublishRate => _meters.TryGetValue(owner, out PublishMeter? meter) ? meter.Measure(Environment.TickCount64) : 0,
+        OwnedResource.PublishRate => _meters.TryGetValue(owner, out PublishMeter? meter) ? meter.Measure() : 0,
         OwnedResource.StoredBytes => MeasureStored(owner).Bytes,
         OwnedResource.DelayedMessages => MeasureStored(owner).Delayed,
         OwnedResource.Schedules => broker.Schedules.CountByOwner().GetValueOrDefault(owner),
+        OwnedResource.GroupMembers => MeasureGroups(owner).Members,
         _ => broker.Owners.Count(owner, resource),
     };
 
@@ -43,16 +46,14 @@ internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients,
     public LimitUsage[] ListLocal() =>
         [.. ListOwners().SelectMany(_ => LocalResources, Describe).Where(usage => usage.Used > 0)];
 
-    /// <summary>An owner's share of two cluster limits that have no quota. It visits each of the owner's groups.</summary>
-    public LimitUsage[] ListGroupShares(string owner)
-    {
-        GroupTotals totals = broker.Groups.Measure(broker.Owners.List(owner, OwnedResource.Groups));
-        return
-        [
-            new() { Owner = owner, Resource = "group_members", Used = totals.Members, Max = null },
-            new() { Owner = owner, Resource = "group_offsets", Used = totals.Offsets, Max = null },
-        ];
-    }
+    /// <summary>An owner's share of a cluster limit that has no quota.</summary>
+    public LimitUsage DescribeOffsets(string owner) =>
+        new() { Owner = owner, Resource = "group_offsets", Used = MeasureGroups(owner).Offsets, Max = null };
+
+    private GroupTotals MeasureGroups(string owner) => broker.Groups.Measure(broker.Owners.List(owner, OwnedResource.Groups));
+
+    private PublishMeter CreateMeter(string owner) =>
+        new(() => broker.Owners.FindQuota(owner, OwnedResource.PublishRate), clocks.ElapsedMs);
 
     private LimitUsage Describe(string owner, OwnedResource resource) => new()
     {
@@ -64,7 +65,7 @@ internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients,
 
     private Stored MeasureStored(string owner)
     {
-        long nowMs = Environment.TickCount64;
+        long nowMs = clocks.ElapsedMs();
         if (_stored.TryGetValue(owner, out Stored? known) && nowMs < known.ExpiresMs)
         {
             return known;
@@ -72,14 +73,15 @@ internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients,
 
         long bytes = 0;
         long count = 0;
+        long visited = 0;
         foreach (string topic in broker.Owners.List(owner, OwnedResource.Topics))
         {
             (long waiting, long waitingBytes) = delayed.Measure(topic);
-            bytes += broker.MeasureTopic(topic) + waitingBytes;
+            bytes += broker.MeasureTopic(topic, clocks.Timestamp, ref visited) + waitingBytes;
             count += waiting;
         }
 
-        long expiresMs = nowMs + (broker.Owners.Count(owner, OwnedResource.Partitions) / PartitionsPerMs);
+        long expiresMs = nowMs + Math.Min(visited / PartitionsPerMs, ReuseMsMax);
         return _stored[owner] = new Stored(bytes, count, expiresMs);
     }
 

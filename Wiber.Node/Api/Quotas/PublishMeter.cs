@@ -1,61 +1,93 @@
 namespace Wiber.Node.Api.Quotas;
 
-/// <summary>
-/// Measures the bytes that a token publishes, and limits them with a leaky bucket. A request is charged after its admission and
-/// delays the next one, so a batch of any size eventually passes. Thread-safe.
-/// </summary>
-internal sealed class PublishMeter
+/// <summary>Measures the bytes that a token publishes, and limits them with a <see cref="FairRate"/> if it has a quota. Thread-safe.</summary>
+internal sealed class PublishMeter(Func<long?> findQuota, Func<long> elapsedMs)
 {
-    /// <summary>Longer than the shortest Retry-After, so that a client that waits loses none of its rate.</summary>
-    public const int BurstMs = 2_000;
-
     public const int WindowMs = 5_000;
 
     private readonly Lock _gate = new();
-    private double _level;
-    private long _drainedMs;
+    private readonly HashSet<RateKey> _connected = [];
+    private FairRate? _rate;
     private long _window;
     private long _windowBytes;
     private long _previousBytes;
 
-    public void Charge(long bytes, long nowMs)
+    public long? Quota => findQuota();
+
+    /// <summary>Reuses the key of a closed connection of the same origin, so that a client keeps its debt when it reconnects.</summary>
+    public RateKey Connect(object origin)
     {
         lock (_gate)
         {
-            Roll(nowMs);
-            _windowBytes += bytes;
-            _level += bytes;
+            var key = new RateKey(origin, 0, IsKafka: true);
+            while (!_connected.Add(key))
+            {
+                key = key with { Id = key.Id + 1 };
+            }
+
+            return key;
         }
     }
 
-    /// <summary>Returns how long the token must wait before its next request.</summary>
-    /// <param name="bytesPerSecond">The quota, or null if there is none.</param>
-    /// <param name="nowMs">The monotonic time.</param>
-    public int FindDelayMs(long? bytesPerSecond, long nowMs)
+    public void Disconnect(RateKey key)
     {
         lock (_gate)
         {
-            long elapsedMs = Math.Max(0, nowMs - _drainedMs);
-            _drainedMs += elapsedMs;
-            if (bytesPerSecond is not { } rate)
-            {
-                _level = 0;
-                return 0;
-            }
+            _connected.Remove(key);
+        }
+    }
 
-            _level = Math.Max(0, _level - (elapsedMs / 1_000.0 * rate));
-            return (int)Math.Clamp(Math.Ceiling(_level * 1_000 / rate) - BurstMs, 0, int.MaxValue);
+    public void Charge(RateKey key, long bytes)
+    {
+        lock (_gate)
+        {
+            long nowMs = elapsedMs();
+            Roll(nowMs);
+            _windowBytes += bytes;
+            _rate?.Charge(key, bytes, nowMs);
+        }
+    }
+
+    /// <inheritdoc cref="FairRate.FindDelayMs"/>
+    public int FindDelayMs(RateKey key, long bytes)
+    {
+        lock (_gate)
+        {
+            long nowMs = elapsedMs();
+            return Advance(nowMs)?.FindDelayMs(key, bytes, nowMs) ?? 0;
+        }
+    }
+
+    /// <inheritdoc cref="FairRate.Promise"/>
+    public int Promise(RateKey key)
+    {
+        lock (_gate)
+        {
+            long nowMs = elapsedMs();
+            return Advance(nowMs)?.Promise(key, nowMs) ?? 0;
         }
     }
 
     /// <summary>The bytes per second of the last complete window.</summary>
-    public long Measure(long nowMs)
+    public long Measure()
     {
         lock (_gate)
         {
-            Roll(nowMs);
+            Roll(elapsedMs());
             return _previousBytes * 1_000 / WindowMs;
         }
+    }
+
+    private FairRate? Advance(long nowMs)
+    {
+        if (Quota is not { } quota)
+        {
+            return _rate = null;
+        }
+
+        _rate ??= new FairRate(nowMs);
+        _rate.Advance(quota, nowMs);
+        return _rate;
     }
 
     private void Roll(long nowMs)

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
@@ -8,17 +9,19 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Clock;
 using Wiber.Node.Jobs.Delays;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Quotas;
 
 /// <summary>The part of <see cref="AdmissionControl"/> that charges resources to their owners and enforces quotas.</summary>
-internal sealed class QuotaControl(MessageBroker broker, ConnectedClients clients, DelayTally delayed)
+internal sealed class QuotaControl(MessageBroker broker, ConnectedClients clients, DelayTally delayed, QuotaClocks clocks)
 {
     /// <summary>How long a Kafka group that never completes its first rebalance counts against a quota.</summary>
     private const int ReservationMs = 60_000;
@@ -30,7 +33,7 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
 
     public ConnectedClients Clients => clients;
 
-    public OwnerUsage Usage { get; } = new(broker, clients, delayed);
+    public OwnerUsage Usage { get; } = new(broker, clients, delayed, clocks);
 
     public long CountRejections(string owner, OwnedResource resource) =>
         _rejections.TryGetValue((owner, resource), out long count) ? count : 0;
@@ -67,19 +70,23 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
         if (caller.MayUseReserve)
         {
             // A consumer that cannot dead-letter a message would stop, and could never work off its backlog.
-            return new BatchCharge(null, claim);
+            return new BatchCharge(null, default, claim);
         }
 
         PublishMeter meter = Usage.MeterOf(grant.Name);
-        long? rate = broker.Owners.FindQuota(grant.Name, OwnedResource.PublishRate);
-        if (meter.FindDelayMs(rate, Environment.TickCount64) is var delayMs && delayMs > caller.ThrottleMsMax)
+        MessageBatchReader.TryOpen(batch.Body, out MessageBatchReader messages, out _);
+        RateKey producer = caller.ThrottledAs
+            ?? new RateKey(messages.ProducerId == 0 ? caller.Request?.HttpContext.Connection.RemoteIpAddress : null, messages.ProducerId);
+        if (caller.ThrottledAs is null && meter.FindDelayMs(producer, batch.Proposal.BodyBytes) is > 0 and var delayMs
+            && meter.Quota is { } rate)
         {
-            Problem problem = Reject(grant, grant.Name, OwnedResource.PublishRate, rate!.Value);
+            Problem problem = Reject(grant, grant.Name, OwnedResource.PublishRate, rate);
             throw new ProblemException(problem with { RetryAfterSeconds = ((delayMs - 1) / 1_000) + 1 });
         }
 
         string owner = PayerOf(grant, topic, claim);
-        Require(grant, owner, OwnedResource.StoredBytes, topic == ReplyAddress.RepliesTopic ? 0 : batch.Proposal.Record.Length);
+        bool isExempt = topic == ReplyAddress.RepliesTopic || (destination.RequiresKeys && IsDeletion(owner, messages));
+        Require(grant, owner, OwnedResource.StoredBytes, isExempt ? 0 : batch.Proposal.Record.Length);
         if (destination.Topic == PlannedDelivery.WaitingTopic)
         {
             // If no owner's quota covers the target, its messages count as the sender's, which could otherwise evade its quota.
@@ -89,7 +96,7 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
             Require(grant, isCovered ? owner : grant.Name, OwnedResource.DelayedMessages, uncovered + batch.Count);
         }
 
-        return new BatchCharge(meter, claim);
+        return new BatchCharge(meter, producer, claim);
     }
 
     /// <summary>Whether the owner of a topic has used up its stored bytes, so that schedules must wait.</summary>
@@ -98,11 +105,20 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
         && broker.Owners.FindQuota(owner, OwnedResource.StoredBytes) is { } max
         && Usage.Measure(owner, OwnedResource.StoredBytes) >= max;
 
-    /// <summary>How long a Kafka client must wait before its next request.</summary>
-    public int FindThrottleMs(Grant? grant) =>
-        grant is not null && broker.Owners.FindQuota(grant.Name, OwnedResource.PublishRate) is { } rate
-            ? Usage.MeterOf(grant.Name).FindDelayMs(rate, Environment.TickCount64)
-            : 0;
+    /// <summary>Checks that a group's owner may have one more member.</summary>
+    /// <param name="grant">The token that joins.</param>
+    /// <param name="group">The group.</param>
+    /// <param name="unlogged">The members that only the coordinator knows yet. It is enumerated only if there is a quota.</param>
+    /// <exception cref="ProblemException">The quota is exceeded.</exception>
+    public void RequireMember(Grant grant, string group, IEnumerable<(string Group, int Count)> unlogged)
+    {
+        string owner = FindClaim(grant, OwnedResource.Groups, group)?.Owner ?? FindGroupOwner(group) ?? grant.Name;
+        if (broker.Owners.FindQuota(owner, OwnedResource.GroupMembers) is not null)
+        {
+            int joining = unlogged.Where(each => FindGroupOwner(each.Group) == owner).Sum(each => each.Count);
+            Require(grant, owner, OwnedResource.GroupMembers, joining + 1);
+        }
+    }
 
     /// <summary>Checks a command against the quotas, and reserves what it creates until <see cref="Release"/>.</summary>
     /// <returns>The claim to append after the command, or null.</returns>
@@ -124,6 +140,9 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
                 ClaimResource? claim = FindClaim(grant, OwnedResource.Topics, alter.Name);
                 Require(grant, PayerOf(grant, alter.Name, claim), OwnedResource.Partitions, alter.Config.Partitions - config.Partitions);
                 return claim;
+            case GroupCommand group when AddsMember(group):
+                RequireMember(grant, group.Group, []);
+                return ReserveGroup(grant, group.Group);
             case GroupCommand group when ClusterLimits.MayCreateGroup(group):
                 return ReserveGroup(grant, group.Group);
             case StageOffsets stage:
@@ -161,6 +180,35 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
         }
     }
 
+    private bool AddsMember(GroupCommand command) => command switch
+    {
+        JoinGroup join => !broker.Groups.HasMember(join.Group, join.Member),
+        UpdateKafkaMember { Epoch: KafkaMember.JoinEpoch } join =>
+            broker.Groups.FindKafkaMember(join.Group, join.Profile.Id, join.Profile.InstanceId) is null,
+        _ => false,
+    };
+
+    /// <summary>
+    /// Tombstones must pass at the quota. Those of unknown keys free nothing, so they end at twice the quota, which also spares
+    /// the usual deletion the lookups.
+    /// </summary>
+    private bool IsDeletion(string owner, MessageBatchReader batch)
+    {
+        for (MessageBatchReader each = batch; each.MoveNext();)
+        {
+            if (!each.Current.IsPayloadNull)
+            {
+                return false;
+            }
+        }
+
+        return broker.Owners.FindQuota(owner, OwnedResource.StoredBytes) is not { } max
+            || Usage.Measure(owner, OwnedResource.StoredBytes) / 2 < max
+            || broker.HasKeys(batch);
+    }
+
+    private string? FindGroupOwner(string group) => FindReserved(group)?.Owner ?? broker.Owners.Find(OwnedResource.Groups, group)?.Owner;
+
     private string PayerOf(Grant grant, string topic, ClaimResource? claim) =>
         claim?.Owner ?? broker.Owners.Find(OwnedResource.Topics, topic)?.Owner ?? grant.Name;
 
@@ -197,7 +245,7 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
             return null;
         }
 
-        long nowMs = Environment.TickCount64;
+        long nowMs = clocks.ElapsedMs();
         lock (_gate)
         {
             RemoveExpired(nowMs);
@@ -249,5 +297,15 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
 
 /// <summary>What is charged when a batch is proposed. An earlier charge would make one part of a request reject the next.</summary>
 /// <param name="Meter">The sender's publish rate, or null.</param>
+/// <param name="Producer">The sender among the producers of its token.</param>
 /// <param name="Claim">The sender's claim on the topic, or null.</param>
-internal readonly record struct BatchCharge(PublishMeter? Meter, ClaimResource? Claim);
+internal readonly record struct BatchCharge(PublishMeter? Meter, RateKey Producer, ClaimResource? Claim);
+
+/// <summary>The clocks of quotas.</summary>
+/// <param name="ElapsedMs">Times rates, reservations and caches.</param>
+/// <param name="Timestamp">Determines the age of messages.</param>
+internal sealed record QuotaClocks(Func<long> ElapsedMs, Func<Timestamp> Timestamp)
+{
+    /// <summary>For an admission step without tokens, which has no quotas.</summary>
+    public static QuotaClocks Stopped { get; } = new(() => 0, () => default);
+}

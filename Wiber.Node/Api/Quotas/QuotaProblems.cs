@@ -18,6 +18,7 @@ internal static class QuotaProblems
             OwnedResource.DelayedMessages => ("delayed messages", "cancel some, wait for their delivery"),
             OwnedResource.StoredBytes => ("stored bytes", "delete messages, lower the retention"),
             OwnedResource.PublishRate => ("published bytes per second", "publish more slowly"),
+            OwnedResource.GroupMembers => ("group members", "stop unused consumers"),
             OwnedResource.Partitions => ("partitions", "use fewer partitions, delete unused topics"),
             _ => (resource.Label(), $"delete unused {resource.Label()}"),
         };
@@ -37,6 +38,9 @@ internal static class QuotaProblems
             _ => new Problem(StatusCodes.Status409Conflict, ProblemCode.QuotaExceeded, detail),
         };
     }
+
+    public static Problem MembersNotUpgraded() => Problem.NotReady(
+        "the quota group_members is not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry");
 
     public static Problem NotUpgraded() => Problem.NotReady(
         "quotas are not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry");

@@ -40,6 +40,7 @@ internal sealed class QuotasEndpoint(NodeContext node, ReadGate gate, TopicChang
             .. (change.Topics ?? []).Select(topic => ToClaim(owner, topic)),
             new SetQuotas(owner, [.. (change.Quotas ?? []).Select(each => ToQuota(each.Key, each.Value))]),
         ];
+        node.Proposer.Validate(commands[^1], Caller.Of(context.Request));
         foreach (OwnerCommand command in commands)
         {
             await node.Proposer.ProposeAsync(command, context.Request);
@@ -133,7 +134,7 @@ internal sealed class QuotasEndpoint(NodeContext node, ReadGate gate, TopicChang
         IEnumerable<string> owners = owner is null ? Usage.ListOwners().Union(remote.Select(each => each.Key)) : [owner];
         IEnumerable<LimitUsage> rows = owners.Where(name => Authorization.MaySeeOwner(caller.Grant, name))
             .Order(StringComparer.Ordinal)
-            .SelectMany(name => OwnedResources.All.Select(resource => Describe(name, resource)).Concat(Usage.ListGroupShares(name)))
+            .SelectMany(name => OwnedResources.All.Select(resource => Describe(name, resource)).Append(Usage.DescribeOffsets(name)))
             .Where(row => row.Used > 0 || row.Max is not null);
         UnconfirmedNode[] unconfirmed = NodeTokens.Unconfirmed(
             peers.Select(peer => peer is { Problem: null, Usage: null } ? peer with { Problem = "runs an older release" } : peer));

@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.Connections.Features;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -27,7 +28,7 @@ internal sealed class BatchFetchEndpoint(NodeContext node, ReadGate gate)
     public async Task HandleAsync(HttpContext context)
     {
         BatchFetchQuery query = BatchFetchQuery.Read(context);
-        node.Limits.RequireAnswerRoom();
+        node.Limits.RequireAnswerRoom(Caller.Of(context.Request));
         await gate.PassAsync(context, query.Consistency);
         if (node.Broker.FindBounds(query.Topic, query.Partition ?? 0) is null)
         {
@@ -45,7 +46,8 @@ internal sealed class BatchFetchEndpoint(NodeContext node, ReadGate gate)
                 throw new ProblemException(Problem.UnknownPartition(query.Topic, query.Partition ?? 0));
         }
 
-        using LimitUse held = LimitUse.Of(node.Limits.AnswerBytes, result.Batches.Sum(batch => (long)batch.Bytes));
+        using MemoryUse held =
+            node.Limits.AnswerBytes.Hold(Caller.Of(context.Request).Grant?.Name, result.Batches.Sum(batch => (long)batch.Bytes));
         node.Broker.NoteFetched(query.Topic, query.Partition ?? 0, query.Offset, result.NextOffset);
         await BatchFetchAnswer.WriteAsync(context.Response, result);
     }

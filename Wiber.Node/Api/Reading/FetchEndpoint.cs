@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Ordering;
@@ -29,7 +30,7 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
     public async Task HandleAsync(HttpContext context)
     {
         FetchQuery query = FetchQuery.Read(context);
-        node.Limits.RequireAnswerRoom();
+        node.Limits.RequireAnswerRoom(Caller.Of(context.Request));
         await gate.PassAsync(context, query.Consistency);
 
         // Read before the check, so that a position is never returned with a history that it was not checked against.
@@ -52,7 +53,7 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
                 throw new ProblemException(Problem.UnknownPartition(query.Topic, query.Partition!.Value));
         }
 
-        using LimitUse held = node.Limits.HoldAnswer(result.Messages);
+        using MemoryUse held = node.Limits.HoldAnswer(Caller.Of(context.Request), result.Messages);
         await WriteAsync(context, query, result, history);
     }
 

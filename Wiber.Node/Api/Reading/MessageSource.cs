@@ -34,6 +34,9 @@ internal sealed class MessageSource(MessageBroker broker, NodeLimits limits, Top
     private long _heldBytes;
     private long _quietSince = Environment.TickCount64;
 
+    /// <summary>The token that the held messages are charged to.</summary>
+    public string? Owner { get; init; }
+
     /// <summary>Where to go on: never in front of where the reader was, though this node may not be that far yet.</summary>
     public TopicCursor Next
     {
@@ -88,7 +91,7 @@ internal sealed class MessageSource(MessageBroker broker, NodeLimits limits, Top
     {
         RequirePartition();
         Hold(0);
-        _awaitsRoom = !limits.StreamBytes.HasRoom();
+        _awaitsRoom = !limits.StreamBytes.HasRoom(Owner);
         if (_awaitsRoom)
         {
             return [];
@@ -159,7 +162,7 @@ internal sealed class MessageSource(MessageBroker broker, NodeLimits limits, Top
 
     private void Hold(long bytes)
     {
-        limits.StreamBytes.Take(bytes - _heldBytes);
+        limits.StreamBytes.Take(Owner, bytes - _heldBytes);
         _heldBytes = bytes;
     }
 

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Ordering;
@@ -51,7 +52,7 @@ internal sealed class StreamEndpoint(NodeContext node, ReadGate gate, OrderedRea
         CancellationToken stalled = StalledReads.BeginStream(context.Request, node.Stall);
         await StartQuery.RequireAsync(context, node.Broker, gate, (topic, partition), start, order?.Cursor);
         using LimitUse stream = node.Limits.OpenStream();
-        using IMessageFeed source = CreateFeed(read, start, order);
+        using IMessageFeed source = CreateFeed(read, start, order, Caller.Of(context.Request).Grant?.Name);
 
         if (context.WebSockets.IsWebSocketRequest)
         {
@@ -65,11 +66,11 @@ internal sealed class StreamEndpoint(NodeContext node, ReadGate gate, OrderedRea
         }
     }
 
-    private IMessageFeed CreateFeed(TopicRead read, StartOffset start, OrderQuery? order)
+    private IMessageFeed CreateFeed(TopicRead read, StartOffset start, OrderQuery? order, string? owner)
     {
         if (order is null)
         {
-            return new MessageSource(node.Broker, node.Limits, read, start.Find(node.Broker, read.Topic, read.Partition));
+            return new MessageSource(node.Broker, node.Limits, read, start.Find(node.Broker, read.Topic, read.Partition)) { Owner = owner };
         }
 
         OrderedStart from = order.Cursor is { } cursor

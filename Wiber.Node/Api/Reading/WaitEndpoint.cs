@@ -34,8 +34,8 @@ internal sealed class WaitEndpoint(NodeContext node, ReadGate gate)
         Caller caller = Caller.Of(context.Request);
         var reads = new WaitedReads(node.Broker, Admit(request, caller));
         gate.RequireState();
-        node.Limits.RequireAnswerRoom();
-        using LimitUse held = LimitUse.Of(node.Limits.AnswerBytes, reads.Bytes);
+        node.Limits.RequireAnswerRoom(caller);
+        using MemoryUse held = node.Limits.AnswerBytes.Hold(caller.Grant?.Name, reads.Bytes);
 
         (string?, string) key = (caller.Grant?.Name, request.Id ?? Guid.NewGuid().ToString());
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -14,6 +14,9 @@ internal enum OwnedResource : byte
     Schedules = 7,
     StoredBytes = 8,
     PublishRate = 9,
+
+    /// <summary>Its quota requires <see cref="ClusterFeature.MemberQuotas"/>.</summary>
+    GroupMembers = 10,
 }
 
 /// <summary>The names of the resources in the API and in metrics.</summary>

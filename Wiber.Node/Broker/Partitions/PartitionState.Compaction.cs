@@ -66,6 +66,23 @@ internal sealed partial class PartitionState
         }
     }
 
+    /// <summary>The bytes that a compaction would leave now. The topic's owner chooses the lag, but not when compaction runs.</summary>
+    public long MeasureCompacted(CompactionConfig config, Func<Timestamp> now, ref long visited)
+    {
+        long lagging = config.LagMs == 0 ? long.MaxValue : FindFirstUnexpired(new Timestamp(now().Us - (config.LagMs * 1_000)));
+        lock (_gate)
+        {
+            long bytes = KeptBytes - (_live?.SupersededBytes ?? 0);
+            if (_live is { SupersededBytes: > 0 } live && lagging < _row.EndOffset)
+            {
+                visited += (_row.EndOffset - lagging) / LiveBlock.Offsets;
+                bytes += live.Measure(lagging, _row.EndOffset).SupersededBytes;
+            }
+
+            return bytes;
+        }
+    }
+
     /// <summary>The first offset that is too young to be compacted, or undecided.</summary>
     public long FindCompactable(CompactionConfig config, Func<long, Timestamp> findExpired) =>
         config.LagMs == 0 ? StableOffset : Math.Min(StableOffset, FindFirstUnexpired(findExpired(config.LagMs)));

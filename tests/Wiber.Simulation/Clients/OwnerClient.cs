@@ -11,6 +11,9 @@ internal sealed class OwnerClient(World world, IReadOnlyList<SimulatedNode> node
 {
     private static readonly string[] Groups = ["group0", "group1", "kafka", "transactions"];
 
+    /// <summary>The quotas that every cluster with owners supports.</summary>
+    private static readonly OwnedResource[] Resources = [.. OwnedResources.All.Where(each => each != OwnedResource.GroupMembers)];
+
     private readonly LeaderCall _call = new(world, new Random(world.Random.Next()), nodes, nodes[0]);
 
     /// <summary>Does not wait for responses: <see cref="OwnerModel"/> checks the commands that reach the log.</summary>
@@ -37,7 +40,7 @@ internal sealed class OwnerClient(World world, IReadOnlyList<SimulatedNode> node
         return world.Random.Next(8) switch
         {
             0 => new ReleaseTransactions(owner),
-            1 => new SetQuotas(owner, [(Pick(OwnedResources.All), max)]),
+            1 => new SetQuotas(owner, [(Pick(Resources), max)]),
             2 or 3 => new ClaimResource(owner, OwnedResource.Topics, Pick(world.Oracle.Topics), kind),
             4 or 5 => new ClaimResource(owner, OwnedResource.Groups, Pick(Groups), kind),
             _ => new ClaimResource(owner, OwnedResource.TransactionalIds, $"id{world.Random.Next(4)}", kind),

@@ -292,4 +292,16 @@ public enum Mutant
 
     /// <summary>A leader whose disk hangs hands over even if the other disks hang too.</summary>
     LeaderIgnoresOtherDisks,
+
+    /// <summary>Admission counts the partitions that are added to a topic as one.</summary>
+    AddedPartitionsCountAsOne,
+
+    /// <summary>Admission forgets the topics whose creation is in flight.</summary>
+    ReservationsForgotten,
+
+    /// <summary>All producers of a token wait for one debt.</summary>
+    ProducersShareOneDebt,
+
+    /// <summary>Response memory goes to the first reader that asks.</summary>
+    MemoryIgnoresOwners,
 }

@@ -19,6 +19,8 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
 
     public bool IsClockDrill { get; init; }
 
+    public bool IsQuotaDrill { get; init; }
+
     /// <summary>Seeds that ran to their end.</summary>
     public int Done { get; private set; }
 
@@ -42,7 +44,8 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
     {
         while (TryTake(out int seed))
         {
-            Note(seed, SimulationRun.Run(new SimulationOptions(seed, ticks, nodes, mutant) { IsClockDrill = IsClockDrill }), progress);
+            var options = new SimulationOptions(seed, ticks, nodes, mutant) { IsClockDrill = IsClockDrill, IsQuotaDrill = IsQuotaDrill };
+            Note(seed, SimulationRun.Run(options), progress);
         }
     }
 

@@ -14,4 +14,12 @@ public sealed record SimulationOptions(int Seed, int Ticks, int Nodes = 0, Mutan
             or Mutant.RetentionFollowsSteps;
         init;
     }
+
+    /// <summary>Whether to run the quota drill instead of a cluster.</summary>
+    public bool IsQuotaDrill
+    {
+        get => field || Mutant is Mutant.AddedPartitionsCountAsOne or Mutant.ReservationsForgotten or Mutant.ProducersShareOneDebt
+            or Mutant.MemoryIgnoresOwners;
+        init;
+    }
 }

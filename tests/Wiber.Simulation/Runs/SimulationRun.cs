@@ -10,6 +10,7 @@ using Wiber.Simulation.Events;
 using Wiber.Simulation.Faults;
 using Wiber.Simulation.Members;
 using Wiber.Simulation.Network;
+using Wiber.Simulation.Quotas;
 
 namespace Wiber.Simulation.Runs;
 
@@ -180,6 +181,11 @@ public sealed partial class SimulationRun
     /// <param name="trace">Where to write what happens, if anybody wants to read it.</param>
     public static SimulationResult Run(SimulationOptions options, TextWriter? trace = null)
     {
+        if (options.IsQuotaDrill)
+        {
+            return QuotaDrill.Run(options, trace);
+        }
+
         SimulationRun? run = null;
         string? failure = null;
         try

@@ -93,7 +93,7 @@ public sealed class ParityTests
         ["token list"] = "Get-WiberToken",
         ["token revoke"] = "Revoke-WiberToken",
         ["quotas"] = "Get-WiberQuota",
-        ["quotas set"] = "Set-WiberQuota",
+        ["quotas set"] = "Set-WiberQuota --group-members=Members",
         ["quotas release"] = "Clear-WiberUsage",
         ["mirror"] = "Sync-WiberMirror --from=Config --check-cutover=Test-WiberMirror",
         ["schedule"] = "Get-WiberSchedule",

@@ -149,10 +149,10 @@ internal sealed class LineSession : ClientSession
         if (history.Count > 0)
         {
             var pages = new HistoryPages(Node.Broker, history.Topic, history.Count, Ended);
-            Node.Limits.RequireAnswerRoom();
+            Node.Limits.RequireAnswerRoom(Access.Caller);
             while (pages.Take() is { } messages)
             {
-                using LimitUse held = Node.Limits.HoldAnswer(messages);
+                using MemoryUse held = Node.Limits.HoldAnswer(Access.Caller, messages);
                 await WriteAsync("HISTORY", history.Topic, messages);
             }
 

@@ -3,6 +3,7 @@ using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
@@ -25,7 +26,7 @@ internal sealed class SeedsReadEndpoint(NodeContext node, ReadGate gate)
     public Task HandleMessagesAsync(HttpContext context)
     {
         SeedsQuery query = SeedsQuery.Read(context.Request.Query);
-        TopicReadResult result = Read(query.Filter, query.Limit, query.After ?? 0);
+        TopicReadResult result = Read(context, query.Filter, query.Limit, query.After ?? 0);
         return WriteAsync(context, result, json => WriteNext(json, result, query));
     }
 
@@ -35,13 +36,13 @@ internal sealed class SeedsReadEndpoint(NodeContext node, ReadGate gate)
         using RequestBody body = await RequestBody.ReadAsync(
             context.Request, node.Limits.RequestBytes, context.RequestAborted, SinceBytesMax);
         long since = SeedMessageReader.ReadSince(body.Memory);
-        await WriteAsync(context, Read(MessageFilter.None, ApiLimits.MessagesMax, since), static _ => { });
+        await WriteAsync(context, Read(context, MessageFilter.None, ApiLimits.MessagesMax, since), static _ => { });
     }
 
-    private TopicReadResult Read(MessageFilter filter, int messagesMax, long after)
+    private TopicReadResult Read(HttpContext context, MessageFilter filter, int messagesMax, long after)
     {
         gate.RequireState();
-        node.Limits.RequireAnswerRoom();
+        node.Limits.RequireAnswerRoom(Caller.Of(context.Request));
         var read = new TopicRead
         {
             Topic = SeedsTopic.Name,
@@ -58,7 +59,7 @@ internal sealed class SeedsReadEndpoint(NodeContext node, ReadGate gate)
 
     private async Task WriteAsync(HttpContext context, TopicReadResult result, Action<Utf8JsonWriter> writeEnd)
     {
-        using LimitUse held = node.Limits.HoldAnswer(result.Messages);
+        using MemoryUse held = node.Limits.HoldAnswer(Caller.Of(context.Request), result.Messages);
         await MessageListAnswer.WriteAsync(context.Response, result.Messages, SeedMessageWriter.Write, writeEnd);
     }
 

@@ -100,7 +100,7 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
     private async Task<JobReader> OpenAsync(HttpContext context)
     {
         await gate.PassAsync(context, ReadGate.Linearizable);
-        node.Limits.RequireAnswerRoom();
+        node.Limits.RequireAnswerRoom(Caller.Of(context.Request));
         return new JobReader(node.Broker, GroupPath.Group(context), node.Clocks.ToCalendar, node.Clocks.FindDate);
     }
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Reading;
@@ -33,7 +34,7 @@ internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetter
         node.Leadership.Require(context.Request);
         if (wanted.Max > 0)
         {
-            node.Limits.RequireAnswerRoom();
+            node.Limits.RequireAnswerRoom(Caller.Of(context.Request));
         }
 
         QueueRequests queue = Enter(group);
@@ -53,7 +54,7 @@ internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetter
             result.Messages.RemoveRange(1, result.Messages.Count - 1);
         }
 
-        using LimitUse held = node.Limits.HoldAnswer(result.Messages);
+        using MemoryUse held = node.Limits.HoldAnswer(Caller.Of(context.Request), result.Messages);
         await (EncodedListAnswer.IsWanted(context.Request)
             ? EncodedListAnswer.WriteAsync(context.Response, result.Messages, json => WriteEnd(json, result))
             : MessageListAnswer.WriteAsync(

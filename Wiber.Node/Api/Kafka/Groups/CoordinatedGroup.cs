@@ -77,6 +77,12 @@ internal sealed partial class CoordinatedGroup
     /// <summary>Whether nothing would be lost if this were forgotten.</summary>
     public bool IsIdle => _members.Count == 0 && _givenIds.Count == 0 && FindWrite() is null;
 
+    /// <summary>Whether a join is that of a current member, or of a static member's successor.</summary>
+    public bool HasMember(JoinGroupRequest request) =>
+        _members.ContainsKey(request.MemberId) || (request.GroupInstanceId is { } instance && FindInstance(instance) is not null);
+
+    public int CountUnlogged() => Math.Max(0, _members.Count - (_findLogged()?.State.Members.Count ?? 0));
+
     /// <summary>Applies the last <see cref="ReportSilence"/>. Call it before the first request.</summary>
     public void Inherit(IReadOnlyList<(LogIndex JoinedAt, long SilentMs)> report)
     {

@@ -136,6 +136,10 @@ internal sealed class GroupCoordinator(
         }
     }
 
+    /// <summary>The members that the log will get when their rebalances end.</summary>
+    public IEnumerable<(string Group, int Count)> ListUnlogged() => _running.Where(each => each.Value.IsWaiting)
+        .Select(each => (each.Key, each.Value.TryAsk((rules, _) => rules.CountUnlogged(), NowMs, out int count) ? count : 0));
+
     /// <summary>Removes a member of either protocol: admin clients also use LeaveGroup for KIP-848 members.</summary>
     public async ValueTask<KafkaError> LeaveAsync(string name, string id, string? instanceId)
     {

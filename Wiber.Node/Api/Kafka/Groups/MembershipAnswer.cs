@@ -18,17 +18,30 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator, LimitOption
     /// <summary>From this version on LeaveGroup names several members.</summary>
     private const short LeaveManyVersion = 3;
 
+    /// <summary>Makes the check of the member quota and the join one step.</summary>
+    private readonly Lock _joining = new();
+
     public async ValueTask<JoinGroupResponse> JoinAsync(JoinGroupRequest request, KafkaCall call)
     {
         KafkaError error = await EnterAsync(call, request.GroupId, FindProblem(request));
         error = error == KafkaError.None && !coordinator.HasRoom(request, limits.GroupsMax) ? KafkaError.GroupMaxSizeReached : error;
-        error = error == KafkaError.None ? call.ChargeGroup(request.GroupId) : error;
-        if (error != KafkaError.None)
+        Task<JoinGroupResponse> answer;
+        lock (_joining)
         {
-            return CoordinatedGroup.RefuseJoin(request.MemberId, error);
+            if (error == KafkaError.None)
+            {
+                coordinator.TryAsk(request.GroupId, (group, _) => group.HasMember(request), out bool isMember);
+                error = call.ChargeGroup(request.GroupId, addsMember: !isMember, coordinator.ListUnlogged());
+            }
+
+            if (error != KafkaError.None)
+            {
+                return CoordinatedGroup.RefuseJoin(request.MemberId, error);
+            }
+
+            answer = coordinator.Join(request, call.Version, call.Client);
         }
 
-        Task<JoinGroupResponse> answer = coordinator.Join(request, call.Version, call.Client);
         try
         {
             // A static member that came back goes on by its new id when the log knows it.

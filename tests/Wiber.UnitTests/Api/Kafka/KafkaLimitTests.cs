@@ -42,7 +42,7 @@ public sealed class KafkaLimitTests : IAsyncLifetime
         try
         {
             await TestCluster.WaitUntilAsync(
-                () => Task.FromResult(Limits is { RequestBytes.Used: 0, AnswerBytes.Used: 0 }), "all memory to be released");
+                () => Task.FromResult(Limits is { RequestBytes.Used: 0, AnswerBytes.Total.Used: 0 }), "all memory to be released");
         }
         finally
         {
@@ -143,7 +143,7 @@ public sealed class KafkaLimitTests : IAsyncLifetime
         await CreateTopicAsync("u");
         await CreateTopicAsync("v");
         await ProduceAsync(CompressedBatch(values: 1));
-        using (LimitUse.Of(Limits.AnswerBytes, LimitBytes))
+        using (LimitUse.Of(Limits.AnswerBytes.Total, LimitBytes))
         {
             Assert.Equal(0, await FetchAsync(waitMs: 50));
             var one = new MetadataRequest { Topics = [new() { Name = "t" }] };
@@ -156,11 +156,11 @@ public sealed class KafkaLimitTests : IAsyncLifetime
 
         // A consumer that is waiting gets its messages when the memory is released.
         Task<int> waiting;
-        using (LimitUse.Of(Limits.AnswerBytes, LimitBytes))
+        using (LimitUse.Of(Limits.AnswerBytes.Total, LimitBytes))
         {
-            long refused = Limits.AnswerBytes.Refused;
+            long refused = Limits.AnswerBytes.Total.Refused;
             waiting = FetchAsync(waitMs: 50_000);
-            await TestCluster.WaitUntilAsync(() => Task.FromResult(Limits.AnswerBytes.Refused > refused), "the consumer to wait");
+            await TestCluster.WaitUntilAsync(() => Task.FromResult(Limits.AnswerBytes.Total.Refused > refused), "the consumer to wait");
         }
 
         Assert.InRange(await waiting, Mebibyte, 2 * Mebibyte);

@@ -62,13 +62,13 @@ public sealed class NodeLimitTests : IAsyncLifetime
 
         using RawClient one = await BeginReadAsync();
         using RawClient two = await BeginReadAsync();
-        await WaitForAsync(() => _node.Context.Limits.AnswerBytes.Used >= 8 * Mebibyte, "both answers to be held");
+        await WaitForAsync(() => _node.Context.Limits.AnswerBytes.Total.Used >= 8 * Mebibyte, "both answers to be held");
         await RequireOverloadedAsync(await _node.Http.GetAsync("/v1/topics/long/messages?from=earliest&limit=1"));
         await RequireOverloadedAsync(await _node.Http.GetAsync("/v1/topics/long/batches"));
 
         one.Dispose();
         two.Dispose();
-        await WaitForAsync(() => _node.Context.Limits.AnswerBytes.Used == 0, "what was held for readers that are gone");
+        await WaitForAsync(() => _node.Context.Limits.AnswerBytes.Total.Used == 0, "what was held for readers that are gone");
         (await _node.Http.GetAsync("/v1/topics/long/messages?from=earliest&limit=1")).EnsureSuccessStatusCode();
     }
 

@@ -4,7 +4,6 @@ using Wiber.Client.Diagnostics;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Api.Quotas;
 using Wiber.Node.Broker.Owners;
 using Wiber.Testing;
@@ -215,21 +214,13 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
         Assert.Equal(
             (short)KafkaError.GroupMaxSizeReached,
             (await wire.CallAsync<ConsumerGroupHeartbeatResponse>(ConsumerGroupHeartbeatRequest.ApiKey, 1, heartbeat.Write)).ErrorCode);
-        using var batch = new RecordBatchWriter();
-        batch.Begin(0, -1, 0);
-        batch.Add(0, 1, [], hasKey: false, new byte[1_000], hasValue: true, headerCount: 0);
-        batch.End();
-        var produce = new ProduceRequest
-        {
-            Acks = -1,
-            TopicData = [new() { Name = shop.Name, PartitionData = [new() { Records = batch.Written }] }],
-        };
+        ProduceRequest produce = Produce(shop.Name, 1_000);
 
         Assert.InRange((await ProduceAsync(wire)).ThrottleTimeMs, 500_000, 2_000_000);
-        Task<ProduceResponse> muted = ProduceAsync(wire);
-        Assert.Equal(KafkaError.NotEnoughReplicas, ErrorOf(await ProduceAsync(await shop.ConnectAsync())));
+        Task<ProduceResponse>[] held = [ProduceAsync(wire), ProduceAsync(await shop.ConnectAsync())];
+        Assert.Single((await shop.Client.FetchAsync(shop.Name, FetchStart.Earliest)).Messages);
         await shop.Admin.SetQuotasAsync(shop.Name, [], ["publish_rate"], [], default);
-        Assert.Equal(KafkaError.None, ErrorOf(await muted));
+        Assert.All(await Task.WhenAll(held), response => Assert.Equal(KafkaError.None, ErrorOf(response)));
 
         Task<ProduceResponse> ProduceAsync(KafkaWire on) => on.CallAsync<ProduceResponse>(ProduceRequest.ApiKey, 9, produce.Write);
 
@@ -258,17 +249,18 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
     [Fact]
     public void A_publisher_that_waits_as_told_gets_its_rate()
     {
-        var meter = new PublishMeter();
         long nowMs = 0;
+        var meter = new PublishMeter(() => 1_000, () => nowMs);
         for (int i = 0; i < 1_000; i++)
         {
-            nowMs += meter.FindDelayMs(1_000, nowMs);
-            Assert.Equal(0, meter.FindDelayMs(1_000, nowMs));
-            meter.Charge(500, nowMs);
+            nowMs += meter.FindDelayMs(default, 500);
+            Assert.Equal(0, meter.FindDelayMs(default, 500));
+            meter.Charge(default, 500);
         }
 
-        Assert.Equal(((999 * 500) - PublishMeter.BurstMs, 1_000), (nowMs, meter.Measure(nowMs)));
-        Assert.Equal(0, meter.Measure(nowMs + (2 * PublishMeter.WindowMs)));
+        Assert.Equal(((999 * 500) - FairRate.BurstMs, 1_000), (nowMs, meter.Measure()));
+        nowMs += 2 * PublishMeter.WindowMs;
+        Assert.Equal(0, meter.Measure());
     }
 
     private static long[] CountOwned(Team team) =>

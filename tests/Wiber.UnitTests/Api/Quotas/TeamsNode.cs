@@ -27,7 +27,7 @@ public sealed class TeamsNode : GuardedNode
 
     internal async Task<Team> AddTeamAsync(params (string Resource, long? Max)[] quotas)
     {
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(Context.Broker.Supports(ClusterFeature.Owners)), "the upgrade");
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(Context.Broker.Supports(ClusterFeature.MemberQuotas)), "the upgrade");
         string name = $"team{++_teams}x";
         WiberClient admin = ClientOf(TokenOf(ApiRole.Admin));
         TokenChange created = await admin.CreateTokenAsync(
@@ -47,6 +47,8 @@ internal sealed class Team(TeamsNode node, string name, string token, WiberClien
     private readonly List<IDisposable> _connections = [];
 
     public string Name => name;
+
+    public string Token => token;
 
     public WiberClient Client { get; } = node.ClientOf(token);
 
