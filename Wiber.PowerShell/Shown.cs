@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Globalization;
 using System.Management.Automation;
 using Wiber.Client.Text;
@@ -70,6 +71,18 @@ public static class Shown
     public static string Part(object? value) =>
         Argument.Base(value) is byte[] bytes ? $"base64:{Convert.ToBase64String(bytes)}" : value?.ToString() ?? "";
 
+    /// <summary>The value itself, or its escaped text if that could control a terminal. The build applies it to all views.</summary>
+    public static object? Safe(object? value)
+    {
+        string text = Argument.Base(value) is IEnumerable items and not (string or byte[])
+            ? $"{{{string.Join(", ", items.Cast<object?>().Select(TextOf))}}}"
+            : TextOf(value);
+        string escaped = TerminalText.EscapeLines(text);
+        return escaped == text ? value : escaped;
+    }
+
+    private static string TextOf(object? value) => Argument.Base(value) is null or byte[] ? "" : PSObject.AsPSObject(value).ToString();
+
     private static string Paint(string text, string state) =>
-        Colors.TryGetValue(state, out string? color) ? $"{color}{text}{Reset}" : text;
+        Colors.TryGetValue(state, out string? color) ? $"{color}{TerminalText.Escape(text)}{Reset}" : TerminalText.Escape(text);
 }

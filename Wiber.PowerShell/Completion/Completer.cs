@@ -5,6 +5,7 @@ using System.Management.Automation.Language;
 using System.Security;
 using Wiber.Client;
 using Wiber.Client.Configuration;
+using Wiber.Client.Text;
 using Wiber.PowerShell.Connection;
 
 namespace Wiber.PowerShell.Completion;
@@ -28,6 +29,7 @@ public abstract class Completer : IArgumentCompleter
         string word = (wordToComplete ?? "").Trim('\'', '"');
         return Find(fakeBoundParameters)
             .Where(name => name.StartsWith(word, StringComparison.OrdinalIgnoreCase))
+            .Where(name => TerminalText.Escape(name) == name)
             .Select(name => new CompletionResult(Quote(name), name, CompletionResultType.ParameterValue, name));
     }
 

@@ -6,6 +6,7 @@ using Wiber.Client.Processes;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Messages;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Handlers;
 
@@ -253,7 +254,7 @@ internal sealed class PendingWarning(string text)
 
     public void Raise() => Volatile.Write(ref _isRaised, 1);
 
-    public void WriteOnce(Cmdlet cmdlet)
+    public void WriteOnce(WiberCommand cmdlet)
     {
         if (Interlocked.Exchange(ref _isRaised, 0) == 1)
         {

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Text;
 using Wiber.Client.Services;
+using Wiber.Client.Text;
 using Wiber.PowerShell.Connection;
 
 namespace Wiber.PowerShell.Handlers;
@@ -44,7 +45,7 @@ public static class WorkerSession
     {
         if (ServiceLink.IsOpen || ForegroundWorker.IsLogging)
         {
-            Console.Error.WriteLine(line);
+            Console.Error.WriteLine(Console.IsErrorRedirected ? line : TerminalText.EscapeLines(line));
         }
     }
 }

@@ -2,6 +2,7 @@ using System.Management.Automation;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Text;
 using Wiber.PowerShell.Handlers;
 
 namespace Wiber.PowerShell.Jobs;
@@ -70,25 +71,27 @@ internal sealed class JobTranscript
 
     private static void Write(char stream, object? value, WiberJob job, PSCmdlet cmdlet)
     {
+        string Text() => TerminalText.EscapeLines($"{value}");
+
         switch (stream)
         {
             case '1':
                 cmdlet.WriteObject(value);
                 break;
             case '2':
-                cmdlet.WriteError(new ErrorRecord(new RemoteException($"{value}"), "JobError", ErrorCategory.NotSpecified, job));
+                cmdlet.WriteError(new ErrorRecord(new RemoteException(Text()), "JobError", ErrorCategory.NotSpecified, job));
                 break;
             case '3':
-                cmdlet.WriteWarning($"{value}");
+                cmdlet.WriteWarning(Text());
                 break;
             case '4':
-                cmdlet.WriteVerbose($"{value}");
+                cmdlet.WriteVerbose(Text());
                 break;
             case '5':
-                cmdlet.WriteDebug($"{value}");
+                cmdlet.WriteDebug(Text());
                 break;
             case 'H':
-                cmdlet.WriteInformation(new HostInformationMessage { Message = $"{value}" }, ["PSHOST"]);
+                cmdlet.WriteInformation(new HostInformationMessage { Message = Text() }, ["PSHOST"]);
                 break;
             default:
                 cmdlet.WriteInformation(value, []);

@@ -3,6 +3,7 @@ using System.Management.Automation;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Processes;
+using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
 
@@ -128,10 +129,16 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     internal bool MayLoseData(string what, string question) =>
         MyInvocation.BoundParameters.ContainsKey("Confirm")
         || GetVariableValue("ConfirmPreference")?.ToString() == nameof(ConfirmImpact.None)
-        || CountSkip(ShouldContinue(what, question, ref _yesToAll, ref _noToAll));
+        || CountSkip(ShouldContinue(TerminalText.EscapeLines(what), TerminalText.EscapeLines(question), ref _yesToAll, ref _noToAll));
 
     /// <summary>Also updates <see cref="SkipCount"/>, so that a consumer does not commit a message whose work was skipped.</summary>
-    internal new bool ShouldProcess(string target, string action) => CountSkip(base.ShouldProcess(target, action));
+    internal new bool ShouldProcess(string target, string action) =>
+        CountSkip(base.ShouldProcess(TerminalText.Escape(target), TerminalText.Escape(action)));
+
+    /// <summary>Like all text for the host, a warning is escaped, because it can contain names that another user chose.</summary>
+    internal new void WriteWarning(string text) => base.WriteWarning(TerminalText.EscapeLines(text));
+
+    internal new void WriteVerbose(string text) => base.WriteVerbose(TerminalText.EscapeLines(text));
 
     /// <summary>Waits for work; meanwhile verbose and progress that it posts are written.</summary>
     internal T Await<T>(Func<CancellationToken, Task<T>> work) => _pump.Await(Task.Run(() => work(StopToken)));
@@ -169,7 +176,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     internal void Warn(string text) => _pump.Post(() => WriteWarning(text));
 
     /// <summary>Tells what a user has to know who asked for no details, as Write-Host does.</summary>
-    internal void Say(string text) => WriteInformation(new HostInformationMessage { Message = text }, ["PSHOST"]);
+    internal void Say(string text) => WriteInformation(new HostInformationMessage { Message = TerminalText.EscapeLines(text) }, ["PSHOST"]);
 
     /// <summary>Shows how far the work is, at most five times a second; by any thread.</summary>
     internal void Progress(string activity, string status, int percent = -1) => _pump.Post(() =>
@@ -177,7 +184,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
         if (_progressPace.IsDue())
         {
             _showsProgress = true;
-            WriteProgress(new ProgressRecord(ProgressId, activity, status) { PercentComplete = percent });
+            WriteProgress(new ProgressRecord(ProgressId, TerminalText.Escape(activity), TerminalText.Escape(status)) { PercentComplete = percent });
         }
     });
 
@@ -194,11 +201,14 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
         string id = EndsScript(failure) ? $"{failure.Id},{GetType().FullName}" : failure.Id;
         var record = new ErrorRecord(error, id, failure.Category, target ?? (error as CommandException)?.Target)
         {
-            ErrorDetails = new ErrorDetails(MessageOf(error) + SuggestRemedy(failure)) { RecommendedAction = failure.Action },
+            ErrorDetails = new ErrorDetails(TerminalText.EscapeLines(MessageOf(error) + SuggestRemedy(failure)))
+            {
+                RecommendedAction = failure.Action,
+            },
         };
         if (EndsScript(failure))
         {
-            throw new RuntimeException(error.Message, error, record) { WasThrownFromThrowStatement = true };
+            throw new RuntimeException(TerminalText.EscapeLines(error.Message), error, record) { WasThrownFromThrowStatement = true };
         }
 
         if (failure.EndsPipeline)

@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Measuring;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
+using Wiber.Tui.Terminal;
 
 namespace Wiber.Tui.Bench;
 
@@ -60,8 +61,6 @@ internal sealed class BenchRun
 /// <summary>Shows on one line of a terminal how a load goes.</summary>
 internal static class BenchProgress
 {
-    private const string BackToLineStart = "\r\e[K";
-
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Writes the line again and again until the load has ended, and then wipes it.</summary>
@@ -69,11 +68,11 @@ internal static class BenchProgress
     {
         while (await Task.WhenAny(running, Task.Delay(Interval)) != running)
         {
-            terminal.Write(BackToLineStart + Line(load));
+            terminal.Write(TerminalWriter.EraseLine + Line(load));
             terminal.Flush();
         }
 
-        terminal.Write(BackToLineStart);
+        terminal.Write(TerminalWriter.EraseLine);
         terminal.Flush();
     }
 

@@ -39,6 +39,7 @@ internal static class WiberCommandLine
     public static async Task<int> RunAsync(
         string[] args, CommandStreams streams, WiberClientOptions? clientDefaults, CancellationToken cancellationToken)
     {
+        streams = streams.ProtectTerminals();
         RootCommand root = Create(streams, clientDefaults);
         if (args.Length == 0 && HasTerminal(streams) && HasCluster())
         {

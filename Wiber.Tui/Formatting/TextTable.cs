@@ -1,5 +1,6 @@
 using System.Text;
 using Wiber.Client.Text;
+using Wiber.Tui.Terminal;
 
 namespace Wiber.Tui.Formatting;
 
@@ -11,10 +12,11 @@ internal sealed class TextTable(params string[] columns)
 
     private readonly List<Cell[]> _rows = [];
 
+    /// <summary>Escapes the cells before they are measured, which also keeps each row on one line.</summary>
     public void Add(params Cell[] row)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(row.Length, columns.Length);
-        _rows.Add(row);
+        _rows.Add([.. row.Select(cell => cell with { Text = TerminalText.Escape(cell.Text) })]);
     }
 
     /// <summary>The lines, the heading first, without blanks at their ends.</summary>
@@ -66,7 +68,9 @@ internal enum Tone
 /// <summary>Colours for a terminal; without them every text stays as it is.</summary>
 internal readonly record struct Palette(bool IsEnabled)
 {
-    public string Apply(Tone tone, string text) => !IsEnabled || CodeOf(tone) is not { } code ? text : $"\e[{code}m{text}\e[0m";
+    public string Apply(Tone tone, string text) => !IsEnabled || CodeOf(tone) is not { } code
+        ? text
+        : TerminalWriter.Control($"\e[{code}m") + text + TerminalWriter.Control("\e[0m");
 
     /// <summary>The parameters of the escape sequence for a tone; null for plain text.</summary>
     public static string? CodeOf(Tone tone) => tone switch

@@ -103,7 +103,7 @@ internal static class GroupsText
         foreach (GroupSummary group in groups)
         {
             table.Add(
-                new Cell(TerminalText.Escape(group.Group)),
+                new Cell(group.Group),
                 State(group.Paused ? "paused" : group.Failing ? "failing" : group.State),
                 Cell.Of(group.MemberCount),
                 Cell.Of(group.OffsetCount),

@@ -71,6 +71,13 @@ internal sealed record CommandStreams
         ? (error.HResult & 0xFFFF) is BrokenPipeWindows or NoDataWindows
         : (error.HResult & 0xFFFF) == BrokenPipeUnix;
 
+    /// <summary>Escapes the streams that are terminals. Redirected output stays exact.</summary>
+    public CommandStreams ProtectTerminals() => this with
+    {
+        Output = IsOutputTerminal ? new TerminalWriter(Output) : Output,
+        Error = IsErrorTerminal ? new TerminalWriter(Error) : Error,
+    };
+
     /// <summary>Consoles of Windows get what <see cref="StandardText.UseUnicode"/> says, which has no mark at its beginning.</summary>
     private static Encoding FindEncoding(bool isTerminal) => isTerminal && OperatingSystem.IsWindows()
         ? new UnicodeEncoding(bigEndian: false, byteOrderMark: false)

@@ -9,8 +9,6 @@ namespace Wiber.Tui.Terminal;
 /// </summary>
 internal sealed class ProgressLine(CommandStreams streams) : IDisposable
 {
-    private const string EraseRest = "\e[K";
-
     /// <summary>A line that wraps cannot be overwritten.</summary>
     private const int TerminalColumns = 79;
 
@@ -25,7 +23,7 @@ internal sealed class ProgressLine(CommandStreams streams) : IDisposable
         return await run(line.Show);
     }
 
-    public void Dispose() => streams.Error.Write(_isShown && streams.IsErrorTerminal ? $"\r{EraseRest}" : "");
+    public void Dispose() => streams.Error.Write(_isShown && streams.IsErrorTerminal ? TerminalWriter.EraseLine : "");
 
     private void Show(ProgressReport report)
     {
@@ -37,7 +35,7 @@ internal sealed class ProgressLine(CommandStreams streams) : IDisposable
         (_shownAt, _isShown) = (Stopwatch.GetTimestamp(), true);
         string text = report.Message;
         streams.Error.Write(streams.IsErrorTerminal
-            ? $"\r{text[..Math.Min(text.Length, TerminalColumns)]}{EraseRest}"
+            ? TerminalWriter.EraseLine + text[..Math.Min(text.Length, TerminalColumns)]
             : $"wiber: {text}{Environment.NewLine}");
     }
 }

@@ -61,9 +61,9 @@ internal static class DeadVerb
                     Cell.Of(letter.Message.Partition),
                     Cell.Of(letter.Message.Offset),
                     new Cell(PlaceOf(letter)),
-                    new Cell(TerminalText.Escape(letter.Group)),
+                    new Cell(letter.Group),
                     Cell.Of(letter.Attempts),
-                    new Cell(TerminalText.Escape(letter.Reason.Split('\n')[0].Trim())));
+                    new Cell(letter.Reason.Split('\n')[0].Trim()));
             }
 
             foreach (string line in context.IsJson ? [] : table.Lines(context.Palette))

@@ -104,7 +104,7 @@ internal static class MirrorVerb
                     Topics = wanted,
                     FollowGroups = hasGroups,
                     AcceptNewSource = context.Arguments.GetValue(newSource),
-                    Report = text => context.Error.WriteLine($"{(context.Streams.IsErrorTerminal ? "\r\e[K" : "")}wiber: {text}"),
+                    Report = text => context.Error.WriteLine($"{(context.Streams.IsErrorTerminal ? TerminalWriter.EraseLine : "")}wiber: {text}"),
                 };
                 ClusterMirror mirror = await ClusterMirror.OpenAsync(source, target, options, context.CancellationToken);
                 await CopyAsync(context, mirror, isFollowing);
@@ -151,10 +151,10 @@ internal static class MirrorVerb
         while (await Task.WhenAny(copying, Task.Delay(isTerminal ? TerminalPace : LogPace)) != copying)
         {
             string line = progress.Describe();
-            context.Error.Write(isTerminal ? $"\r{line}\e[K" : $"wiber: {line}{Environment.NewLine}");
+            context.Error.Write(isTerminal ? TerminalWriter.EraseLine + line : $"wiber: {line}{Environment.NewLine}");
         }
 
-        context.Error.Write(isTerminal ? "\r\e[K" : "");
+        context.Error.Write(isTerminal ? TerminalWriter.EraseLine : "");
         try
         {
             await copying;

@@ -9,6 +9,7 @@ using Wiber.Client.Services;
 using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Handlers;
+using Wiber.Tui.Terminal;
 using Wiber.Tui.Workers;
 
 namespace Wiber.Tui.Verbs;
@@ -131,7 +132,7 @@ internal static class RunVerb
                 arguments.GetRequiredValue(program),
                 groupName,
                 context.IsJson,
-                context.Error,
+                TerminalWriter.Bypass(context.Error),
                 arguments.GetValue(reply),
                 context.CancellationToken)
             {

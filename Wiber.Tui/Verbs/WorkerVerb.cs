@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Wiber.Client.Processes;
-using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Workers;
@@ -53,7 +52,7 @@ internal static class WorkerVerb
             new Cell(worker.State, worker.State == "failed" ? Tone.Bad : Tone.Plain),
             new Cell(worker.Account ?? "-"),
             new Cell(worker.Version ?? "-"),
-            new Cell(TerminalText.Escape(worker.Command))));
+            new Cell(worker.Command)));
         foreach (string line in context.IsJson ? workers.Select(SetupJson.Of) : table.Lines(context.Palette))
         {
             context.Output.WriteLine(line);

@@ -1,9 +1,10 @@
+using System.Xml.Linq;
 using Wiber.PowerShell;
 using Wiber.PowerShell.Help;
 
-if (args is not [var folder])
+if (args is not [var folder, var views])
 {
-    Console.Error.WriteLine("usage: Wiber.PowerShell.Help MODULE_FOLDER");
+    Console.Error.WriteLine("usage: Wiber.PowerShell.Help MODULE_FOLDER FORMAT_FILE");
     return 2;
 }
 
@@ -15,4 +16,5 @@ foreach (string gap in gaps)
 }
 
 MamlWriter.Write(cmdlets).Save(Path.Combine(folder, "en-US", "Wiber.PowerShell.dll-Help.xml"));
+SafeViews.Rewrite(XDocument.Load(views), typeof(ModuleCleanup).Assembly).Save(Path.Combine(folder, Path.GetFileName(views)));
 return gaps.Length == 0 ? 0 : 1;

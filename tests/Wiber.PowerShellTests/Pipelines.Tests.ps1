@@ -189,6 +189,26 @@ Describe 'Payloads' {
         Send-WiberMessage evil "a$([char]27)[31mb`nc"
         (Receive-WiberMessage evil).Preview | Should -Be 'a\x1b[31mb\nc'
     }
+
+    It 'do not disturb a terminal through any view or error' {
+        $evil = "a`e]0;mark`a"
+        Send-WiberMessage hostile $evil -Headers @{ note = $evil } -ErrorAction Stop
+        $message = Receive-WiberMessage hostile -Group $evil -MaxMessages 1 -Timeout 60
+        $message.Payload | Should -BeExactly $evil
+        $group = Get-WiberConsumerGroup | Where-Object Group -CEQ $evil
+        Get-WiberJob "b$evil" -ErrorAction SilentlyContinue -ErrorVariable failed
+        foreach ($shown in $message, ($message | Format-List), $group, ($group | Format-List), ($group | Format-Wide), "$($failed[-1])") {
+            $shown | Out-String -Width 300 | Should -Match '^[^\a]*\\x1b[^\a]*$'
+        }
+
+        # Every cmdlet's output, with the text in each string property.
+        foreach ($type in (Get-Command -Module Wiber -CommandType Cmdlet).OutputType.Type | Where-Object FullName -Like Wiber.* | Select-Object -Unique) {
+            $fake = [pscustomobject] @{ PSTypeName = $type.FullName }
+            $fake.PSTypeNames.Insert(1, $type.BaseType.FullName)
+            $type.GetProperties() | Where-Object PropertyType -EQ ([string]) | ForEach-Object { $fake | Add-Member $_.Name $evil -Force }
+            ($fake | Out-String -Width 300) + ($fake | Format-List | Out-String) | Should -Not -Match '\a' -Because $type.Name
+        }
+    }
 }
 
 Describe 'Receiving' {

@@ -120,7 +120,7 @@ internal sealed class Grid : TableView
         List<int> shown = [.. Enumerable.Range(0, columns.Length)];
         int Width(int i) => i == columns.Length - 1 && columns[i].Rank == 0
             ? Math.Max(columns[i].Title.Length, columns[i].Least)
-            : cells.Select(row => TextColumns.Width(row[i].Text)).Append(columns[i].Title.Length).Max();
+            : cells.Select(row => TextColumns.Width(_look.Adapt(row[i].Text))).Append(columns[i].Title.Length).Max();
         int[] widths = [.. shown.Select(Width)];
         while (shown.Sum(i => widths[i] + Gap) - Gap > Viewport.Width && shown.MaxBy(i => columns[i].Rank) is var least
             && columns[least].Rank > 0)

@@ -122,7 +122,7 @@ internal static class ListRows
 
     private static Cell[] Topic(TopicDescription topic) =>
     [
-        new Cell(TerminalText.Escape(topic.Topic)),
+        new Cell(topic.Topic),
         new Cell(ShortText.Of(topic.MessageCount)),
         new Cell(ShortText.Of(topic.Partitions.Count)),
         new Cell(topic.RetentionMs == 0 ? "-" : Quantity.Time(topic.RetentionMs)),
@@ -140,14 +140,14 @@ internal static class ListRows
 
     private static Cell[] Group(GroupDescription group, Cell[] jobs) =>
     [
-        new Cell(TerminalText.Escape(group.Group)),
+        new Cell(group.Group),
         new Cell(
             GroupPage.StateOf(group),
             group.Jobs is { Failing: true } ? Tone.Bad : group.Paused || group.State == "rebalancing" ? Tone.Warning : Tone.Plain),
         new Cell(ShortText.Of(group.Members.Count)),
         Lag(group.Lag),
         .. jobs,
-        new Cell(TerminalText.Escape(string.Join(", ", group.Partitions.Select(partition => partition.Topic).Distinct()))),
+        new Cell(string.Join(", ", group.Partitions.Select(partition => partition.Topic).Distinct())),
     ];
 
     private static Cell[] Jobs(QueueJobs? jobs) =>
@@ -160,12 +160,12 @@ internal static class ListRows
 
     private static Cell[] Partition(GroupPartition partition) =>
     [
-        new Cell(TerminalText.Escape(partition.Topic)),
+        new Cell(partition.Topic),
         new Cell(ShortText.Of(partition.Partition)),
         new Cell(ShortText.Of(partition.Offset)),
         new Cell(ShortText.Of(partition.EndOffset)),
         Lag(partition.Lag),
-        new Cell(TerminalText.Escape(partition.Member ?? "-") + (partition.Revoking ? " (revoking)" : "")),
+        new Cell((partition.Member ?? "-") + (partition.Revoking ? " (revoking)" : "")),
     ];
 
     private static Cell Lag(long lag) => new(ShortText.Of(lag), lag > 0 ? Tone.Warning : Tone.Plain);

@@ -2,6 +2,7 @@ using System.Text;
 using Terminal.Gui.Configuration;
 using Terminal.Gui.Drawing;
 using Terminal.Gui.Drivers;
+using Wiber.Client.Text;
 using Wiber.Tui.Formatting;
 using Attribute = Terminal.Gui.Drawing.Attribute;
 
@@ -65,10 +66,12 @@ internal sealed class Look
         return scheme;
     }
 
-    /// <summary>The text as the terminal can show it.</summary>
-    public string Adapt(string text) => !IsAscii || Ascii.IsValid(text)
-        ? text
-        : string.Concat(text.EnumerateRunes().Select(rune => rune.IsAscii ? rune.ToString() : "?"));
+    /// <summary>The text as the terminal can show it safely. Every panel and table draws through this method.</summary>
+    public string Adapt(string text)
+    {
+        text = TerminalText.Escape(text);
+        return !IsAscii || Ascii.IsValid(text) ? text : string.Concat(text.EnumerateRunes().Select(rune => rune.IsAscii ? rune.ToString() : "?"));
+    }
 
     /// <summary>Takes the next theme; answers its name.</summary>
     public string ChangeTheme()

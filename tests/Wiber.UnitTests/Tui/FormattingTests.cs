@@ -184,7 +184,7 @@ public sealed class FormattingTests
     public void Colours_change_nothing_but_the_colour()
     {
         string[] plain = ClusterStatusText.Full(Status, new Palette(false)).ToArray();
-        string[] coloured = ClusterStatusText.Full(Status, new Palette(true)).ToArray();
+        string[] coloured = ClusterStatusText.Full(Status, new Palette(true)).Select(TerminalOutputTests.Render).ToArray();
 
         Assert.Contains("\e[32m", string.Concat(coloured));
         Assert.Equal(plain, coloured.Select(line => System.Text.RegularExpressions.Regex.Replace(line, "\e\\[[0-9]*m", "")));
