@@ -51,6 +51,13 @@ public sealed partial class WiberClient
         return Read(await SendToAllAsync(request, cancellationToken).ConfigureAwait(false), WiberJsonContext.Default.TokenChange);
     }
 
+    internal async Task<RotatedToken> RotateTokenAsync(string name, TokenRotation rotation, CancellationToken cancellationToken)
+    {
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(rotation, RotationJsonContext.Default.TokenRotation);
+        ApiRequest request = Change(HttpMethod.Post, $"/v1/tokens/{PathSegment(name, "token")}/rotate", body);
+        return Read(await SendToAllAsync(request, cancellationToken).ConfigureAwait(false), RotationJsonContext.Default.RotatedToken);
+    }
+
     /// <summary>Gets the addresses of the known nodes.</summary>
     internal IReadOnlyList<Uri> NodeAddresses => _nodes;
 

@@ -101,6 +101,7 @@
         'Update-WiberCertificate'
         'Update-WiberConfiguration'
         'Update-WiberService'
+        'Update-WiberToken'
         'Wait-WiberCluster'
         'Wait-WiberConsumerGroup'
         'Wait-WiberJob'

@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
+using Wiber.Client.Text;
 
 namespace Wiber.Client.Api;
 
@@ -83,6 +84,10 @@ public sealed record TokenDescription
     /// <summary>Gets the time at which the token expires or expired, or null if it does not.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 
+    /// <summary>Gets the end of the grace period after a rotation, or null if no earlier secret is valid.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? PreviousExpiresAt { get; init; }
+
     /// <summary>Gets where the token is stored: <see cref="InCluster"/> or <see cref="InFile"/>.</summary>
     public required string Source { get; init; }
 
@@ -136,8 +141,33 @@ public sealed record TokenChange
     /// <summary>Gets the nodes that have not confirmed the change.</summary>
     public required IReadOnlyList<UnconfirmedNode> Unconfirmed { get; init; }
 
+    /// <summary>Gets the schedules that a revocation has paused, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? PausedSchedules { get; init; }
+
+    /// <summary>Gets the revoked token's groups that had members, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? StoppedGroups { get; init; }
+
+    /// <summary>Gets the transactional ids that a revocation has removed, aborting their transactions, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? RemovedTransactionalIds { get; init; }
+
+    /// <summary>Gets the number of connections that the revoked token had, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? ClosedConnections { get; init; }
+
     /// <summary>Returns the name only, because the result can include a secret.</summary>
     public override string ToString() => Name;
+
+    /// <summary>Describes what a revocation has stopped, one line for each kind.</summary>
+    internal IEnumerable<string> DescribeStopped() => new[]
+    {
+        PausedSchedules is [_, ..] ? $"paused its schedules: {string.Join(", ", PausedSchedules)}" : null,
+        StoppedGroups is [_, ..] ? $"stopped its consumers in the groups: {string.Join(", ", StoppedGroups)}" : null,
+        RemovedTransactionalIds is [_, ..] ? $"removed its transactional ids: {string.Join(", ", RemovedTransactionalIds)}" : null,
+        ClosedConnections > 0 ? $"closed its connections: {ClosedConnections}" : null,
+    }.OfType<string>().Select(TerminalText.Escape);
 }
 
 /// <summary>Represents a node that has not confirmed a change of the tokens.</summary>

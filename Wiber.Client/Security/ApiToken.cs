@@ -119,12 +119,11 @@ public sealed class Grant
     /// </summary>
     public CancellationToken Revoked => _revoked.Token;
 
-    /// <summary>Gets the stored form of the token when it was first accepted.</summary>
-    public TokenEntry Entry { get; }
+    /// <summary>Gets the stored form of the token.</summary>
+    public TokenEntry Entry { get; internal set; }
 
     internal bool IsFor(TokenEntry other) =>
-        other.Name == Name && other.Role == Role && other.Rights.Equals(Rights) && other.ExpiresAt == Entry.ExpiresAt
-        && other.Hash.Span.SequenceEqual(Entry.Hash.Span);
+        other.Name == Name && other.Role == Role && other.Rights.Equals(Rights) && other.Hash.Span.SequenceEqual(Entry.Hash.Span);
 
     internal void Revoke() => _revoked.Cancel();
 }
@@ -157,9 +156,20 @@ public sealed record TokenEntry(string Name, ApiRole Role, ReadOnlyMemory<byte> 
     /// <summary>Gets the keys for SCRAM logins, at most one for each mechanism.</summary>
     public IReadOnlyList<ScramCredential> Scram { get; init; } = [];
 
+    /// <summary>Whether this is a secret that a rotation has replaced. It expires at the end of the grace period.</summary>
+    internal bool IsPrevious { get; init; }
+
     /// <summary>Derives the hash and the SCRAM keys of a token.</summary>
-    internal static TokenEntry Of(string name, ApiRole role, string token) => new(name, role, ApiToken.Hash(token))
+    internal static TokenEntry Of(string name, ApiRole role, string token) => new TokenEntry(name, role, default).WithSecret(token);
+
+    /// <summary>Keeps the SCRAM salts, because a server must send the salt before it knows which secret the client has.</summary>
+    internal TokenEntry WithSecret(string token) => this with
     {
-        Scram = [.. Enum.GetValues<ScramMechanism>().Select(mechanism => ScramCredential.FromPassword(mechanism, token))],
+        Hash = ApiToken.Hash(token),
+        Scram =
+        [
+            .. Enum.GetValues<ScramMechanism>().Select(mechanism =>
+                Scram.FirstOrDefault(old => old.Mechanism == mechanism)?.WithPassword(token) ?? ScramCredential.FromPassword(mechanism, token)),
+        ],
     };
 }

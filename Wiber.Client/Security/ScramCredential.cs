@@ -65,17 +65,8 @@ public sealed class ScramCredential
         mechanism == ScramMechanism.Sha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
 
     /// <summary>Derives the credential of a password, with a random salt.</summary>
-    public static ScramCredential FromPassword(ScramMechanism mechanism, string password)
-    {
-        byte[] salt = RandomNumberGenerator.GetBytes(SaltBytes);
-        byte[] salted = Rfc2898DeriveBytes.Pbkdf2(
-            Encoding.UTF8.GetBytes(password),
-            salt,
-            IterationsMin,
-            mechanism == ScramMechanism.Sha256 ? HashAlgorithmName.SHA256 : HashAlgorithmName.SHA512,
-            KeyBytesOf(mechanism));
-        return FromSaltedPassword(mechanism, IterationsMin, salt, salted);
-    }
+    public static ScramCredential FromPassword(ScramMechanism mechanism, string password) =>
+        Derive(mechanism, IterationsMin, RandomNumberGenerator.GetBytes(SaltBytes), password);
 
     /// <summary>Derives a credential from the result of PBKDF2, which is not retained.</summary>
     /// <exception cref="FormatException">The number of iterations or a size is out of range.</exception>
@@ -134,6 +125,19 @@ public sealed class ScramCredential
         CultureInfo.InvariantCulture,
         $"{NameOf(Mechanism)}${Iterations}:{Convert.ToBase64String(_salt)}"
         + $"${Convert.ToBase64String(_storedKey)}:{Convert.ToBase64String(_serverKey)}");
+
+    internal ScramCredential WithPassword(string password) => Derive(Mechanism, Iterations, _salt, password);
+
+    private static ScramCredential Derive(ScramMechanism mechanism, int iterations, byte[] salt, string password)
+    {
+        byte[] salted = Rfc2898DeriveBytes.Pbkdf2(
+            Encoding.UTF8.GetBytes(password),
+            salt,
+            iterations,
+            mechanism == ScramMechanism.Sha256 ? HashAlgorithmName.SHA256 : HashAlgorithmName.SHA512,
+            KeyBytesOf(mechanism));
+        return FromSaltedPassword(mechanism, iterations, salt, salted);
+    }
 
     private static int KeyBytesOf(ScramMechanism mechanism) =>
         mechanism == ScramMechanism.Sha256 ? SHA256.HashSizeInBytes : SHA512.HashSizeInBytes;

@@ -59,13 +59,7 @@ public static class TokenFile
 
     /// <summary>Removes a token from the file.</summary>
     /// <exception cref="SecurityFileException">No token has this name, or the file is unusable.</exception>
-    public static void Remove(string path, string name) => Edit(path, () =>
-    {
-        TokenEntry removed = Read(path).FirstOrDefault(token => IsNamed(token, name)) ?? throw new SecurityFileException(
-            path, $"there is no token named \"{name}\"; run `wiber token list` to see the names");
-        return Lines(path).Where(line => (Words(line) is not [var known, ..] || known != name)
-            && !line.StartsWith($"{ScramMark} {HexOf(removed)} ", StringComparison.Ordinal));
-    });
+    public static void Remove(string path, string name) => Edit(path, () => LinesWithout(path, name));
 
     /// <summary>Returns the name of a role as used in the token file and the CLI.</summary>
     public static string NameOf(ApiRole role) => role.ToString().ToLowerInvariant();
@@ -94,6 +88,17 @@ public static class TokenFile
             string[] before = isNew ? [Heading] : Lines(path);
             return conflict is null ? [.. before, .. LinesOf(entry)] : throw new SecurityFileException(path, conflict);
         });
+    }
+
+    /// <summary>Replaces the token of the same name.</summary>
+    internal static void Replace(string path, TokenEntry entry) => Edit(path, () => [.. LinesWithout(path, entry.Name), .. LinesOf(entry)]);
+
+    private static IEnumerable<string> LinesWithout(string path, string name)
+    {
+        TokenEntry removed = Read(path).FirstOrDefault(token => IsNamed(token, name)) ?? throw new SecurityFileException(
+            path, $"there is no token named \"{name}\"; run `wiber token list` to see the names");
+        return Lines(path).Where(line => (Words(line) is not [var known, ..] || known != name)
+            && !line.StartsWith($"{ScramMark} {HexOf(removed)} ", StringComparison.Ordinal));
     }
 
     private static string[] LinesOf(TokenEntry entry) =>

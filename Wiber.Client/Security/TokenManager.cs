@@ -14,7 +14,7 @@ namespace Wiber.Client.Security;
 /// </summary>
 /// <param name="client">A client of the cluster.</param>
 /// <param name="config">The cluster's configuration, or null if the cluster is known only by its addresses.</param>
-public sealed class TokenManager(WiberClient client, ClusterConfig? config)
+public sealed partial class TokenManager(WiberClient client, ClusterConfig? config)
 {
     private const string UnknownPath = "unknown_path";
 
@@ -136,7 +136,7 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
             await TryClusterAsync(survey, () => client.RevokeTokenAsync(name, local, cancellationToken)).ConfigureAwait(false);
         if (revoked is not null)
         {
-            RemoveRevoked(local);
+            EditIfWritable(local, entry => TokenFile.Remove(FilePath, entry.Name));
             return revoked;
         }
 
@@ -211,17 +211,24 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
         return new Survey(nodes.Zip(errors).ToDictionary(each => each.First, each => each.Second));
     }
 
+    /// <summary>A token for recovery may be in the file of only one node. Returns false if no node accepts the caller's token.</summary>
+    private bool PreferAccepting(Survey survey)
+    {
+        if (survey.Errors.FirstOrDefault(each => each.Value is null).Key is not { } accepting)
+        {
+            return false;
+        }
+
+        client.Prefer(accepting);
+        return true;
+    }
+
     /// <summary>Returns the result of a call, or no result if the token file is to be used instead.</summary>
     private async Task<(T? Result, WiberApiException? Error)> TryClusterAsync<T>(Survey survey, Func<Task<T>> call)
         where T : class
     {
         bool mayUseFile = MayUseFile(survey);
-        if (survey.Errors.FirstOrDefault(each => each.Value is null).Key is { } accepting)
-        {
-            // A token for recovery may be in the file of only one node.
-            client.Prefer(accepting);
-        }
-        else if (mayUseFile)
+        if (!PreferAccepting(survey) && mayUseFile)
         {
             return default;
         }
@@ -295,18 +302,18 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
         }
     }
 
-    private void RemoveRevoked(TokenEntry? local)
+    private static void EditIfWritable(TokenEntry? local, Action<TokenEntry> edit)
     {
         try
         {
             if (local is not null)
             {
-                TokenFile.Remove(FilePath, local.Name);
+                edit(local);
             }
         }
         catch (SecurityFileException)
         {
-            // The file may be read-only. The cluster's revocation overrides its entry.
+            // The file may be read-only. The cluster's change overrides its entry.
         }
     }
 

@@ -179,7 +179,17 @@ public sealed class TokenStore : IAsyncDisposable
             return null;
         }
 
-        private Grant? Keep(TokenEntry next) => _byName[next.Name].FirstOrDefault(each => each.Grant.IsFor(next)
-            && each.Entry.Scram.All(old => next.Scram.Any(credential => credential.Mechanism == old.Mechanism))).Grant;
+        private Grant? Keep(TokenEntry next)
+        {
+            Grant? kept = _byName[next.Name].FirstOrDefault(each => each.Grant.IsFor(next)
+                && each.Entry.Scram.All(old => next.Scram.Any(credential => credential.Mechanism == old.Mechanism))).Grant;
+            if (kept is null)
+            {
+                return null;
+            }
+
+            kept.Entry = next;
+            return kept;
+        }
     }
 }

@@ -124,6 +124,7 @@ internal sealed class ClientRoutes(
         routes.MapGet("/v1/tokens", WithoutQuery(tokens.HandleListAsync));
         routes.MapPost("/v1/tokens", WithoutQuery(tokens.HandleCreateAsync));
         routes.MapDelete("/v1/tokens/{name}", tokens.HandleRevokeAsync);
+        routes.MapPost("/v1/tokens/{name}/rotate", WithoutQuery(tokens.HandleRotateAsync));
         routes.MapGet("/v1/status", WithoutQuery(status.HandleAsync));
         routes.MapGet("/v1/time", WithoutQuery(time.HandleAsync));
         routes.MapPost("/v1/time/sync", WithoutQuery(time.HandleSyncAsync));

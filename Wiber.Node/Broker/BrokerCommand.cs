@@ -71,6 +71,7 @@ internal abstract record BrokerCommand
                 BrokerCommandType.Reclaim => Reclaim.Read(body[PrefixBytes..]),
                 BrokerCommandType.PutToken => PutToken.Read(body[PrefixBytes..]),
                 BrokerCommandType.RevokeToken => RevokeToken.Read(body[PrefixBytes..]),
+                BrokerCommandType.RotateToken => RotateToken.Read(body[PrefixBytes..]),
                 >= BrokerCommandType.ClaimResource and <= BrokerCommandType.ReleaseTransactions =>
                     OwnerCommand.Read((BrokerCommandType)body[1], body[PrefixBytes..]),
                 BrokerCommandType.CompactPartitions => CompactPartitions.Read(body[PrefixBytes..]),
@@ -140,6 +141,7 @@ internal enum BrokerCommandType : byte
     CommitClassicWithStarts = 36,
     PutToken = 60,
     RevokeToken = 61,
+    RotateToken = 37,
     ClaimResource = 62,
     SetQuotas = 63,
     ReleaseTransactions = 64,

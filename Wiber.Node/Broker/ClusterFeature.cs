@@ -16,6 +16,9 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>Kafka's consumer protocol (KIP-848).</summary>
     public static ClusterFeature KafkaMembers => new(ClusterVersion.Schedules);
 
+    /// <summary>A KIP-848 member records since when it has each partition (KIP-1251).</summary>
+    public static ClusterFeature AssignmentEpochs => new(ClusterVersion.Clocks);
+
     /// <summary>A Kafka group without members and offsets remains until it expires.</summary>
     public static ClusterFeature EmptyKafkaGroups => new(ClusterVersion.Schedules);
 
@@ -88,6 +91,8 @@ internal readonly record struct ClusterFeature(int Since)
 
     /// <summary>One command stores a token and revokes the file tokens that it replaces.</summary>
     public static ClusterFeature TokenReplacement => new(ClusterVersion.Conditions);
+
+    public static ClusterFeature TokenRotation => new(ClusterVersion.Clocks);
 
     public static ClusterFeature Schedules => new(ClusterVersion.Schedules);
 

@@ -15,7 +15,7 @@ internal sealed partial class MessageBroker
     /// Reads the commands in the log that are not applied yet. After a start these include committed ones, which the node cannot
     /// tell from the others until it has a leader.
     /// </summary>
-    public IEnumerable<BrokerCommand> ReadUnappliedCommands(LogIndex last)
+    public IEnumerable<(LogIndex Index, BrokerCommand Command)> ReadUnappliedCommands(LogIndex last)
     {
         LogIndex from = LogIndex.Max(AppliedIndex, _log.PreviousIndex).Next;
         while (from <= last && _log.Read(from, last, UnappliedReadBytesMax) is { Count: > 0 } entries)
@@ -24,7 +24,7 @@ internal sealed partial class MessageBroker
             {
                 if (entry.Kind == EntryKind.Command && BrokerCommand.TryDecode(entry.Body.Span, out BrokerCommand? command))
                 {
-                    yield return command;
+                    yield return (entry.Index, command);
                 }
             }
 

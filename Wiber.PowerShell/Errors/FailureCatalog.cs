@@ -128,7 +128,7 @@ internal static class FailureCatalog
         [WiberErrorCodes.QuotaExceeded] = new(
             "QuotaExceeded", ErrorCategory.QuotaExceeded, "Run Get-WiberQuota. An admin can raise the quota with Set-WiberQuota."),
         [WiberErrorCodes.TokenExists] = new(
-            "TokenExists", ErrorCategory.ResourceExists, "Choose another name, or run Revoke-WiberToken first."),
+            "TokenExists", ErrorCategory.ResourceExists, "Choose another name, or run Update-WiberToken for a new secret."),
         [WiberErrorCodes.UnknownToken] = new(
             "UnknownToken", ErrorCategory.ObjectNotFound, "Run Get-WiberToken to list the tokens."),
         [WiberErrorCodes.TokensDisabled] = new(

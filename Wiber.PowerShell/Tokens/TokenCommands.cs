@@ -179,6 +179,7 @@ public sealed class GetWiberTokenCommand : TokenCommand
                 Role = token.Role,
                 Rules = token.Rules is null ? null : new TextList(token.Rules),
                 ExpiresAt = token.ExpiresAt,
+                PreviousExpiresAt = token.PreviousExpiresAt,
                 Source = token.Source,
                 Nodes = token.Nodes is null ? null : new TextList(token.Nodes),
                 Config = connection.ConfigOrAddresses,
@@ -191,6 +192,8 @@ public sealed class GetWiberTokenCommand : TokenCommand
 /// <remarks>
 /// Nodes reject the token, close its connections and abort its transactions, even if it is in their token files. A node that
 /// does not confirm the revocation causes an error. Run the cmdlet again to check on that node.
+///
+/// Its schedules are paused. Warnings list what has stopped; to stop nothing, use Update-WiberToken.
 /// </remarks>
 /// <example>
 /// <code>Revoke-WiberToken shop</code>
@@ -213,8 +216,16 @@ public sealed class RevokeWiberTokenCommand : TokenCommand
         ClusterConnection connection = Connect();
         foreach (string name in Name.Where(name => ShouldProcess($"token {name}", "Revoke")))
         {
-            Guard(name, () => RequireConfirmed(
-                name, Await(token => ManagerOf(connection).RevokeAsync(name, token)).Unconfirmed, "may still accept token"));
+            Guard(name, () =>
+            {
+                TokenChange change = Await(token => ManagerOf(connection).RevokeAsync(name, token));
+                foreach (string line in change.DescribeStopped())
+                {
+                    WriteWarning($"Revoking token \"{name}\" {line}");
+                }
+
+                RequireConfirmed(name, change.Unconfirmed, "may still accept token");
+            });
         }
     }
 }

@@ -15,6 +15,9 @@ public sealed class WiberToken
     /// <summary>When it expires; null if it does not.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 
+    /// <summary>When the grace period of a rotation ends; null if no earlier secret is valid.</summary>
+    public DateTimeOffset? PreviousExpiresAt { get; init; }
+
     /// <summary>Whether it has expired.</summary>
     public bool IsExpired => ExpiresAt <= DateTimeOffset.UtcNow;
 
@@ -45,6 +48,9 @@ public sealed class WiberNewToken
 
     /// <summary>When it expires; null if it does not.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
+
+    /// <summary>When the grace period of a rotation ends; null if no earlier secret is valid.</summary>
+    public DateTimeOffset? PreviousExpiresAt { get; init; }
 
     /// <summary>Where it is stored: cluster or file.</summary>
     public required string Source { get; init; }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
@@ -8,26 +9,28 @@ using Wiber.Tui.Formatting;
 
 namespace Wiber.Tui.Verbs;
 
-/// <summary><c>wiber token</c>: creates, lists and revokes API tokens.</summary>
+/// <summary><c>wiber token</c>: creates, lists, rotates and revokes API tokens.</summary>
 internal static class TokenVerb
 {
     private const long LifetimeMsMax = 36_500 * 86_400_000L;
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("token", "Create, list and revoke API tokens.", """
+        var verb = new Verb("token", "Create, list, rotate and revoke API tokens.", """
             With an admin token, the commands work from any machine and take effect on every node. Without one, or without a
-            majority, they use the token file of [security] tokens in cluster.toml. The exit code is 3 if a node has not confirmed
-            a change.
+            majority, all but rotate use the token file of [security] tokens in cluster.toml. The exit code is 3 if a node has not
+            confirmed a change.
 
             Examples:
               export WIBER_TOKEN=$(wiber token create me --role admin)
               wiber token create sensors --role write --out-file sensors.token
               wiber token list
+              wiber token rotate sensors --out-file sensors.token
               wiber token revoke sensors
             """);
         verb.Subcommands.Add(CreateCreate(runner));
         verb.Subcommands.Add(CreateList(runner));
+        verb.Subcommands.Add(CreateRotate(runner));
         verb.Subcommands.Add(CreateRevoke(runner));
         return verb;
     }
@@ -54,12 +57,7 @@ internal static class TokenVerb
         Option<string[]> groups = PatternOption("--group", "Limit the token to matching groups. Repeatable.");
         Option<string[]> transactions = PatternOption(
             "--transactional-id", "Limit the token to matching transactional ids. Repeatable. Default: the group patterns.");
-        var lifetime = new Option<long?>("--expires-in")
-        {
-            Description = "Let the token expire after this time, such as 12h or 90d. Default: never.",
-            HelpName = "TIME",
-            CustomParser = QuantityRule.Time("--expires-in", LifetimeMsMax),
-        };
+        Option<long?> lifetime = LifetimeOption("never");
         var inFile =
             new Option<bool>("--in-file") { Description = "Store the token in the token file, for use without a majority." };
         var outFile = new Option<string?>("--out-file")
@@ -101,7 +99,7 @@ internal static class TokenVerb
             context.Error.WriteLine(
                 $"created token {change.Name} with role {wanted.Role} in {PlaceOf(context, change)}; "
                 + (path is null ? "save it now, because it cannot be shown again" : $"saved it in {path}"));
-            return Confirm(context, change, "does not accept the token yet");
+            return Confirm(context, change.Unconfirmed, "does not accept the token yet");
         });
         return verb;
     }
@@ -109,7 +107,7 @@ internal static class TokenVerb
     private static Verb CreateList(CommandRunner runner)
     {
         var verb = new Verb("list", "List the names, roles and limits of all tokens.", """
-            With --json: {"tokens": [{"name", "role", "rules", "expiresAt", "source", "nodes"}],
+            With --json: {"tokens": [{"name", "role", "rules", "expiresAt", "previousExpiresAt", "source", "nodes"}],
             "unconfirmed": [{"node", "problem"}]}.
 
             Examples:
@@ -134,12 +132,63 @@ internal static class TokenVerb
         return verb;
     }
 
+    private static Verb CreateRotate(CommandRunner runner)
+    {
+        var verb = new Verb("rotate", "Give a token a new secret and print it.", """
+            The token keeps its name, rights, quotas, topics and schedules. The old secret and its connections keep working for the
+            grace period. The command needs an admin token and a majority. A token of a token file moves into the cluster; to use
+            an admin's new secret without a majority, copy this machine's updated token file to the nodes.
+            With --json: {"name", "role", "token", "expiresAt", "previousExpiresAt", "unconfirmed": [{"node", "problem"}]}.
+
+            Examples:
+              wiber token rotate shop --grace 7d --out-file shop.token
+              wiber token rotate shop --grace 0
+            """);
+        Argument<string> name = NameArgument("The token name.");
+        var grace = new Option<long?>("--grace")
+        {
+            Description = "Keep earlier secrets valid for at most this time, such as 30m or 7d. Use 0 for a leaked secret. Default: 24h.",
+            HelpName = "TIME",
+            CustomParser = QuantityRule.Time("--grace", TokenRotation.GraceMsMax),
+        };
+        Option<long?> lifetime = LifetimeOption("its current expiry");
+        var outFile = new Option<string?>("--out-file")
+        {
+            Description = "Save the secret in a new file, or replace the old one in its file. Only --json then prints it.",
+            HelpName = "FILE",
+        };
+        verb.Arguments.Add(name);
+        Array.ForEach<Option>([grace, lifetime, outFile], verb.Options.Add);
+        Bind(runner, verb, async (context, tokens) =>
+        {
+            ParseResult arguments = context.Arguments;
+            string? path = arguments.GetValue(outFile);
+            var rotation = new TokenRotation(
+                arguments.GetValue(grace), arguments.GetValue(lifetime) is { } ms ? DateTimeOffset.UtcNow.AddMilliseconds(ms) : null);
+            RotatedToken rotated = await tokens.RotateAsync(arguments.GetRequiredValue(name), rotation, path, context.CancellationToken);
+            if (context.IsJson || path is null)
+            {
+                context.Output.WriteLine(
+                    context.IsJson ? JsonSerializer.Serialize(rotated, RotationJsonContext.Default.RotatedToken) : rotated.Token);
+            }
+
+            context.Error.WriteLine(
+                $"rotated token {rotated.Name}{(rotated.ExpiresAt is { } time ? $", which expires {time:u}" : "")}; "
+                + (rotated.PreviousExpiresAt is { } end ? $"the old secret is valid until {end:u}; " : "the old secret is revoked; ")
+                + (path is null ? "save the new one now, because it cannot be shown again" : $"saved the new one in {path}"));
+            return Confirm(context, rotated.Unconfirmed, "may accept only the old secret");
+        });
+        return verb;
+    }
+
     private static Verb CreateRevoke(CommandRunner runner)
     {
         var verb = new Verb("revoke", "Revoke a token.", """
             Nodes reject the token, close its connections and abort its transactions, even if it is in their token files.
+            Its schedules are paused. The command lists what it has stopped; to stop nothing, use wiber token rotate.
             Run the command again to check on a node that has not confirmed.
-            With --json: {"name", "source", "unconfirmed": [{"node", "problem"}]}.
+            With --json: {"name", "source", "unconfirmed": [{"node", "problem"}], "pausedSchedules", "stoppedGroups",
+            "removedTransactionalIds", "closedConnections"}.
 
             Examples:
               wiber token revoke sensors
@@ -150,12 +199,18 @@ internal static class TokenVerb
         {
             TokenChange change = await tokens.RevokeAsync(context.Arguments.GetRequiredValue(name), context.CancellationToken);
             context.Output.WriteLine(context.IsJson ? JsonLine.Of(change) : $"revoked token {change.Name}");
+            context.Output.Flush();
+            foreach (string line in context.IsJson ? [] : change.DescribeStopped())
+            {
+                context.Error.WriteLine(line);
+            }
+
             if (change.Source == TokenDescription.InFile)
             {
                 context.Error.WriteLine($"removed token {change.Name} from {PlaceOf(context, change)}");
             }
 
-            return Confirm(context, change, "may still accept the token");
+            return Confirm(context, change.Unconfirmed, "may still accept the token");
         });
         return verb;
     }
@@ -176,15 +231,15 @@ internal static class TokenVerb
             }
         });
 
-    private static int Confirm(CommandContext context, TokenChange change, string consequence)
+    private static int Confirm(CommandContext context, IReadOnlyList<UnconfirmedNode> unconfirmed, string consequence)
     {
         context.Output.Flush();
-        foreach (UnconfirmedNode node in change.Unconfirmed)
+        foreach (UnconfirmedNode node in unconfirmed)
         {
             context.Error.WriteLine($"wiber: {node.Node} has not confirmed and {consequence}: {node.Problem}");
         }
 
-        return change.Unconfirmed.Count == 0 ? ExitCode.Done : ExitCode.NoLeader;
+        return unconfirmed.Count == 0 ? ExitCode.Done : ExitCode.NoLeader;
     }
 
     private static string PlaceOf(CommandContext context, TokenChange change) =>
@@ -193,7 +248,15 @@ internal static class TokenVerb
     private static string Describe(TokenDescription token) => $"{token.Role,-5}  {token.Name}"
         + (token.Nodes is { } nodes ? $"  in the file of {string.Join(", ", nodes)}" : "")
         + (token.ExpiresAt is { } time ? $"  {(time <= DateTimeOffset.UtcNow ? "expired" : "expires")} {time:u}" : "")
+        + (token.PreviousExpiresAt is { } end ? $"  old secret valid until {end:u}" : "")
         + (token.Rules is { } rules ? $"  {(rules.Count == 0 ? "no rights" : string.Join(' ', rules))}" : "");
+
+    private static Option<long?> LifetimeOption(string byDefault) => new("--expires-in")
+    {
+        Description = $"Let the token expire after this time, such as 12h or 90d. Default: {byDefault}.",
+        HelpName = "TIME",
+        CustomParser = QuantityRule.Time("--expires-in", LifetimeMsMax),
+    };
 
     private static Argument<string> NameArgument(string description) => new("NAME") { Description = description };
 

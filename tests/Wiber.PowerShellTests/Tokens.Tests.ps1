@@ -167,6 +167,18 @@ Describe 'A token from a vault' {
         }
     }
 
+    It 'is rotated, except with -WhatIf' {
+        $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
+        $path = Join-Path $folder turned
+        $old = New-WiberToken turned -Role Write -OutFile $path
+        Update-WiberToken turned -Grace 0 -OutFile $path -WhatIf
+        $new = Get-WiberToken turned | Update-WiberToken -Grace 1h -OutFile $path
+        Get-Content $path | Should -Be (ConvertFrom-SecureString $new.Token -AsPlainText)
+        (Get-WiberToken turned).PreviousExpiresAt | Should -Not -BeNullOrEmpty
+        $null = $old, $new | ForEach-Object { New-WiberSchedule turned '0 0 29 2 *' turned tick -Token $_.Token }
+        "$(Revoke-WiberToken turned 3>&1)" | Should -Match 'paused its schedules: turned'
+    }
+
     It 'completes names too' {
         $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
         Wait-Until { (TabExpansion2 'Get-WiberTopic or' 17).CompletionMatches.CompletionText -eq 'orders' } 'the completion'

@@ -105,6 +105,11 @@ internal sealed class AdmissionControl(
             throw new ProblemException(TokenProblems.NotUpgraded());
         }
 
+        if (command is RotateToken && !broker.Supports(ClusterFeature.TokenRotation))
+        {
+            throw new ProblemException(TokenProblems.RotationNotUpgraded());
+        }
+
         if (command is OwnerCommand && !broker.Supports(ClusterFeature.Owners))
         {
             throw new ProblemException(QuotaProblems.NotUpgraded());
@@ -131,7 +136,7 @@ internal sealed class AdmissionControl(
         }
 
         // A revocation or the end of a transaction must not depend on free space either.
-        bool freesSpace = command is RevokeToken or OwnerCommand or EndTransaction or AbortTransaction or Reclaim or AlterTopic
+        bool freesSpace = command is RevokeToken or RotateToken or OwnerCommand or EndTransaction or AbortTransaction or Reclaim or AlterTopic
             || operation.Action is ClientAction.ManageTopic or ClientAction.DeleteMessage or ClientAction.ManageGroup;
         if (disk.IsDepleted && !freesSpace && disk.FullDisk is { } full)
         {

@@ -119,7 +119,7 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
             && ScheduledRun.FindProblem(schedule.Definition, config) is { } problem => problem,
         ScheduleState.Failed => "a run failed; the leader logged the cause",
         ScheduleState.Active when ScheduleOwner.HasLostAccess(node, schedule.Definition) =>
-            "its owner's token has expired or may no longer publish to the topic; resume the schedule with another token",
+            "its owner's token has expired or may no longer publish to the topic; renew the token, or create the schedule again with another",
         ScheduleState.Active when node.Disk.Budget.FullDisk is not null => "the disks are full",
         ScheduleState.Active when node.Admission.Quotas.IsFull(schedule.Definition.Topic) =>
             "the owner of its topic has reached its quota of stored bytes",

@@ -13,6 +13,10 @@ internal static class ScheduleOwner
         return HasLostAccess(node.Tokens?.Store.Entries ?? [], schedule.Owner, schedule.Topic, node.Delays.Now.Date);
     }
 
+    /// <summary>Whether a revocation has paused the schedule, and no later token has its owner's name.</summary>
+    public static bool IsRevoked(NodeContext node, StoredSchedule schedule) => schedule.State == ScheduleState.OwnerRevoked
+        && node.Tokens?.Store.Entries.Any(token => token.Name == schedule.Definition.Owner) != true;
+
     /// <summary>An unknown owner keeps its access, because its token may be in the file of another node.</summary>
     public static bool HasLostAccess(IEnumerable<TokenEntry> tokens, string owner, string topic, DateTimeOffset now) =>
         tokens.Where(token => token.Name == owner).ToArray() is [_, ..] known

@@ -21,6 +21,10 @@ internal static class ScheduleProblems
             ? $"schedule \"{name}\" exists with other settings; replace it (--force), or choose another name"
             : $"the schedule name \"{name}\" is taken; choose another name"));
 
+    public static ProblemException OwnerHasNoAccess(string name, string owner) => new(Problem.InvalidArgument(
+        $"schedule \"{name}\" cannot run, because token \"{owner}\" has expired or may not publish to its topic; "
+        + $"renew the token with `wiber token rotate {owner} --expires-in TIME`, or create the schedule again to become its owner"));
+
     public static ProblemException NotUpgraded(string feature = "schedules") => new(Problem.NotReady(
         $"{feature} are not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry"));
 

@@ -74,7 +74,16 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
     public async Task HandleResumeAsync(HttpContext context)
     {
         StoredSchedule old = await RequireAsync(context);
-        ScheduleDefinition definition = old.Definition with { Owner = ChooseOwner(Caller.Of(context.Request), old) };
+        var caller = Caller.Of(context.Request);
+
+        // A team cannot change a schedule that an admin of the cluster owns.
+        bool isAdmin = caller.Grant is { } grant && Authorization.IsAdmin(grant);
+        ScheduleDefinition definition = isAdmin ? old.Definition : old.Definition with { Owner = ChooseOwner(caller, old) };
+        if (isAdmin && ScheduleOwner.HasLostAccess(node, definition))
+        {
+            throw ScheduleProblems.OwnerHasNoAccess(old.Name, definition.Owner);
+        }
+
         await PutAsync(context, new PutSchedule(old.Name, old.Version, ScheduleState.Active, FindNext(definition, old), definition));
         await RespondAsync(context, old.Name);
     }
@@ -108,7 +117,7 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
     }
 
     private string ChooseOwner(Caller caller, StoredSchedule? old) =>
-        old is null or { State: ScheduleState.OwnerRevoked } || ScheduleOwner.HasLostAccess(node, old.Definition)
+        old is null || ScheduleOwner.IsRevoked(node, old) || ScheduleOwner.HasLostAccess(node, old.Definition)
             ? caller.Grant?.Name ?? ""
             : old.Definition.Owner;
 

@@ -49,7 +49,8 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
     private async Task AuthenticateAsync(HttpContext context, ClientAction action, string? token)
     {
         var origin = new ClientOrigin("http", context.Connection.RemoteIpAddress);
-        await Run(context, action, await node.Tokens!.AuthenticateAsync(token, origin, howTo: null, context.RequestAborted));
+        Grant? unconfirmed = context.Request.Path == "/metrics" ? await node.Tokens!.FindUnconfirmedAsync(token, context.RequestAborted) : null;
+        await Run(context, action, unconfirmed ?? await node.Tokens!.AuthenticateAsync(token, origin, howTo: null, context.RequestAborted));
     }
 
     private Task Run(HttpContext context, ClientAction action, Grant? grant)
@@ -70,7 +71,7 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
             _ => null,
         };
         node.Admission.Require(new Operation(new Caller { Grant = grant, Request = request }, action, resource));
-        return grant is null || TokensEndpoint.IsRevocation(request) ? next(context) : RunUntilRevokedAsync(context, grant);
+        return grant is null || TokensEndpoint.MayEndSecret(request) ? next(context) : RunUntilRevokedAsync(context, grant);
     }
 
     /// <summary>Over a limit, a connection serves one request for the status or metrics, which show the cause, and nothing else.</summary>

@@ -137,6 +137,7 @@ internal static class AccessRules
             "GET /v1/tokens",
             "POST /v1/tokens",
             "DELETE /v1/tokens/{name}",
+            "POST /v1/tokens/{name}/rotate",
             "PATCH /v1/quotas/{name}",
             "POST /v1/quotas/{name}/release",
             "PUT /v1/certificate",

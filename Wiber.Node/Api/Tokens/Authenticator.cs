@@ -118,11 +118,13 @@ internal sealed class Authenticator(
         string? revoked = State.FindRevoked(hash)?.Name ?? (recovery?.Revoked.Contains(hash) == true ? entry?.Name : null);
         if (revoked is not null || entry?.ExpiresAt <= DateTimeOffset.UtcNow)
         {
-            string reason = revoked is null
-                ? $"token \"{entry!.Name}\" expired at {entry.ExpiresAt:u}"
+            string reason = entry is { IsPrevious: true } && entry.ExpiresAt <= DateTimeOffset.UtcNow
+                ? $"token \"{entry.Name}\" was rotated, and this secret expired at {entry.ExpiresAt:u}"
+                : revoked is null ? $"token \"{entry!.Name}\" expired at {entry.ExpiresAt:u}"
                 : $"token \"{revoked}\" was revoked";
+            bool hasSuccessor = State.Find(revoked ?? entry!.Name) is { } current && TokenState.HashOf(current.Entry) != hash;
             audit.RejectedLogin(origin, reason);
-            throw new ProblemException(TokenProblems.Ended(reason));
+            throw new ProblemException(TokenProblems.Ended(reason, hasSuccessor));
         }
 
         if (entry is not null && (isLoaded || IsForRecovery(entry, recovery)) && store.FindGrant(entry) is { } grant)
@@ -138,6 +140,26 @@ internal sealed class Authenticator(
 
         // A 401 is final for a client, so it needs a node that would know a new token.
         throw new ProblemException(isLoaded && !stall.IsStalled ? AccessProblems.UnknownToken() : TokenProblems.NotLoaded());
+    }
+
+    /// <summary>
+    /// On a node that has started without a majority, returns the grant of a token that is valid as far as the node knows. It may have
+    /// missed a revocation, so this is only for metrics, which operators need most during an outage.
+    /// </summary>
+    public async ValueTask<Grant?> FindUnconfirmedAsync(string? token, CancellationToken aborted)
+    {
+        if (token is not null)
+        {
+            await WaitAsync(aborted);
+        }
+
+        return loader.Recovery is { } recovery
+            && new TokenTable(recovery.Logged.Merge(store.FileEntries)).Find(token) is { } entry
+            && !(entry.ExpiresAt <= DateTimeOffset.UtcNow)
+            && !recovery.Revoked.Contains(TokenState.HashOf(entry))
+            && State.FindRevoked(TokenState.HashOf(entry)) is null
+                ? new Grant(entry)
+                : null;
     }
 
     /// <summary>Waits until the tokens are loaded or there is no majority to load them from, for a limited time.</summary>

@@ -53,7 +53,6 @@ internal sealed class TokenChanges(NodeContext node)
         IEnumerable<TokenDescription> ofFiles =
             from each in nodes
             from entry in state.Filter(each.File)
-            where state.Find(entry.Name) is not { IsOverlay: false } stored || TokenState.HashOf(stored.Entry) != TokenState.HashOf(entry)
             group (each.Node, Entry: entry) by (entry.Name, entry.Role, TokenState.HashOf(entry)) into same
             select TokenDescription.Of(same.First().Entry, TokenDescription.InFile) with
             {
@@ -63,7 +62,11 @@ internal sealed class TokenChanges(NodeContext node)
         {
             Tokens =
             [
-                .. state.Merge([]).Select(entry => TokenDescription.Of(entry, TokenDescription.InCluster))
+                .. state.Tokens.Where(token => !token.IsOverlay)
+                    .Select(token => TokenDescription.Of(token.Entry, TokenDescription.InCluster) with
+                    {
+                        PreviousExpiresAt = token.FindGraceEnd(DateTimeOffset.UtcNow),
+                    })
                     .Concat(ofFiles).OrderBy(token => token.Name, StringComparer.Ordinal),
             ],
             Unconfirmed = NodeTokens.Unconfirmed(nodes),
@@ -76,7 +79,7 @@ internal sealed class TokenChanges(NodeContext node)
     {
         await _gate.TryConfirmAsync(aborted);
         Tokens.Refresh();
-        return Tokens.Store.Entries;
+        return [.. Tokens.Store.Entries.Where(entry => !entry.IsPrevious)];
     }
 
     /// <summary>Creates a token. Creating the same token again succeeds, so that a client can retry.</summary>
@@ -97,7 +100,7 @@ internal sealed class TokenChanges(NodeContext node)
             return isRetry ? existing!
                 : existing is not null ? throw new ProblemException(TokenProblems.Exists(entry.Name))
                 : Tokens.State.FindRevoked(hash) is not null || Tokens.Store.Entries.Any(each => TokenState.HashOf(each) == hash)
-                    ? throw new ProblemException(Problem.InvalidArgument("this token has been used before; generate a new one"))
+                    ? throw new ProblemException(TokenProblems.Reused())
                 : entry;
         }
     }
@@ -122,6 +125,30 @@ internal sealed class TokenChanges(NodeContext node)
         await SurveyAsync(index, aborted, onlyConnected: true);
     }
 
+    /// <summary>Gives a token a new secret. Repeating the request with the same secret succeeds.</summary>
+    /// <exception cref="ProblemException">It was rejected, or the outcome is unknown.</exception>
+    public async Task<RotatedToken> RotateAsync(Caller caller, string name, TokenRotation rotation, CancellationToken aborted)
+    {
+        for (int attempt = 0; attempt < AttemptsMax; attempt++)
+        {
+            NodeTokens[] nodes = await PrepareAsync(aborted);
+            (TokenState state, DateTimeOffset now) = (node.Broker.Tokens, DateTimeOffset.UtcNow);
+            RotateToken? command = new RotationPlan(state, [.. nodes.SelectMany(each => each.File)], now).Decide(name, rotation);
+            if ((command is null ? node.Broker.AppliedIndex : await ProposeAsync(command, caller, aborted)) is not { } index)
+            {
+                continue;
+            }
+
+            StoredToken token = command?.ToStored(index) ?? state.Find(name)!;
+            DateTimeOffset? end = token.FindGraceEnd(now);
+            Audit(caller, $"rotated token {name} " + (end is null ? "without a grace period" : $"with a grace period until {end:u}"));
+            UnconfirmedNode[] unconfirmed = NodeTokens.Unconfirmed(await SurveyAsync(index, aborted));
+            return new RotatedToken(name, TokenFile.NameOf(token.Entry.Role), rotation.Token!, token.Entry.ExpiresAt, end, unconfirmed);
+        }
+
+        throw new ProblemException(TokenProblems.Contended(name));
+    }
+
     /// <summary>
     /// Revokes every token of a name. Revoking it again succeeds, so that a client can retry or ask for confirmation.
     /// </summary>
@@ -129,11 +156,11 @@ internal sealed class TokenChanges(NodeContext node)
     /// <param name="name">The token's name.</param>
     /// <param name="fileHash">The hash that the client's own token file has for the name, or null.</param>
     /// <param name="aborted">Cancels the wait.</param>
-    /// <returns>The nodes that have not confirmed it.</returns>
     /// <exception cref="ProblemException">It was rejected, or the outcome is unknown.</exception>
-    public async Task<UnconfirmedNode[]> RevokeAsync(Caller caller, string name, string? fileHash, CancellationToken aborted)
+    public async Task<TokenChange> RevokeAsync(Caller caller, string name, string? fileHash, CancellationToken aborted)
     {
         NodeTokens[] nodes = await PrepareAsync(aborted);
+        TokenChange report = RevocationReport.Of(node, name, nodes);
         TokenState state = node.Broker.Tokens;
         string[] hashes =
         [
@@ -152,10 +179,11 @@ internal sealed class TokenChanges(NodeContext node)
         }
 
         nodes = await SurveyAsync(index, aborted);
-        return NodeTokens.Unconfirmed(nodes.Select(
+        UnconfirmedNode[] unconfirmed = NodeTokens.Unconfirmed(nodes.Select(
             each => each.Problem is null && node.Broker.Tokens.Filter(each.File).Any(entry => entry.Name == name)
                 ? each with { Problem = "has another token of this name in its token file" }
                 : each));
+        return report with { Unconfirmed = unconfirmed, PausedSchedules = RevocationReport.ListPaused(node, name) };
     }
 
     private void Audit(Caller caller, string change) => node.Admission.Audit.Action(change, caller.Grant?.Name ?? "the cluster");
@@ -205,7 +233,7 @@ internal sealed class TokenChanges(NodeContext node)
             }
         }
 
-        throw new ProblemException(Problem.Overloaded() with { Detail = $"token \"{name}\" is being changed by others; retry" });
+        throw new ProblemException(TokenProblems.Contended(name));
     }
 
     /// <summary>Returns the hashes that would keep an old secret valid, because a node does not edit its token file.</summary>
@@ -257,7 +285,7 @@ internal sealed class TokenChanges(NodeContext node)
                 .Select(member => member.Id.Value)
             : node.TokenPeers.Members;
         Task<NodeTokens[]> others =
-            node.TokenPeers.AskAsync(names, new PeerTokensRequest(index.Value, WantsState: false), aborted);
+            node.TokenPeers.AskAsync(names, new PeerTokensRequest(index.Value, WantsState: false) { WantsUsage = true }, aborted);
         await PeerTokensEndpoint.WaitForAsync(node, index, aborted);
         string? problem = node.Broker.AppliedIndex < index ? "has not applied the change yet" : null;
         tokens.Refresh();

@@ -57,11 +57,11 @@ internal sealed class TokenLoader(MessageBroker broker, ReplicaLoop loop, ReadGa
                 peers.Members.Concat(settings.Nodes.Select(node => node.Id)), new PeerTokensRequest(0, WantsState: true), stop);
             _borrowed =
                 nodes.Where(node => node is { IsCurrent: true, State: not null }).MaxBy(node => node.AppliedIndex) ?? _borrowed;
-            revoked.UnionWith(nodes.SelectMany(node => node.State?.Revoked ?? []).Select(token => token.Hash));
+            revoked.UnionWith(nodes.SelectMany(node => node.State?.ListEnded(DateTimeOffset.UtcNow) ?? []));
             if (isLate && !IsLoaded && loop.Status.Leader is null)
             {
                 TokenRecovery known = _recovery ?? ReadLog();
-                _recovery = known with { Revoked = known.Revoked.Union(revoked).ToHashSet() };
+                _recovery = known with { Revoked = known.Logged.ListEnded(DateTimeOffset.UtcNow).Union(revoked).ToHashSet() };
             }
 
             await Task.Delay(PeerInterval, stop);
@@ -69,25 +69,26 @@ internal sealed class TokenLoader(MessageBroker broker, ReplicaLoop loop, ReadGa
     }
 
     /// <summary>
-    /// The state store is written in the background, so a revocation that this node confirmed may be only in its log.
+    /// The state store is written in the background, so a change that this node confirmed may be only in its log.
     /// </summary>
     private TokenRecovery ReadLog()
     {
-        var revoked = new HashSet<string>();
+        TokenState logged = broker.Tokens;
         bool isFileOnly = broker.AppliedIndex > LogIndex.Zero && !broker.Supports(ClusterFeature.ReplicatedTokens);
-        foreach (BrokerCommand command in broker.ReadUnappliedCommands(loop.Status.LastIndex))
+        foreach ((LogIndex index, BrokerCommand command) in broker.ReadUnappliedCommands(loop.Status.LastIndex))
         {
-            revoked.UnionWith((command as RevokeToken)?.FileHashes ?? (command as PutToken)?.FileHashes ?? []);
+            logged = command is TokenCommand change ? logged.Apply(change, index).State : logged;
             isFileOnly &= command is not RaiseVersion raise || !ClusterFeature.ReplicatedTokens.IsIn(raise.Version);
         }
 
-        return new TokenRecovery(revoked, isFileOnly);
+        return new TokenRecovery(logged, new HashSet<string>(), isFileOnly);
     }
 }
 
-/// <summary>What a node without a majority knows about revocations, beyond its own state.</summary>
+/// <summary>What a node without a majority knows about tokens, beyond its own state.</summary>
+/// <param name="Logged">The tokens at the end of its log.</param>
 /// <param name="Revoked">The hashes that its log or a peer has as revoked.</param>
 /// <param name="IsFileOnly">
 /// Whether the cluster's version is too old for revocations, so that the token file alone decides.
 /// </param>
-internal sealed record TokenRecovery(IReadOnlySet<string> Revoked, bool IsFileOnly);
+internal sealed record TokenRecovery(TokenState Logged, IReadOnlySet<string> Revoked, bool IsFileOnly);

@@ -6,8 +6,10 @@ namespace Wiber.Node.Api.Tokens;
 /// <summary>The errors of logins and of token management.</summary>
 internal static class TokenProblems
 {
-    public static Problem Ended(string reason) => new(
-        StatusCodes.Status401Unauthorized, ProblemCode.Unauthorized, $"API {reason}; create a new one with `wiber token create`");
+    public static Problem Ended(string reason, bool hasSuccessor) => new(
+        StatusCodes.Status401Unauthorized,
+        ProblemCode.Unauthorized,
+        $"API {reason}; {(hasSuccessor ? "use the current secret of this name" : "create a new one with `wiber token create`")}");
 
     public static Problem NotLoaded() => Problem.NotReady(
         "this node cannot verify the API token until it reaches a majority of the nodes; retry, "
@@ -23,10 +25,16 @@ internal static class TokenProblems
         ProblemCode.NotUpgraded,
         "tokens cannot be stored in the cluster until all nodes are upgraded; upgrade and start them, or use the token file");
 
+    public static Problem RotationNotUpgraded() => NotUpgraded() with { Detail = Client.Api.TokenRotation.NotUpgraded };
+
+    public static Problem Reused() => Problem.InvalidArgument("this token has been used before; generate a new one");
+
+    public static Problem Contended(string name) => Problem.Overloaded() with { Detail = $"token \"{name}\" is being changed by others; retry" };
+
     public static Problem Exists(string name) => new(
         StatusCodes.Status409Conflict,
         ProblemCode.TokenExists,
-        $"a token named \"{name}\" already exists; revoke it first, or choose another name");
+        $"a token named \"{name}\" already exists; rotate or revoke it, or choose another name");
 
     public static Problem Unknown(string name) => new(
         StatusCodes.Status404NotFound,

@@ -10,14 +10,13 @@ using Problem = Wiber.Node.Api.Problems.Problem;
 namespace Wiber.Node.Api.Tokens;
 
 /// <summary>
-/// <c>GET</c> and <c>POST /v1/tokens</c>, <c>DELETE /v1/tokens/{name}</c>, and <c>GET /v1/token</c> for the caller's own token.
-/// Any node serves them.
+/// <c>/v1/tokens</c>, and <c>GET /v1/token</c> for the caller's own token. Any node serves them.
 /// </summary>
 internal sealed class TokensEndpoint(NodeContext node)
 {
-    /// <summary>Whether a request revokes a token. It may be the caller's own, and the caller still needs the response.</summary>
-    public static bool IsRevocation(HttpRequest request) =>
-        HttpMethods.IsDelete(request.Method) && request.Path.StartsWithSegments("/v1/tokens");
+    /// <summary>Whether a request revokes or rotates a token. It may be the caller's own, and the caller still needs the response.</summary>
+    public static bool MayEndSecret(HttpRequest request) =>
+        request.Path.StartsWithSegments("/v1/tokens") && request.RouteValues.ContainsKey("name");
 
     public async Task HandleListAsync(HttpContext context) => await context.Response.WriteAsJsonAsync(
         await node.TokenChanges.ListAsync(context.RequestAborted),
@@ -27,8 +26,7 @@ internal sealed class TokensEndpoint(NodeContext node)
     public Task HandleOwnAsync(HttpContext context)
     {
         TokenEntry entry = Caller.Of(context.Request).Grant?.Entry ?? throw new ProblemException(TokenProblems.Disabled());
-        bool isInCluster = node.Tokens!.State.Find(entry.Name) is { IsOverlay: false } stored
-            && TokenState.HashOf(stored.Entry) == TokenState.HashOf(entry);
+        bool isInCluster = node.Tokens!.State.Find(entry.Name) is { } stored && stored.Replaces(entry);
         return context.Response.WriteAsJsonAsync(
             TokenDescription.Of(entry, isInCluster ? TokenDescription.InCluster : TokenDescription.InFile),
             WiberJsonContext.Default.TokenDescription,
@@ -44,30 +42,38 @@ internal sealed class TokensEndpoint(NodeContext node)
             await node.TokenChanges.CreateAsync(Caller.Of(context.Request), ToEntry(wanted), context.RequestAborted);
         context.Response.StatusCode = StatusCodes.Status201Created;
         context.Response.Headers.CacheControl = "no-store";
-        await WriteAsync(context, wanted.Name, wanted.Token, unconfirmed);
+        await WriteAsync(
+            context, new TokenChange { Name = wanted.Name, Token = wanted.Token, Source = TokenDescription.InCluster, Unconfirmed = unconfirmed });
+    }
+
+    public async Task HandleRotateAsync(HttpContext context)
+    {
+        TokenRotation wanted = await SmallBody.ReadAsync(
+            context.Request,
+            TokensJsonContext.Default.TokenRotation,
+            detail => Problem.InvalidArgument($"{detail}; expected an object with the optional fields graceMs, expiresAt and token"));
+        RotatedToken rotated = await node.TokenChanges.RotateAsync(
+            Caller.Of(context.Request), ReadName(context), wanted with { Token = wanted.Token ?? ApiToken.Create() }, context.RequestAborted);
+        context.Response.Headers.CacheControl = "no-store";
+        await context.Response.WriteAsJsonAsync(rotated, RotationJsonContext.Default.RotatedToken, cancellationToken: context.RequestAborted);
     }
 
     public async Task HandleRevokeAsync(HttpContext context)
     {
         Query.AllowOnly(context.Request, "hash");
-        string name = (string)context.Request.RouteValues["name"]!;
+        string name = ReadName(context);
         string? hash = Query.Text(context.Request, "hash")?.ToUpperInvariant();
         if (hash is not null && !RevokeToken.IsHash(hash))
         {
             throw new ProblemException(Problem.InvalidArgument("hash must be a SHA-256 hash as 64 hexadecimal digits"));
         }
 
-        if (ApiToken.IsWellFormed(name))
-        {
-            throw new ProblemException(Problem.InvalidArgument("specify the name of the token, not the token itself"));
-        }
-
-        await WriteAsync(
-            context,
-            name,
-            null,
-            await node.TokenChanges.RevokeAsync(Caller.Of(context.Request), name, hash, context.RequestAborted));
+        await WriteAsync(context, await node.TokenChanges.RevokeAsync(Caller.Of(context.Request), name, hash, context.RequestAborted));
     }
+
+    private static string ReadName(HttpContext context) => context.Request.RouteValues["name"] is string name && !ApiToken.IsWellFormed(name)
+        ? name
+        : throw new ProblemException(Problem.InvalidArgument("specify the name of the token, not the token itself"));
 
     private static TokenEntry ToEntry(NewToken wanted)
     {
@@ -81,11 +87,8 @@ internal sealed class TokensEndpoint(NodeContext node)
         }
     }
 
-    private static Task WriteAsync(HttpContext context, string name, string? token, UnconfirmedNode[] unconfirmed) =>
-        context.Response.WriteAsJsonAsync(
-            new TokenChange { Name = name, Token = token, Source = TokenDescription.InCluster, Unconfirmed = unconfirmed },
-            WiberJsonContext.Default.TokenChange,
-            cancellationToken: context.RequestAborted);
+    private static Task WriteAsync(HttpContext context, TokenChange change) =>
+        context.Response.WriteAsJsonAsync(change, WiberJsonContext.Default.TokenChange, cancellationToken: context.RequestAborted);
 
     private static Problem Invalid(string detail) => Problem.InvalidArgument(
         $"{detail}; expected {{\"name\", \"role\", \"topics\"?, \"groups\"?, \"transactionalIds\"?, \"expiresAt\"?, "
@@ -99,4 +102,5 @@ internal sealed class TokensEndpoint(NodeContext node)
     RespectNullableAnnotations = true,
     Converters = [typeof(TimestampConverter)])]
 [JsonSerializable(typeof(NewToken))]
+[JsonSerializable(typeof(TokenRotation))]
 internal sealed partial class TokensJsonContext : JsonSerializerContext;

@@ -39,14 +39,18 @@ internal sealed class TokenState(IReadOnlyList<StoredToken> tokens, IReadOnlyLis
 
     /// <summary>The tokens of a node that has these entries in its token file: the cluster's first.</summary>
     public IReadOnlyList<TokenEntry> Merge(IReadOnlyList<TokenEntry> file) =>
-        [.. tokens.Where(token => !token.IsOverlay).Select(token => token.Entry), .. Filter(file)];
+        [.. tokens.Where(token => !token.IsOverlay).SelectMany(token => token.Secrets), .. Filter(file)];
+
+    /// <summary>The hashes of the secrets that are revoked, or past their grace period.</summary>
+    public IEnumerable<string> ListEnded(DateTimeOffset now) => _revokedByHash.Keys
+        .Concat(tokens.SelectMany(token => token.Previous).Where(secret => secret.Until <= now).Select(secret => secret.Hash));
 
     /// <summary>
     /// The entries of a token file that are not revoked or replaced, with the rules and SCRAM keys that the cluster has for them.
     /// </summary>
     public IEnumerable<TokenEntry> Filter(IEnumerable<TokenEntry> file) =>
         from entry in file
-        where FindRevoked(HashOf(entry)) is null && Find(entry.Name) is not { ReplacesFileTokens: true }
+        where FindRevoked(HashOf(entry)) is null && Find(entry.Name)?.Replaces(entry) != true
         select Find(entry.Name) is { IsOverlay: true, Entry: var overlay }
             && overlay.Role == entry.Role && overlay.Hash.Span.SequenceEqual(entry.Hash.Span)
                 ? entry with { Rights = overlay.IsScoped ? overlay.Rights : entry.Rights, Scram = overlay.Scram }
@@ -56,40 +60,62 @@ internal sealed class TokenState(IReadOnlyList<StoredToken> tokens, IReadOnlyLis
     public (ApplyStatus Status, TokenState State) Apply(TokenCommand command, LogIndex index) => command switch
     {
         PutToken put => Put(put, index),
+        RotateToken rotate => Rotate(rotate, index),
         _ => Revoke((RevokeToken)command),
     };
 
     private (ApplyStatus, TokenState) Put(PutToken command, LogIndex index)
     {
-        StoredToken? old = Find(command.Entry.Name);
-        if ((old?.Version ?? LogIndex.Zero) != command.ExpectedVersion || FindRevoked(HashOf(command.Entry)) is not null)
+        TokenEntry entry = command.Entry;
+        StoredToken? old = Find(entry.Name);
+        if (HasConflict(entry, command.ExpectedVersion))
         {
             return (ApplyStatus.TokenConflict, this);
         }
 
-        StoredToken[] next = [.. tokens.Where(token => token != old), new StoredToken(command.Entry, command.IsOverlay, index)];
-        (ApplyStatus status, TokenState cleared) = command.FileHashes.Count > 0
-            ? Revoke(new RevokeToken(command.Entry.Name, command.FileHashes))
-            : (ApplyStatus.TokenChanged, this);
-        return status != ApplyStatus.TokenChanged || next.Length > TokensMax || next.Sum(token => token.Bytes) > TokenBytesMax
-            ? (ApplyStatus.TooManyTokens, this)
-            : (ApplyStatus.TokenChanged, new TokenState(next, cleared.Revoked));
+        // New rights leave a grace period running; a new password ends it.
+        bool hasNewSecret = old is not null && HashOf(old.Entry) != HashOf(entry);
+        var next = new StoredToken(entry, command.IsOverlay, index)
+        {
+            Previous = old is null || hasNewSecret ? [] : [.. old.Previous.Select(secret => secret.LimitTo(entry))],
+        };
+        bool revokes = command.FileHashes.Count > 0 || (hasNewSecret && old!.Previous.Count > 0);
+        return Replace(entry.Name, next, revokes ? ListSecrets(entry.Name, command.FileHashes) : []);
     }
 
-    private (ApplyStatus, TokenState) Revoke(RevokeToken command)
+    private (ApplyStatus, TokenState) Rotate(RotateToken command, LogIndex index)
     {
-        StoredToken? old = Find(command.Name);
-        List<RevokedToken> added = [.. command.FileHashes.Select(hash => new RevokedToken(command.Name, hash, IsOfFile: true))];
-        if (old is not null)
+        string name = command.Entry.Name;
+        return HasConflict(command.Entry, command.ExpectedVersion) || command.Previous.Any(secret => FindRevoked(secret.Hash) is not null)
+            ? (ApplyStatus.TokenConflict, this)
+            : Replace(name, command.ToStored(index), command.Previous.Where(secret => secret.Until is null).Select(secret => secret.ToRevoked(name)));
+    }
+
+    private (ApplyStatus, TokenState) Revoke(RevokeToken command) => Replace(command.Name, null, ListSecrets(command.Name, command.FileHashes));
+
+    private bool HasConflict(TokenEntry entry, LogIndex expectedVersion) =>
+        (Find(entry.Name)?.Version ?? LogIndex.Zero) != expectedVersion || FindRevoked(HashOf(entry)) is not null;
+
+    private List<RevokedToken> ListSecrets(string name, IReadOnlyList<string> fileHashes)
+    {
+        List<RevokedToken> secrets = [.. fileHashes.Select(hash => new RevokedToken(name, hash, IsOfFile: true))];
+        if (Find(name) is { } old)
         {
-            added.Add(new RevokedToken(command.Name, HashOf(old.Entry), old.IsOverlay));
+            secrets.Add(new RevokedToken(name, HashOf(old.Entry), old.IsOverlay));
+            secrets.AddRange(old.Previous.Select(secret => secret.ToRevoked(name)));
         }
 
-        ILookup<bool, RevokedToken> byKind = revoked.Concat(added).Distinct().ToLookup(each => each.IsOfFile);
-        RevokedToken[] next = [.. byKind[true], .. byKind[false].TakeLast(RevokedOfClusterMax)];
-        return byKind[true].Count() > RevokedOfFilesMax
+        return secrets;
+    }
+
+    private (ApplyStatus, TokenState) Replace(string name, StoredToken? token, IEnumerable<RevokedToken> ended)
+    {
+        StoredToken[] others = [.. tokens.Where(each => each.Entry.Name != name)];
+        StoredToken[] next = token is null ? others : [.. others, token];
+        ILookup<bool, RevokedToken> byKind = revoked.Concat(ended).Distinct().ToLookup(each => each.IsOfFile);
+        return byKind[true].Count() > RevokedOfFilesMax || next.Length > TokensMax || next.Sum(each => each.Bytes) > TokenBytesMax
             ? (ApplyStatus.TooManyTokens, this)
-            : (ApplyStatus.TokenChanged, new TokenState([.. tokens.Where(token => token != old)], next));
+            : (ApplyStatus.TokenChanged, new TokenState(next, [.. byKind[true], .. byKind[false].TakeLast(RevokedOfClusterMax)]));
     }
 }
 
@@ -110,12 +136,24 @@ internal sealed class StoredToken(TokenEntry entry, bool isOverlay, LogIndex ver
 
     public LogIndex Version => version;
 
+    /// <summary>They remain after their grace period, until the next rotation revokes them.</summary>
+    public IReadOnlyList<PreviousSecret> Previous { get; init; } = [];
+
+    /// <summary>One entry for each secret, the current one first.</summary>
+    public IEnumerable<TokenEntry> Secrets => Previous.Select(secret => secret.ToEntry(entry)).Prepend(entry);
+
     public int Bytes { get; } = TokenCodec.Encode([entry]).Length;
 
     /// <summary>A password also replaces the token in the file of a node that was down, and could not report its hash.</summary>
     public bool ReplacesFileTokens => !isOverlay && entry.Scram.Count > 0 && HasOnlyPasswords(entry);
 
     public static bool HasOnlyPasswords(TokenEntry token) => !token.Hash.Span[..MarkBytes].ContainsAnyExcept((byte)0);
+
+    /// <summary>Whether this token decides about a secret of its name, instead of a token file.</summary>
+    public bool Replaces(TokenEntry other) =>
+        ReplacesFileTokens || (!isOverlay && Secrets.Any(each => each.Hash.Span.SequenceEqual(other.Hash.Span)));
+
+    public DateTimeOffset? FindGraceEnd(DateTimeOffset now) => Previous.Where(secret => secret.Until > now).Max(secret => secret.Until);
 }
 
 /// <summary>A revoked token.</summary>

@@ -134,6 +134,11 @@ internal sealed class GatewayLogins : IAsyncDisposable
             _logins.TryRemove(token, out _);
             await login.EndAsync();
         }
+        else
+        {
+            // A rotation sets an expiry, which must hold while the nodes are down.
+            login.Token = now;
+        }
     }
 }
 
@@ -147,7 +152,7 @@ internal sealed class GatewayLogin(TokenDescription token, string secret)
     private long _usedAt = Environment.TickCount64;
     private int _requests;
 
-    public TokenDescription Token => token;
+    public TokenDescription Token { get; set; } = token;
 
     public bool IsAdmin { get; } = token.IsUnrestricted;
 
@@ -160,7 +165,7 @@ internal sealed class GatewayLogin(TokenDescription token, string secret)
         lock (_sync)
         {
             _ended.Token.ThrowIfCancellationRequested();
-            return _scope ??= new GatewayScope(new GatewayContext(gateway, token.Name, secret, _ended.Token), loggers);
+            return _scope ??= new GatewayScope(new GatewayContext(gateway, Token.Name, secret, _ended.Token), loggers);
         }
     }
 
@@ -190,7 +195,7 @@ internal sealed class GatewayLogin(TokenDescription token, string secret)
                 throw new WiberApiException(
                     WiberErrorCodes.Overloaded,
                     StatusCodes.Status503ServiceUnavailable,
-                    $"token \"{token.Name}\" has {GatewayLimits.RequestsPerTokenMax} open requests and WebSockets at this gateway; close some");
+                    $"token \"{Token.Name}\" has {GatewayLimits.RequestsPerTokenMax} open requests and WebSockets at this gateway; close some");
             }
 
             await using CancellationTokenRegistration ended = _ended.Token.UnsafeRegister(

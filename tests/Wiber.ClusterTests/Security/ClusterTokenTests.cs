@@ -66,6 +66,7 @@ public sealed class ClusterTokenTests
             Assert.Equal(HttpStatusCode.OK, await AskAsync(server, created.Token!));
         }
 
+        TokenChange scraper = await follower.CreateTokenAsync(new NewToken { Name = "scraper", Role = "monitor" });
         await cluster.Node(absent).KillAsync();
         ProgramRun revoke = await ProgramRun.OfAsync(
             ProgramRun.Locate("Wiber.Tui", "wiber"),
@@ -79,6 +80,11 @@ public sealed class ClusterTokenTests
         Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync(cluster.Address(leader).ClientUri, writer));
         await WaitForRejectionAsync(gateway.Address, created.Token!, _ => { });
 
+        ProgramRun rotate = await ProgramRun.OfAsync(
+            ProgramRun.Locate("Wiber.Tui", "wiber"), ["token", "rotate", "read", .. cluster.CliOptions], null, TimeSpan.FromMinutes(1));
+        Assert.Equal(3, rotate.ExitCode);
+        Assert.Equal(HttpStatusCode.OK, await AskAsync(gateway.Address, rotate.Output.Trim()));
+
         // Alone, the node cannot know. Only the admin token of its file works, for recovery.
         await cluster.KillAllAsync();
         await cluster.Node(absent).StartAsync();
@@ -88,6 +94,9 @@ public sealed class ClusterTokenTests
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await AskAsync(absentUri, created.Token!, "/v1/time"));
         Assert.Equal(HttpStatusCode.OK, await AskAsync(absentUri, security.AdminToken!, "/v1/time"));
 
+        await TestCluster.WaitUntilAsync(async () => await AskAsync(absentUri, scraper.Token!, "/metrics") == HttpStatusCode.OK, "the metrics");
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, await AskAsync(absentUri, ApiToken.Create(), "/metrics"));
+
         await cluster.Node(leader).StartAsync();
         await WaitForRejectionAsync(absentUri, writer, status => Assert.NotEqual(HttpStatusCode.OK, status));
 
@@ -95,6 +104,7 @@ public sealed class ClusterTokenTests
         await TestCluster.WaitUntilAsync(
             async () => await AskAsync(absentUri, security.Tokens[ApiRole.Read]) == HttpStatusCode.OK, "the node to load tokens");
         await cluster.WaitForLogAsync(absent, "(http): token \"write\" was revoked");
+        Assert.Equal(HttpStatusCode.OK, await AskAsync(absentUri, rotate.Output.Trim()));
         Assert.All(cluster.NodeIds, id => Assert.Empty(cluster.LogLines(id, created.Token!)));
     }
 }

@@ -94,6 +94,10 @@ internal static class SampleCommands
         new ClaimResource("shop", OwnedResource.Topics, "orders", ClaimKind.Creation),
         new SetQuotas("shop", [(OwnedResource.Topics, 3), (OwnedResource.PublishRate, null)]),
         new ReleaseTransactions("shop"),
+        new RotateToken(
+            new TokenEntry("ana", ApiRole.Read, new byte[ApiToken.HashBytes]),
+            LogIndex.Zero,
+            [new PreviousSecret(new string('C', 2 * ApiToken.HashBytes), [], DateTimeOffset.UnixEpoch.AddDays(1), IsOfFile: true)]),
         new RevokeToken("shop", [new string('A', 2 * ApiToken.HashBytes)]),
         new PutSchedule("nightly", LogIndex.Zero, ScheduleState.Active, 1_000_000, CreateSchedule()),
         new PutSchedule("sync", LogIndex.Zero, ScheduleState.Active, 1_000_000, CreateSchedule() with { SkipsIfUnfinished = true }),

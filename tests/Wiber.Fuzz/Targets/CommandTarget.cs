@@ -22,7 +22,7 @@ internal sealed class CommandTarget : FuzzTarget
         }
 
         byte[] expected = input.Bytes;
-        if (command is PutToken)
+        if (command is PutToken or RotateToken)
         {
             // Access rules are text with several spellings, so only the encoder's own output must stay identical.
             expected = command.Encode();

@@ -91,6 +91,7 @@ public sealed class ParityTests
         ["cert renew"] = "Update-WiberCertificate",
         ["token create"] = "New-WiberToken",
         ["token list"] = "Get-WiberToken",
+        ["token rotate"] = "Update-WiberToken",
         ["token revoke"] = "Revoke-WiberToken",
         ["quotas"] = "Get-WiberQuota",
         ["quotas set"] = "Set-WiberQuota",

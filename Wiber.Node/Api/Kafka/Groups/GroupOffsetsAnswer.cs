@@ -218,7 +218,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
         while (permit.Error == KafkaError.None)
         {
             KafkaError error = await submit(permit);
-            CommitPermit next = error is KafkaError.IllegalGeneration or KafkaError.UnknownMemberId ? check() : permit;
+            CommitPermit next = error is KafkaError.IllegalGeneration or KafkaError.UnknownMemberId or KafkaError.StaleMemberEpoch ? check() : permit;
             if (next == permit)
             {
                 return error;

@@ -1,6 +1,7 @@
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.KafkaMembers;
 
 namespace Wiber.Node.Api.Kafka.Groups;
 
@@ -36,9 +37,9 @@ internal sealed class MemberFence(MessageBroker broker, GroupCoordinator coordin
         {
             KafkaError error = !isTransactional && !knowsEpochs ? KafkaError.UnsupportedVersion
                 : MayHoldRecreatedTopic(broker, member) ? KafkaError.UnknownMemberId
-                : epoch != kafka.Epoch ? KafkaError.StaleMemberEpoch
+                : epoch != kafka.Epoch && !HasKeptPartitions(kafka, request) ? KafkaError.StaleMemberEpoch
                 : KafkaError.None;
-            return new CommitPermit(error, request.MemberId, epoch);
+            return new CommitPermit(error, request.MemberId, (int)kafka.Epoch);
         }
 
         // The log rejects a commit without a member if the group has members.
@@ -57,6 +58,14 @@ internal sealed class MemberFence(MessageBroker broker, GroupCoordinator coordin
         : broker.Groups.FindKafkaMember(request.GroupId, request.MemberId ?? "")?.Kafka is not { } member ? KafkaError.UnknownMemberId
         : member.Epoch != request.MemberEpoch ? KafkaError.StaleMemberEpoch
         : KafkaError.None;
+
+    /// <summary>A heartbeat can overtake a commit. Its older epoch is valid if no other member has had its partitions since (KIP-1251).</summary>
+    private bool HasKeptPartitions(KafkaMember member, OffsetCommitRequest request)
+    {
+        int epoch = request.GenerationIdOrMemberEpoch;
+        HashSet<(string?, int)> kept = [.. member.KeptSince(epoch).Select(each => (broker.FindTopicName(each.Topic), each.Partition))];
+        return epoch < member.Epoch && request.Topics.All(topic => topic.Partitions.All(each => kept.Contains((topic.Name, each.PartitionIndex))));
+    }
 }
 
 /// <summary>

@@ -14,7 +14,7 @@ internal sealed class ScramExchange
     private readonly string _clientFirst;
     private readonly string _clientNonce;
     private readonly string _nonce;
-    private readonly ScramCredential _credential;
+    private readonly ScramCredential[] _credentials;
 
     /// <summary>Reads the client's first message.</summary>
     /// <param name="mechanism">The mechanism of the handshake.</param>
@@ -36,9 +36,10 @@ internal sealed class ScramExchange
         _clientFirst = message[_header.Length..];
         _clientNonce = nonce[2..];
         _nonce = _clientNonce + Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(NonceBytes));
-        _credential = tokens.Where(token => token.Name == User).SelectMany(token => token.Scram)
-            .FirstOrDefault(credential => credential.Mechanism == mechanism) ?? Decoy(mechanism, User, tokens);
-        ServerFirst = $"r={_nonce},s={Convert.ToBase64String(_credential.Salt.Span)},i={_credential.Iterations}";
+        ScramCredential[] known =
+            [.. tokens.Where(token => token.Name == User).SelectMany(token => token.Scram).Where(each => each.Mechanism == mechanism)];
+        _credentials = known.Length > 0 ? known : [Decoy(mechanism, User, tokens)];
+        ServerFirst = $"r={_nonce},s={Convert.ToBase64String(_credentials[0].Salt.Span)},i={_credentials[0].Iterations}";
     }
 
     public string User { get; }
@@ -63,9 +64,11 @@ internal sealed class ScramExchange
         }
 
         byte[] signed = Encoding.UTF8.GetBytes($"{_clientFirst},{ServerFirst},{message[..message.LastIndexOf(',')]}");
-        return (
-            ScramToken.Of(User, _credential.RecoverClientKey(signed, Convert.FromBase64String(proof))),
-            $"v={Convert.ToBase64String(_credential.Sign(signed))}");
+        byte[] sent = Convert.FromBase64String(proof);
+
+        // The secrets of a rotated token share their salt, so only the proof shows which one the client has.
+        ScramCredential credential = Array.Find(_credentials, each => each.Accepts(each.RecoverClientKey(signed, sent))) ?? _credentials[0];
+        return (ScramToken.Of(User, credential.RecoverClientKey(signed, sent)), $"v={Convert.ToBase64String(credential.Sign(signed))}");
     }
 
     /// <summary>

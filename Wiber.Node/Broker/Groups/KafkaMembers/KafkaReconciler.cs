@@ -66,7 +66,7 @@ internal static class KafkaReconciler
             edit.Rebalance(step.Topics);
         }
 
-        edit.Put(member with { Kafka = Reconcile(edit, member, command) });
+        edit.Put(member with { Kafka = Reconcile(step.Table, edit, member, command) });
         return GroupStep.Done(edit, GroupStatus.Joined);
     }
 
@@ -92,7 +92,7 @@ internal static class KafkaReconciler
         }
     }
 
-    private static KafkaMember Reconcile(GroupEdit edit, GroupMember member, UpdateKafkaMember command)
+    private static KafkaMember Reconcile(GroupTable table, GroupEdit edit, GroupMember member, UpdateKafkaMember command)
     {
         (TopicPartition[] released, bool holdsRevoked) = FindReleased(edit.Group, member, command);
         foreach (TopicPartition partition in released)
@@ -104,6 +104,7 @@ internal static class KafkaReconciler
         TopicPartition[] owned = FindOwned(edit.Group, member);
         if (!holdsRevoked && command.Epoch != KafkaMember.AwayEpoch)
         {
+            kafka = table.Supports(ClusterFeature.AssignmentEpochs) ? kafka.RecordAssignment() : kafka;
             return kafka with { Epoch = edit.NextGeneration, PreviousEpoch = command.Epoch, Announced = owned };
         }
 

@@ -33,6 +33,20 @@ public sealed class SaslTests(GuardedNode node) : IClassFixture<GuardedNode>
         Assert.False(await LogInAsync(Sha256, user, node.TokenOf(ApiRole.Write), version, noncePrefix));
 
     [Fact]
+    public async Task Both_secrets_of_a_rotated_token_log_in_until_a_password_replaces_them()
+    {
+        string[] secrets = [await node.AddTokenAsync("turned", ApiRole.Write, TokenRights.Of(ApiRole.Write)), ApiToken.Create()];
+        (await node.Http.PostAsJsonAsync("/v1/tokens/turned/rotate", new { token = secrets[1] })).EnsureSuccessStatusCode().Dispose();
+        Task<bool[]> TryAllAsync() => Task.WhenAll(
+            from secret in secrets from mechanism in new[] { Sha256, Sha512 } select LogInAsync(mechanism, "turned", secret));
+
+        Assert.DoesNotContain(false, await TryAllAsync());
+        Assert.Single(await node.Context.TokenChanges.ReadAsync(default), each => each.Name == "turned");
+        await SetPasswordAsync("turned", Sha256, "password");
+        Assert.DoesNotContain(true, await TryAllAsync());
+    }
+
+    [Fact]
     public async Task Only_librdkafka_gets_a_denied_listing_as_the_error_of_a_user()
     {
         using KafkaWire wire = await KafkaWire.ConnectAsync(node, node.TokenOf(ApiRole.Read));

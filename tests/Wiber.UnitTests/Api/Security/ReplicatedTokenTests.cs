@@ -26,6 +26,7 @@ public sealed class ReplicatedTokenTests(GuardedNode node) : IClassFixture<Guard
         string gone = await CreateAsync(new NewToken { Name = "gone", Role = "read" });
         await admin.RevokeTokenAsync("gone");
         await admin.RevokeTokenAsync("old");
+        RotatedToken rotated = await admin.RotateTokenAsync("kept", new TokenRotation(), default);
         string backup = Path.Combine(Path.GetDirectoryName(TokenFilePath)!, "backup");
         await admin.BackupAsync(BackupFile.ForNew(backup, "openapi", DateTimeOffset.UtcNow));
 
@@ -34,6 +35,7 @@ public sealed class ReplicatedTokenTests(GuardedNode node) : IClassFixture<Guard
             await node.RestartAsync(keepsData, keepsData ? null : backup);
 
             Assert.Contains("allow:write:topic:shop.*", (await DescribeAsync(kept)).Rules!);
+            Assert.Equal("kept", (await DescribeAsync(rotated.Token)).Name);
             Assert.Contains("token \"gone\" was revoked", await RejectionOfAsync(gone), StringComparison.Ordinal);
             Assert.Contains("token \"old\" was revoked", await RejectionOfAsync(ofFile), StringComparison.Ordinal);
             foreach (string file in Directory.GetFiles(Path.GetDirectoryName(backup)!, "*", SearchOption.AllDirectories)

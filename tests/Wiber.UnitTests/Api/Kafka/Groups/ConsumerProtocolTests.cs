@@ -3,6 +3,7 @@ using System.Net.Http.Json;
 using Wiber.Client;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Kafka.Transactions;
 
@@ -56,9 +57,10 @@ public sealed class ConsumerProtocolTests(KafkaConformance kafka) : IClassFixtur
         using KafkaWire wire = await KafkaWire.ConnectAsync(kafka.Node);
         WireProducer producer = await BeginAsync(wire);
         a.Epoch = 1;
-        Assert.Equal(KafkaError.StaleMemberEpoch, await a.CommitAsync());
+        Assert.Equal(KafkaError.StaleMemberEpoch, await a.CommitAsync(partition: 3));
         Assert.Equal(KafkaError.StaleMemberEpoch, await a.FetchOffsetsAsync());
-        Assert.Equal(KafkaError.IllegalGeneration, await producer.StageAsync(_group, _group, 1, "a", a.Epoch));
+        Assert.Equal(KafkaError.None, await producer.StageAsync(_group, _group, 1, "a", a.Epoch));
+        Assert.Equal(KafkaError.IllegalGeneration, await producer.StageAsync(_group, _group, 1, "b", a.Epoch));
         Assert.Equal(KafkaError.FencedMemberEpoch, await a.BeatAsync());
 
         Assert.Equal(KafkaError.None, await a.AcknowledgeAsync());
@@ -68,6 +70,25 @@ public sealed class ConsumerProtocolTests(KafkaConformance kafka) : IClassFixtur
         Assert.Equal(KafkaError.None, await producer.EndAsync(isCommit: true));
         Assert.Equal(1, kafka.Node.Context.Broker.Groups.FindOffsets(_group)!.Values.Single().Offset);
         Assert.Equal(KafkaError.UnknownMemberId, await new WireConsumer(kafka, _group, "") { Epoch = -1 }.CommitAsync());
+    }
+
+    [Fact]
+    public async Task An_older_epoch_commits_only_the_partitions_that_the_member_has_kept_since()
+    {
+        (WireConsumer a, WireConsumer b) = await ShareAsync();
+        await b.CloseAsync();
+        await a.BeatAsync();
+        int current = a.Epoch;
+        Assert.Equal(KafkaError.None, await a.CommitAsync(partition: 3));
+
+        a.Epoch = 1;
+        Assert.Equal(KafkaError.None, await a.CommitAsync());
+        Assert.Equal(KafkaError.StaleMemberEpoch, await a.CommitAsync(partition: 3));
+        a.Epoch = current + 1;
+        Assert.Equal(KafkaError.StaleMemberEpoch, await a.CommitAsync());
+
+        byte[] stored = kafka.Node.Context.Broker.Groups.FindKafkaMember(_group, "a")!.Kafka!.Encode();
+        Assert.Equal([0, 1], KafkaMember.Decode(stored).KeptSince(1).Select(each => each.Partition));
     }
 
     [Fact]

@@ -40,12 +40,12 @@ internal sealed class WireConsumer(KafkaConformance kafka, string group, string 
         return (KafkaError)response.ErrorCode;
     }
 
-    public async Task<KafkaError> CommitAsync(short version = 9)
+    public async Task<KafkaError> CommitAsync(short version = 9, int partition = 0)
     {
         var request = new OffsetCommitRequest
         {
             GroupId = group, MemberId = id, GenerationIdOrMemberEpoch = Epoch,
-            Topics = [new() { Name = group, Partitions = [new() { CommittedOffset = 7 }] }],
+            Topics = [new() { Name = group, Partitions = [new() { PartitionIndex = partition, CommittedOffset = 7 }] }],
         };
         var response = await kafka.CallAsync<OffsetCommitResponse>(OffsetCommitRequest.ApiKey, version, request.Write);
         return (KafkaError)response.Topics[0].Partitions[0].ErrorCode;
