@@ -58,7 +58,7 @@ public sealed class CmdletTests
     {
         CmdletDescription cmdlet = Find(name);
         bool changesNothing = cmdlet.Verb is "Get" or "Test" or "Wait" or "Show"
-            || cmdlet.Name is "Connect-WiberCluster" or "Disconnect-WiberCluster";
+            || cmdlet.Name is "Connect-WiberCluster" or "Disconnect-WiberCluster" or "Receive-WiberJob";
         Assert.NotEqual(changesNothing, cmdlet.SupportsShouldProcess);
     }
 
