@@ -41,8 +41,8 @@ internal sealed partial class MessageBroker
         return bytes;
     }
 
-    /// <summary>Whether a compacted topic has a value or a tombstone for every key of a batch.</summary>
-    public bool HasKeys(MessageBatchReader batch)
+    /// <summary>Whether at least half of the tombstones in a batch are for keys that have a value.</summary>
+    public bool DeletesValues(MessageBatchReader batch)
     {
         lock (_applyGate)
         {
@@ -51,15 +51,17 @@ internal sealed partial class MessageBroker
                 return false;
             }
 
+            PartitionState[] partitions = [partition];
+            var deleted = new HashSet<long>();
             while (batch.MoveNext())
             {
-                if (_state.Keys.FindLatest(partition, batch.Current.Key) is null)
+                if (_state.Keys.FindAll(partitions, batch.Current.Key) is [{ IsTombstone: false } latest])
                 {
-                    return false;
+                    deleted.Add(latest.Offset);
                 }
             }
 
-            return true;
+            return 2 * deleted.Count >= batch.Count;
         }
     }
 

@@ -24,7 +24,7 @@ internal sealed class ClientConnection : IDisposable
     private const int TcpInfo = 11;
     private const int RoundTripOffset = 148;
 
-    private const int AssumedRoundTripMs = 10;
+    private const int AssumedRoundTripMs = 50;
     private const int RoundTripMsMax = 500;
 
     /// <summary>A client that sends nothing for so long after its last answer is done.</summary>

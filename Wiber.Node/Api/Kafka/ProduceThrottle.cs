@@ -27,10 +27,10 @@ internal sealed class ProduceThrottle(ClientConnection connection, Func<Task> se
     /// <summary>Returns <c>throttle_time_ms</c> for the request that was just charged.</summary>
     public int Promise() => _meter?.Promise(Key) ?? 0;
 
-    /// <summary>Returns when the request may be stored.</summary>
+    /// <summary>Returns when the request may be stored, or this node is not the leader.</summary>
     /// <exception cref="IOException">The client has closed the connection, and will resend the request.</exception>
     /// <exception cref="KafkaException">The connection must be closed before the client times out.</exception>
-    public async ValueTask WaitAsync(ProduceRequest request, KafkaCall call)
+    public async ValueTask WaitAsync(ProduceRequest request, KafkaCall call, KafkaCluster cluster)
     {
         if (call.Access.Caller.Grant is not { } grant)
         {
@@ -44,11 +44,13 @@ internal sealed class ProduceThrottle(ClientConnection connection, Func<Task> se
             (_meter, Key) = (meter, meter.Connect(call.Client));
         }
 
-        int bytes = request.TopicData.Sum(topic => topic.PartitionData.Sum(data => data.Records?.Length ?? 0));
+        int bytes = meter.Quota is null
+            ? 0
+            : request.TopicData.Sum(topic => topic.PartitionData.Sum(data => data.Records?.Length ?? 0));
         if (meter.FindDelayMs(Key, bytes) > 0)
         {
             long suspended = call.Memory.Suspend();
-            await HoldAsync(request, meter, bytes, call.Ended);
+            await HoldAsync(request, meter, bytes, cluster, call.Ended);
             call.Memory.Reserve(suspended);
         }
         else if (!_backlog.IsEmpty)
@@ -65,10 +67,11 @@ internal sealed class ProduceThrottle(ClientConnection connection, Func<Task> se
     private static bool MayDuplicate(ProduceRequest request) => request.Acks != 0
         && request.TopicData.Any(topic => topic.PartitionData.Any(data => RecordBatch.FindNumbers(data.Records ?? default) is null));
 
-    private async Task HoldAsync(ProduceRequest request, PublishMeter meter, int bytes, CancellationToken ended)
+    private async Task HoldAsync(
+        ProduceRequest request, PublishMeter meter, int bytes, KafkaCluster cluster, CancellationToken ended)
     {
         bool isInputFull = false;
-        while (meter.FindDelayMs(Key, bytes) is > 0 and var delayMs)
+        while (cluster.Leader.IsHere && meter.FindDelayMs(Key, bytes) is > 0 and var delayMs)
         {
             await Task.Delay(Math.Min(delayMs, PollMs), ended);
             RequireOpen(request);

@@ -17,6 +17,9 @@ internal sealed class FairRate(long startMs)
     /// <summary>Further producers share one account.</summary>
     private const int AccountsMax = 4_096;
 
+    /// <summary>Other tickets delay a batch by at most this multiple of its own wait, which is brief if it is small.</summary>
+    private const double QueueFactor = 4;
+
     private readonly Dictionary<RateKey, Account> _accounts = [];
     private long _steppedMs = startMs;
     private double _bytesPerMs;
@@ -100,7 +103,7 @@ internal sealed class FairRate(long startMs)
     /// <summary>
     /// Short-lived producers never wait for their debts. A batch that exceeds all that its producer has sent therefore waits first,
     /// for the part of the other debts that would be paid off alongside it. That is brief for a small batch. The ticket keeps a large
-    /// one from starving, and the holders of tickets enter no faster than the rate.
+    /// one from starving, and the holders of tickets queue to enter at the rate.
     /// </summary>
     private double FindEntryMs(RateKey key, Account account, long bytes, long nowMs)
     {
@@ -112,7 +115,8 @@ internal sealed class FairRate(long startMs)
 
         account.TicketMs ??= nowMs + waitMs;
         double overBurstMs = (_debt / _bytesPerMs) - BurstMs;
-        double entryMs = Math.Min(nowMs + Math.Min(waitMs, overBurstMs), Math.Max(account.TicketMs.Value, _nextEntryMs));
+        double turnMs = Math.Clamp(_nextEntryMs, account.TicketMs.Value, account.TicketMs.Value + (QueueFactor * waitMs));
+        double entryMs = Math.Min(nowMs + Math.Min(waitMs, overBurstMs), turnMs);
         account.UsedMs = Math.Max(nowMs, (long)entryMs);
         return entryMs;
     }

@@ -189,7 +189,7 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
     };
 
     /// <summary>
-    /// Tombstones must pass at the quota. Those of unknown keys free nothing, so they end at twice the quota, which also spares
+    /// Tombstones must pass at the quota. Those of keys without a value free nothing, so they end at twice the quota, which also spares
     /// the usual deletion the lookups.
     /// </summary>
     private bool IsDeletion(string owner, MessageBatchReader batch)
@@ -204,7 +204,8 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
 
         return broker.Owners.FindQuota(owner, OwnedResource.StoredBytes) is not { } max
             || Usage.Measure(owner, OwnedResource.StoredBytes) / 2 < max
-            || broker.HasKeys(batch);
+            || broker.DeletesValues(batch)
+            || (batch.Numbers is null && batch.ProducerId != 0 && broker.IsRetry(batch));
     }
 
     private string? FindGroupOwner(string group) => FindReserved(group)?.Owner ?? broker.Owners.Find(OwnedResource.Groups, group)?.Owner;

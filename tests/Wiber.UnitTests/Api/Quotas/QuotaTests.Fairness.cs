@@ -1,15 +1,18 @@
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Quotas;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Clock;
 using Wiber.Simulation.Lookups;
 using Wiber.Simulation.Quotas;
@@ -153,6 +156,58 @@ public sealed partial class QuotaTests
         long visited = 0;
 
         Assert.Equal(values, broker.MeasureTopic("t", () => new Timestamp(log.TimestampUs + (seconds * 1_000_000L)), ref visited) / 1_000);
+    }
+
+    [Fact]
+    public void A_superseded_value_counts_while_an_open_transaction_blocks_compaction()
+    {
+        var log = new TestLog();
+        MessageBroker broker = TestBroker.Open(new MemoryBrokerStore(), log);
+        var value = new TestMessage(new string('x', 1_000), Key: "k");
+        broker.Apply(log.AppendTopic("t", TopicConfig.Default with { Compaction = CompactionConfig.Default with { LagMs = 0 } }));
+        ProducerEpoch producer =
+            broker.Apply(log.AppendCommand(new InitTransactions("p", ProducerEpoch.None, 1_000))).Transaction!.Producer;
+        RecordNumbers numbers = TransactionMark.Add(new RecordNumbers(producer.ProducerId, producer.Epoch, 0), mayOpen: true);
+        broker.Apply(log.AppendNumbered("t", numbers, new TestMessage("", Key: "other")));
+        broker.Apply(log.AppendMessages("t", value, value));
+        long visited = 0;
+
+        Assert.Equal(2, broker.MeasureTopic("t", () => default, ref visited) / 1_000);
+    }
+
+    [Theory]
+    [InlineData("live unknown", true)]
+    [InlineData("live live live", false)]
+    [InlineData("deleted", false)]
+    public void Tombstones_are_a_deletion_if_half_of_them_remove_a_value(string keys, bool isDeletion)
+    {
+        var log = new TestLog();
+        MessageBroker broker = TestBroker.Open(new MemoryBrokerStore(), log);
+        broker.Apply(log.AppendTopic("t", TopicConfig.Default with { Compaction = CompactionConfig.Default }));
+        broker.Apply(log.AppendMessages("t", new TestMessage("x", Key: "live"), Tombstone("deleted")));
+        TestMessage[] tombstones = [.. keys.Split(' ').Select(Tombstone)];
+
+        Assert.True(MessageBatchReader.TryOpen(log.AppendMessages("t", tombstones).Body.Span, out MessageBatchReader batch, out _));
+        Assert.Equal(isDeletion, broker.DeletesValues(batch));
+
+        static TestMessage Tombstone(string key) => new("", Key: key) { IsTombstone = true };
+    }
+
+    [Fact]
+    public void A_small_first_batch_does_not_wait_for_all_of_a_large_one()
+    {
+        var rate = new FairRate(0);
+        rate.Advance(10_000, 0);
+        for (ulong id = 1; id <= 8; id++)
+        {
+            Assert.Equal(id > 1, rate.FindDelayMs(new RateKey(null, id), 1_000_000, 0) > 0);
+            rate.Charge(new RateKey(null, id), 1_000_000, 0);
+        }
+
+        var small = new RateKey(null, 9);
+        Assert.Equal(300, rate.FindDelayMs(small, 1_000, 0));
+        rate.Advance(10_000, 2_000);
+        Assert.Equal(0, rate.FindDelayMs(small, 1_000, 2_000));
     }
 
     /// <summary>Returns a connection that is far ahead of the team's rate.</summary>
