@@ -20,6 +20,9 @@ internal sealed record TokenRotation(long? GraceMs = null, DateTimeOffset? Expir
 internal sealed record RotatedToken(
     string Name, string Role, string Token, DateTimeOffset? ExpiresAt, DateTimeOffset? PreviousExpiresAt, IReadOnlyList<UnconfirmedNode> Unconfirmed)
 {
+    /// <summary>The steps that the caller must take to keep its access. The client adds them, and they are not serialized.</summary>
+    internal IReadOnlyList<string> Warnings { get; init; } = [];
+
     /// <summary>Omits the secret.</summary>
     public override string ToString() => Name;
 }

@@ -24,6 +24,7 @@ public static class TokenFile
     private const int BytesMax = 1 << 20;
     private const string ExpiryPrefix = "expires=";
     private const string ScramMark = "#scram";
+    private const string RotatedMark = "#rotated";
     private const string Heading = "# Tokens of the Wiber API: name, role, SHA-256, optional rules. See docs/guides/security.md.";
 
     /// <summary>Reads the token file.</summary>
@@ -90,14 +91,30 @@ public static class TokenFile
         });
     }
 
-    /// <summary>Replaces the token of the same name.</summary>
-    internal static void Replace(string path, TokenEntry entry) => Edit(path, () => [.. LinesWithout(path, entry.Name), .. LinesOf(entry)]);
+    /// <summary>Replaces the token of the same name, and marks the new line as a copy of a token that the cluster stores.</summary>
+    internal static void ReplaceRotated(string path, TokenEntry entry) =>
+        Edit(path, () => [.. LinesWithout(path, entry.Name), .. LinesOf(entry), RotatedLineOf(entry)]);
+
+    /// <summary>Removes a token from the file, and returns whether a rotation has moved it into the cluster.</summary>
+    internal static bool RemoveAndCheckRotated(string path, string name)
+    {
+        bool isRotated = false;
+        Edit(path, () =>
+        {
+            isRotated = Read(path).Any(token => IsNamed(token, name) && Lines(path).Contains(RotatedLineOf(token)));
+            return LinesWithout(path, name);
+        });
+        return isRotated;
+    }
+
+    private static string RotatedLineOf(TokenEntry entry) => $"{RotatedMark} {HexOf(entry)}";
 
     private static IEnumerable<string> LinesWithout(string path, string name)
     {
         TokenEntry removed = Read(path).FirstOrDefault(token => IsNamed(token, name)) ?? throw new SecurityFileException(
             path, $"there is no token named \"{name}\"; run `wiber token list` to see the names");
         return Lines(path).Where(line => (Words(line) is not [var known, ..] || known != name)
+            && line != RotatedLineOf(removed)
             && !line.StartsWith($"{ScramMark} {HexOf(removed)} ", StringComparison.Ordinal));
     }
 

@@ -16,7 +16,7 @@ public sealed partial class TokenManager
         rotation = rotation with { Token = ApiToken.Create() };
         if (path is null)
         {
-            return await RotateInClusterAsync(name, rotation, cancellationToken).ConfigureAwait(false);
+            return await RotateInClusterAsync(name, rotation, isSaved: false, cancellationToken).ConfigureAwait(false);
         }
 
         // The secret must be on disk before it is valid, but running clients must not read it until then.
@@ -38,7 +38,7 @@ public sealed partial class TokenManager
         RotatedToken rotated;
         try
         {
-            rotated = await RotateInClusterAsync(name, rotation, cancellationToken).ConfigureAwait(false);
+            rotated = await RotateInClusterAsync(name, rotation, isSaved: true, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception error) when (error is SecurityFileException or ArgumentException or WiberApiException { MayBeStored: false })
         {
@@ -79,14 +79,39 @@ public sealed partial class TokenManager
         }
         catch (WiberApiException error) when (error.Code == WiberErrorCodes.Unauthorized)
         {
-            // The secret in the file has ended.
+            // A node names the token of an expired or revoked secret. An unknown secret may be valid in another cluster.
+            if (!error.Detail.Contains($"token \"{name}\"", StringComparison.Ordinal))
+            {
+                throw new SecurityFileException(
+                    path,
+                    $"this cluster does not know the file's secret as token \"{name}\", so nothing was changed; specify another file",
+                    error);
+            }
         }
     }
 
-    private async Task<RotatedToken> RotateInClusterAsync(string name, TokenRotation rotation, CancellationToken cancellationToken)
+    private async Task<RotatedToken> RotateInClusterAsync(
+        string name, TokenRotation rotation, bool isSaved, CancellationToken cancellationToken)
     {
         Survey survey = await SurveyAsync(client, cancellationToken).ConfigureAwait(false);
         bool wasAccepted = PreferAccepting(survey);
+        List<string> warnings = [];
+        if (wasAccepted && !isSaved && (await client.GetOwnTokenAsync(cancellationToken).ConfigureAwait(false)).Name == name)
+        {
+            if (rotation.GraceMs == 0)
+            {
+                throw new WiberApiException(
+                    "invalid_argument",
+                    null,
+                    $"token \"{name}\" is your own login, and an interruption would lose its only secret; "
+                    + "specify a file for it (--out-file or -OutFile), or a grace period");
+            }
+
+            warnings.Add($"token \"{name}\" is your own login; put the new secret in login.token, or wherever you keep it, before the old one ends");
+        }
+
+        // After the rotation, the list no longer shows which files have the token.
+        List<string> staleNodes = wasAccepted ? await FindRecoveryNodesAsync(name, cancellationToken).ConfigureAwait(false) : [];
         RotatedToken rotated;
         try
         {
@@ -102,9 +127,30 @@ public sealed partial class TokenManager
         }
 
         // Only the tokens of a node's file work without a majority.
-        EditIfWritable(
-            FindInFile(name), entry => TokenFile.Replace(FilePath, entry.WithSecret(rotated.Token) with { ExpiresAt = rotated.ExpiresAt }));
-        return rotated;
+        EditIfWritable(FindInFile(name), entry =>
+        {
+            TokenFile.ReplaceRotated(FilePath, entry.WithSecret(rotated.Token) with { ExpiresAt = rotated.ExpiresAt });
+            staleNodes.RemoveAll(id => config!.Nodes.Any(node => node.Id == id && ReadsFile(node, survey)));
+        });
+        if (staleNodes.Count > 0)
+        {
+            warnings.Add(
+                $"the token file of {string.Join(", ", staleNodes)} lacks the new secret of \"{name}\", so it will not work there after a start "
+                + "without a majority; update that file, or add another admin token to it with `wiber token create --in-file`");
+        }
+
+        return rotated with { Warnings = warnings };
+    }
+
+    /// <summary>Returns the nodes that accept an admin token without a majority, because it is in their token file.</summary>
+    private async Task<List<string>> FindRecoveryNodesAsync(string name, CancellationToken cancellationToken)
+    {
+        TokenList list = await client.GetTokensAsync(cancellationToken).ConfigureAwait(false);
+        return
+        [
+            .. list.Tokens.Where(token => token.Name == name && token.IsUnrestricted)
+                .SelectMany(token => token.Nodes ?? []),
+        ];
     }
 
     /// <summary>If the caller has ended its own secret and the response was lost, only the new secret can confirm the rotation.</summary>

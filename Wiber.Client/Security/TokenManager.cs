@@ -154,16 +154,19 @@ public sealed partial class TokenManager(WiberClient client, ClusterConfig? conf
                 $"there is no token named \"{name}\" in this file; if it is stored in the cluster, start the nodes first");
         }
 
-        TokenFile.Remove(FilePath, name);
+        bool isRotated = TokenFile.RemoveAndCheckRotated(FilePath, name);
+        string obstacle = isRotated
+            ? "the token was rotated, so it stays valid until you revoke it with an admin token and a majority"
+            : "it has another token file, and the cluster is unavailable";
         return new TokenChange
         {
             Name = name,
             Source = TokenDescription.InFile,
             Unconfirmed =
             [
-                .. config!.Nodes.Where(node => !ReadsFile(node, survey)).Select(node => new UnconfirmedNode(
+                .. config!.Nodes.Where(node => isRotated || !ReadsFile(node, survey)).Select(node => new UnconfirmedNode(
                     node.Id,
-                    $"it has another token file, and the cluster is unavailable: {Explain(survey.ErrorOf(node) ?? error)}")),
+                    $"{obstacle}: {Explain(survey.ErrorOf(node) ?? error)}")),
             ],
         };
     }

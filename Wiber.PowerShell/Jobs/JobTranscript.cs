@@ -94,7 +94,7 @@ internal sealed class JobTranscript
                 cmdlet.WriteInformation(new HostInformationMessage { Message = Text() }, ["PSHOST"]);
                 break;
             default:
-                cmdlet.WriteInformation(value, []);
+                cmdlet.WriteInformation(value is string or PSObject { BaseObject: string } ? Text() : value, []);
                 break;
         }
     }

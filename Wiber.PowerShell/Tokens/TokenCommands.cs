@@ -193,7 +193,7 @@ public sealed class GetWiberTokenCommand : TokenCommand
 /// Nodes reject the token, close its connections and abort its transactions, even if it is in their token files. A node that
 /// does not confirm the revocation causes an error. Run the cmdlet again to check on that node.
 ///
-/// Its schedules are paused. Warnings list what has stopped; to stop nothing, use Update-WiberToken.
+/// Its schedules are paused. The cmdlet lists what has stopped; to stop nothing, use Update-WiberToken.
 /// </remarks>
 /// <example>
 /// <code>Revoke-WiberToken shop</code>
@@ -221,7 +221,7 @@ public sealed class RevokeWiberTokenCommand : TokenCommand
                 TokenChange change = Await(token => ManagerOf(connection).RevokeAsync(name, token));
                 foreach (string line in change.DescribeStopped())
                 {
-                    WriteWarning($"Revoking token \"{name}\" {line}");
+                    Say($"Revoking token \"{name}\" {line}");
                 }
 
                 RequireConfirmed(name, change.Unconfirmed, "may still accept token");

@@ -78,6 +78,12 @@ public sealed class UpdateWiberTokenCommand : TokenCommand
             Unconfirmed = [.. rotated.Unconfirmed.Select(node => node.Node)],
             Config = connection.ConfigOrAddresses,
         });
+        foreach (string warning in rotated.Warnings)
+        {
+            // With -WarningAction Stop, a warning would end the assignment that receives the secret.
+            Say($"Note: {warning}");
+        }
+
         RequireConfirmed(Name, rotated.Unconfirmed, "may accept only the old secret of token");
     }
 }

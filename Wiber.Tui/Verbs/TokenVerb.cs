@@ -176,6 +176,11 @@ internal static class TokenVerb
                 $"rotated token {rotated.Name}{(rotated.ExpiresAt is { } time ? $", which expires {time:u}" : "")}; "
                 + (rotated.PreviousExpiresAt is { } end ? $"the old secret is valid until {end:u}; " : "the old secret is revoked; ")
                 + (path is null ? "save the new one now, because it cannot be shown again" : $"saved the new one in {path}"));
+            foreach (string warning in rotated.Warnings)
+            {
+                context.Error.WriteLine($"wiber: {warning}");
+            }
+
             return Confirm(context, rotated.Unconfirmed, "may accept only the old secret");
         });
         return verb;

@@ -176,7 +176,7 @@ Describe 'A token from a vault' {
         Get-Content $path | Should -Be (ConvertFrom-SecureString $new.Token -AsPlainText)
         (Get-WiberToken turned).PreviousExpiresAt | Should -Not -BeNullOrEmpty
         $null = $old, $new | ForEach-Object { New-WiberSchedule turned '0 0 29 2 *' turned tick -Token $_.Token }
-        "$(Revoke-WiberToken turned 3>&1)" | Should -Match 'paused its schedules: turned'
+        "$(Revoke-WiberToken turned 6>&1)" | Should -Match 'paused its schedules: turned'
     }
 
     It 'completes names too' {

@@ -23,7 +23,8 @@ internal static class ScheduleProblems
 
     public static ProblemException OwnerHasNoAccess(string name, string owner) => new(Problem.InvalidArgument(
         $"schedule \"{name}\" cannot run, because token \"{owner}\" has expired or may not publish to its topic; "
-        + $"renew the token with `wiber token rotate {owner} --expires-in TIME`, or create the schedule again to become its owner"));
+        + "create the schedule again to become its owner. To keep the owner, restore its right to publish or, if it has expired "
+        + $"and all nodes are upgraded, run `wiber token rotate {owner} --expires-in TIME`"));
 
     public static ProblemException NotUpgraded(string feature = "schedules") => new(Problem.NotReady(
         $"{feature} are not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry"));

@@ -180,7 +180,7 @@ internal sealed class Authenticator(
     private bool IsForRecovery(TokenEntry entry, TokenRecovery? recovery) =>
         recovery is not null
         && (recovery.IsFileOnly || entry.Rights.IsUnrestricted)
-        && store.FileEntries.Any(each => each.Hash.Span.SequenceEqual(entry.Hash.Span));
+        && State.IsBackedByFile(entry, store.FileEntries);
 
     private async Task RefreshAsync()
     {

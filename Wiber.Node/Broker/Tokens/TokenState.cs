@@ -56,6 +56,16 @@ internal sealed class TokenState(IReadOnlyList<StoredToken> tokens, IReadOnlyLis
                 ? entry with { Rights = overlay.IsScoped ? overlay.Rights : entry.Rights, Scram = overlay.Scram }
                 : entry;
 
+    /// <summary>Whether a token file has a secret, or had it until a rotation put the current secret in its place.</summary>
+    public bool IsBackedByFile(TokenEntry secret, IEnumerable<TokenEntry> file)
+    {
+        string hash = HashOf(secret);
+        string? successor = Find(secret.Name) is { } token && token.Previous.Any(each => each.IsOfFile && each.Hash == hash)
+            ? HashOf(token.Entry)
+            : null;
+        return file.Select(HashOf).Any(each => each == hash || each == successor);
+    }
+
     /// <summary>Returns the outcome of a command and the state after it.</summary>
     public (ApplyStatus Status, TokenState State) Apply(TokenCommand command, LogIndex index) => command switch
     {

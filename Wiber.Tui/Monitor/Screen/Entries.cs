@@ -120,7 +120,7 @@ internal sealed class QuestionEntry : Entry
         Outlook outlook = question.Outlook;
         Label Line(string text, int row, Tone tone)
         {
-            Label line = Caption(text, 1, row);
+            Label line = Caption(look.Adapt(text), 1, row);
             line.SetScheme(look.Cell(tone, isRow: false));
             return line;
         }

@@ -67,6 +67,7 @@ public sealed class ClusterTokenTests
         }
 
         TokenChange scraper = await follower.CreateTokenAsync(new NewToken { Name = "scraper", Role = "monitor" });
+        await TestCluster.WaitUntilAsync(async () => await AskAsync(absentUri, scraper.Token!, "/metrics") == HttpStatusCode.OK, "the new token");
         await cluster.Node(absent).KillAsync();
         ProgramRun revoke = await ProgramRun.OfAsync(
             ProgramRun.Locate("Wiber.Tui", "wiber"),

@@ -81,6 +81,17 @@ public sealed class RotationPlanTests
         Assert.Throws<ProblemException>(() => Plan(5, graceHours: 0));
     }
 
+    [Fact]
+    public void An_earlier_secret_serves_for_recovery_only_while_the_file_has_it_or_its_successor()
+    {
+        Apply(Plan(1, graceHours: 1));
+        TokenEntry old = _file[0];
+        Assert.True(_state.IsBackedByFile(old, _file));
+        Assert.True(_state.IsBackedByFile(old, [old.WithSecret(_secrets[1])]));
+        Assert.False(_state.IsBackedByFile(old, [old.WithSecret(_secrets[2])]));
+        Assert.False(_state.IsBackedByFile(old, []));
+    }
+
     private RotateToken? Plan(int secret, int graceHours, DateTimeOffset? expiresAt = null) =>
         new RotationPlan(_state, _file, _now).Decide("shop", new TokenRotation(graceHours * 3_600_000, expiresAt, _secrets[secret]));
 

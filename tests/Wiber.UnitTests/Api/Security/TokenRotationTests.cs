@@ -123,6 +123,23 @@ public sealed class TokenRotationTests(GuardedNode node) : IClassFixture<Guarded
         await manager.RotateAsync("own", new TokenRotation(GraceMs: 0), PathOf("own"), default);
         Assert.Null(node.Context.Tokens.TryAuthenticate(old));
         Assert.NotNull(new TokenTable(TokenFile.Read(node.Context.Cluster.Security.Tokens!)).Find(ApiToken.ReadFile(PathOf("own"))));
+        Assert.True(TokenFile.RemoveAndCheckRotated(node.Context.Cluster.Security.Tokens!, "own"));
+    }
+
+    [Fact]
+    public async Task A_rotation_loses_no_login_silently()
+    {
+        using WiberClient own = Connect(node, await node.AddTokenAsync("remote", ApiRole.Admin, TokenRights.Of(ApiRole.Admin)));
+        var manager = new TokenManager(own, null);
+        await CreateAsync("foreign");
+        await File.WriteAllTextAsync(PathOf("foreign"), ApiToken.Create());
+
+        await Assert.ThrowsAsync<SecurityFileException>(() => manager.RotateAsync("foreign", new TokenRotation(), PathOf("foreign"), default));
+        await Assert.ThrowsAsync<WiberApiException>(() => manager.RotateAsync("remote", new TokenRotation(GraceMs: 0), null, default));
+        RotatedToken rotated = await manager.RotateAsync("remote", new TokenRotation(), null, default);
+
+        Assert.Contains(rotated.Warnings, each => each.Contains("your own login", StringComparison.Ordinal));
+        Assert.Contains(rotated.Warnings, each => each.Contains("lacks the new secret", StringComparison.Ordinal));
     }
 
     [Fact]
