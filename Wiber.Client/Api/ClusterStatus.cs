@@ -327,6 +327,9 @@ public sealed record ClockSummary
     /// decrease, they stay ahead for this long after a fast clock is corrected.
     /// </summary>
     public long TimestampsAheadUs { get; init; }
+
+    /// <summary>How far the wall clock is ahead of cluster time. Front ends show the offset with this sign.</summary>
+    internal long WallAheadUs => -OffsetUs;
 }
 
 /// <summary>

@@ -73,6 +73,9 @@ public sealed record NodeTime
 
     /// <summary>Gets the status of the NTP servers in cluster.toml.</summary>
     public IReadOnlyList<NtpServerStatus> NtpServers { get; init; } = [];
+
+    /// <inheritdoc cref="ClockSummary.WallAheadUs"/>
+    internal long WallAheadUs => -OffsetUs;
 }
 
 /// <summary>Represents a node's clock synchronization statistics.</summary>

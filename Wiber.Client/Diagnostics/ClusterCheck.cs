@@ -10,6 +10,10 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
 {
     private readonly ClusterSurvey _survey = new(status, answers);
 
+    internal ClusterStatus Status => _survey.Status;
+
+    internal ClusterMargin Margin => new(_survey);
+
     /// <summary>
     /// Returns how far cluster time is ahead of the wall clocks, in microseconds, if most clocks are out of bound in the same
     /// direction, which indicates that cluster time itself is wrong. Otherwise, returns null.
@@ -37,6 +41,31 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             .. storage.CheckSpeed(), .. storage.CheckReserve(), .. storage.CheckArchives(), .. CheckCertificates(), .. LimitCheck.Run(answers),
         ];
     }
+
+    /// <summary>Queries the nodes. The cost does not depend on the number of topics, groups or schedules, so a view can poll this.</summary>
+    internal static async Task<ClusterCheck> ReadAsync(WiberClient client, IClusterAdvice advice, CancellationToken cancellationToken)
+    {
+        ClusterStatus status = await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
+        return new ClusterCheck(status, await NodeAnswers.AskAsync(client, status, cancellationToken).ConfigureAwait(false), advice);
+    }
+
+    /// <summary>Returns the errors of <see cref="Run"/>, and then its warnings.</summary>
+    internal ClusterProblem[] FindProblems() =>
+    [
+        .. Run().Where(finding => finding.Severity != FindingSeverity.Ok).OrderByDescending(finding => finding.Severity)
+            .Select(finding => new ClusterProblem(finding, SubjectOf(finding))),
+    ];
+
+    private ProblemSubject SubjectOf(ClusterFinding finding) => finding.Check switch
+    {
+        "Queue" => ProblemSubject.Queue,
+        "Retention" when answers.Any(node => node.UnclaimedTopics?.Contains(finding.Target) == true) => ProblemSubject.Topic,
+        "Retention" or "Group" => ProblemSubject.Group,
+        "Schedule" => ProblemSubject.Schedule,
+        "Clock" => ProblemSubject.Clock,
+        "Quota" => ProblemSubject.Quota,
+        _ => Status.Nodes.Any(node => node.Id == finding.Target) ? ProblemSubject.Node : ProblemSubject.Cluster,
+    };
 
     private IEnumerable<ClusterFinding> CheckCertificates() => answers
         .Where(node => node.CertificateExpiresAt is not null)

@@ -33,8 +33,9 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
 
     public IEnumerable<ClusterFinding> CheckMargin()
     {
-        ClusterMember[] voters = cluster.Members.Where(member => member.Role == "voter").ToArray();
-        if (voters.Length == 0)
+        var margin = new ClusterMargin(cluster);
+        int voters = margin.Voters;
+        if (voters == 0)
         {
             yield return ClusterFinding.Warning("Margin", cluster.Name, "no node has reported the cluster membership yet", null);
             yield break;
@@ -53,43 +54,37 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
             yield break;
         }
 
-        int majority = (voters.Length / 2) + 1;
-        NodeStatus[] up = [.. cluster.Responses.Where(node => voters.Any(voter => voter.Id == node.Node))];
-        NodeStatus[] usable =
-            [.. up.Where(node => node.Role != "waiting" && HealthFindings.CanWrite(node) && cluster.Links.IsInTouch(node))];
-        NodeStatus[] copies =
-            [.. usable.Where(node => HealthFindings.IsHealthy(node) && node.Storage is not { IsComplete: false } && !AwaitsLeader(node))];
-        int spare = Math.Min(usable.Length - majority, Math.Max(0, cluster.Links.CountTolerableFailures(usable, majority)));
-        string action = up.Length == voters.Length ? "All voters are running; fix the problems reported for them."
+        (int majority, int spare, int withSpace) = (margin.Majority, margin.QuorumSpare, margin.WithSpace);
+        (NodeStatus[] up, NodeStatus[] usable, NodeStatus[] copies) = (margin.Up, margin.Usable, margin.Copies);
+        string action = up.Length == voters ? "All voters are running; fix the problems reported for them."
             : cluster.Down.Length == 0 ? "Fix the problems reported for the nodes."
             : $"Start the nodes that are down: {advice.StartCluster}";
         if (spare >= 0 && copies.Length < usable.Length && copies.Length <= majority)
         {
             string quality = usable.Any(node => node.Health == "disk_unreliable") ? "healthy" : "have all messages";
             yield return ClusterFinding.Warning(
-                "Margin", cluster.Name, $"only {copies.Length} of {voters.Length} voters are up and {quality}", action);
+                "Margin", cluster.Name, $"only {copies.Length} of {voters} voters are up and {quality}", action);
             yield break;
         }
 
-        int withSpace = copies.Count(node => node.Disk is not { } disk || disk.FreeBytes >= disk.ReserveBytes);
         if (spare > 0 && withSpace <= majority)
         {
             yield return ClusterFinding.Warning(
-                "Margin", cluster.Name, $"only {withSpace} of {voters.Length} voters have disk space for new messages", action);
+                "Margin", cluster.Name, $"only {withSpace} of {voters} voters have disk space for new messages", action);
             yield break;
         }
 
-        spare = spare <= 0 ? spare : Math.Min(spare, withSpace - majority);
+        spare = margin.Spare;
         yield return spare switch
         {
             < 0 when up.Length >= majority && up.Count(HealthFindings.CanWrite) < majority => ClusterFinding.Error(
-                "Margin", cluster.Name, $"no quorum: fewer than {majority} of {voters.Length} voters can write to their disks", action),
+                "Margin", cluster.Name, $"no quorum: fewer than {majority} of {voters} voters can write to their disks", action),
             < 0 => ClusterFinding.Error(
                 "Margin",
                 cluster.Name,
-                $"no quorum: {majority} of {voters.Length} voters must be up and connected to each other ({-spare} missing)",
+                $"no quorum: {majority} of {voters} voters must be up and connected to each other ({-spare} missing)",
                 action),
-            0 when voters.Length > 2 => ClusterFinding.Warning(
+            0 when voters > 2 => ClusterFinding.Warning(
                 "Margin",
                 cluster.Name,
                 "one more node failure would stop the cluster",
@@ -97,7 +92,7 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
             0 => ClusterFinding.Warning(
                 "Margin",
                 cluster.Name,
-                $"a cluster of {voters.Length} {(voters.Length == 1 ? "voter" : "voters")} cannot tolerate a node failure",
+                $"a cluster of {voters} {(voters == 1 ? "voter" : "voters")} cannot tolerate a node failure",
                 cluster.Joiners is [var joiner, ..]
                     ? $"Wait until {joiner} has caught up."
                     : $"Three nodes tolerate one failure: {advice.AddNode}"),
@@ -107,13 +102,6 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 $"the cluster can tolerate {spare} more node {(spare == 1 ? "failure" : "failures")}"),
         };
     }
-
-    /// <summary>
-    /// Whether a node knows neither a leader nor the cluster time, as after a restart, so it cannot know what its log lacks.
-    /// In an election, a node also knows no leader, but its clock is in holdover.
-    /// </summary>
-    private bool AwaitsLeader(NodeStatus node) =>
-        cluster.Status.Leader is not null && node is { Leader: null, Clock.State: "unsynchronized" };
 
     /// <summary>The voters that run with an empty data directory.</summary>
     private string[] LostVoters() =>

@@ -1,5 +1,4 @@
 using System.Management.Automation;
-using Wiber.Client.Api;
 using Wiber.Client.Diagnostics;
 using Wiber.PowerShell.Connection;
 
@@ -56,9 +55,7 @@ public sealed class TestWiberClusterCommand : ClusterCommand
             return Await(new HostCheck(connection.RequireConfig(), connection.Client, new ModuleAdvice()).RunAsync);
         }
 
-        ClusterStatus status = Await(connection.Client.GetClusterStatusAsync);
-        IReadOnlyList<NodeStatus> answers = Await(token => NodeAnswers.AskAsync(connection.Client, status, token));
-        return new ClusterCheck(status, answers, new ModuleAdvice()).Run();
+        return Await(token => ClusterCheck.ReadAsync(connection.Client, new ModuleAdvice(), token)).Run();
     }
 }
 

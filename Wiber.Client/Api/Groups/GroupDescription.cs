@@ -36,6 +36,9 @@ public sealed record GroupDescription
     public required IReadOnlyList<GroupMemberDescription> Members { get; init; }
 
     public required IReadOnlyList<GroupPartition> Partitions { get; init; }
+
+    /// <summary>Returns the display name of a member, which may have left.</summary>
+    internal string NameOf(string member) => WorkerName.Of(member, Members.FirstOrDefault(each => each.Member == member)?.Client);
 }
 
 /// <summary>Counts the jobs of a queue by state.</summary>

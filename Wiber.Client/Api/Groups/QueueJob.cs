@@ -64,6 +64,11 @@ public sealed class QueueJob
 
     internal bool HasEnded => State is "done" or "dead" or "cancelled" or "expired" or "unknown";
 
+    /// <summary>Cancelling a dead job discards its dead letter.</summary>
+    internal bool CanCancel => !HasEnded || State == "dead";
+
+    internal bool CanRetry => State is "retrying" or "postponed" or "dead";
+
     /// <summary>Returns the job's position, which cancels, retries or awaits it.</summary>
     public JobRange ToRange() => new() { Topic = Topic, TopicNumber = TopicNumber, Partition = Partition, Offset = Offset };
 }

@@ -56,7 +56,7 @@ internal static class JobReducer
     {
         string name = JobsPage.NameOf(job);
         bool cancels = command == MonitorCommand.CancelJob;
-        if (cancels ? job is { HasEnded: true, State: not "dead" } : job.State is not ("retrying" or "postponed" or "dead"))
+        if (!(cancels ? job.CanCancel : job.CanRetry))
         {
             return state.Tell(Tone.Warning, $"{name} is {ActionText.Line(job.State)}, so it cannot be {(cancels ? "cancelled" : "retried")}");
         }

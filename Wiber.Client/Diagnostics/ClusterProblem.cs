@@ -1,0 +1,17 @@
+namespace Wiber.Client.Diagnostics;
+
+/// <summary>A warning or an error, and what its <see cref="ClusterFinding.Target"/> names, so that a view can link to it.</summary>
+internal sealed record ClusterProblem(ClusterFinding Finding, ProblemSubject Subject);
+
+/// <summary>The place where a user finds the cause of a problem.</summary>
+internal enum ProblemSubject
+{
+    Cluster,
+    Node,
+    Clock,
+    Topic,
+    Group,
+    Queue,
+    Schedule,
+    Quota,
+}
