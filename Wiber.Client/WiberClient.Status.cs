@@ -13,6 +13,9 @@ namespace Wiber.Client;
 
 public sealed partial class WiberClient
 {
+    /// <summary>Starts a <see cref="ClusterNodeStatus.Problem"/> whose rest is only for local users.</summary>
+    internal const string AddressTaken = "another cluster is using the address";
+
     /// <summary>How long the first status waits to learn which members are reachable directly.</summary>
     private const int FirstVerificationMs = 250;
 
@@ -277,7 +280,7 @@ public sealed partial class WiberClient
 
     /// <summary>Without the address, which the node's status has: what is true of several nodes is the same text.</summary>
     private static string Describe(WiberApiException refusal) =>
-        refusal.LocalDetail is { } whose ? $"another cluster is using the address, {whose}" : refusal.Detail;
+        refusal.LocalDetail is { } whose ? $"{AddressTaken}, {whose}" : refusal.Detail;
 
     private ClusterNodeStatus Describe(
         Uri address, NodeConfig? node, NodeStatus? answer, IEnumerable<(ClusterMember Member, NodeStatus? Answer)> elsewhere)

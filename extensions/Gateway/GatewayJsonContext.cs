@@ -4,7 +4,9 @@ using Wiber.Gateway.Cluster;
 using Wiber.Gateway.Conversations;
 using Wiber.Gateway.DeadLetters;
 using Wiber.Gateway.Importing;
+using Wiber.Gateway.Live;
 using Wiber.Gateway.Live.Documents;
+using Wiber.Gateway.Live.Feeds;
 using Wiber.Gateway.Sockets;
 
 namespace Wiber.Gateway;
@@ -28,6 +30,9 @@ namespace Wiber.Gateway;
 [JsonSerializable(typeof(TopicsFrame))]
 [JsonSerializable(typeof(GroupsFrame))]
 [JsonSerializable(typeof(LagAnswer))]
+[JsonSerializable(typeof(JobPoint[]))]
+[JsonSerializable(typeof(JobViewPage))]
+[JsonSerializable(typeof(ProblemsFrame))]
 [JsonSerializable(typeof(OldestJobResponse))]
 [JsonSerializable(typeof(ClientsFrame))]
 [JsonSerializable(typeof(DeadLetterSummary))]

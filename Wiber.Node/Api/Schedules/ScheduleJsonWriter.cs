@@ -43,6 +43,13 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         json.WriteString("name"u8, schedule.Name);
         json.WriteString("cron"u8, definition.Cron);
         json.WriteString("timeZone"u8, definition.TimeZone);
+
+        // Browsers do not know the Windows names, which have no slash.
+        if (definition.TimeZone != "UTC" && !definition.TimeZone.Contains('/', StringComparison.Ordinal) && FindCalendar(definition) is { } zoned)
+        {
+            json.WriteString("ianaTimeZone"u8, zoned.ZoneId);
+        }
+
         json.WriteString("topic"u8, definition.Topic);
         json.WriteString("missed"u8, definition.Missed.ToString().ToLowerInvariant());
         json.WriteBoolean("paused"u8, !schedule.IsActive);

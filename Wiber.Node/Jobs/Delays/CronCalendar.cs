@@ -49,6 +49,9 @@ internal sealed class CronCalendar
         _zone = TimeZones.Find(timeZone);
     }
 
+    /// <summary>The IANA name of the time zone.</summary>
+    public string ZoneId => _zone.Id;
+
     /// <summary>Returns the first occurrence after a time, or <see cref="StoredSchedule.NeverUs"/>.</summary>
     public long FindNext(long afterUs)
     {

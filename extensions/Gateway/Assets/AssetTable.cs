@@ -23,13 +23,12 @@ internal sealed class AssetTable
     private AssetTable(Dictionary<string, Asset> assets)
     {
         _assets = assets;
-        string source = Read(StartPage);
-        string script = PageBundle.JoinScripts(Read);
-        string styles = PageBundle.JoinStyles(source, Read);
-        Version = TagOf(Encoding.UTF8.GetBytes(source + script + styles));
-        Start = Make(StartPage, Encoding.UTF8.GetBytes(PageBundle.Rewrite(source, Version)));
-        _assets[PageBundle.ScriptName] = Make(PageBundle.ScriptName, Encoding.UTF8.GetBytes(script));
-        _assets[PageBundle.StyleName] = Make(PageBundle.StyleName, Encoding.UTF8.GetBytes(styles));
+        IEnumerable<string> files = assets.Select(each => each.Key + each.Value.Tag).Order(StringComparer.Ordinal);
+        Version = TagOf(Encoding.UTF8.GetBytes(string.Concat(files)));
+
+        // Modules import each other by relative paths, so all of them get the version.
+        string page = Read(StartPage).Replace("\"assets/", $"\"assets/{Version}/", StringComparison.Ordinal);
+        Start = Make(StartPage, Encoding.UTF8.GetBytes(page));
     }
 
     /// <summary>Stands in the paths by which the start page names files: another one for other files.</summary>

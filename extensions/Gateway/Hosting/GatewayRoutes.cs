@@ -6,6 +6,7 @@ using Wiber.Gateway.Assets;
 using Wiber.Gateway.Cluster;
 using Wiber.Gateway.Conversations;
 using Wiber.Gateway.Importing;
+using Wiber.Gateway.Live;
 using Wiber.Gateway.Logs;
 using Wiber.Gateway.Proxy;
 using Wiber.Gateway.Security;
@@ -29,7 +30,12 @@ internal sealed class GatewayRoutes(WebApplication app, GatewayScope admins, ILo
         Post("/cluster/stop", scope => new ClusterEndpoint(scope.Gateway.RequireAdmin()).HandleStopAsync);
         Post("/cluster/node/{id}/{action}", scope => new NodeActionEndpoint(scope.Gateway.RequireAdmin()).HandleAsync);
 
+        // Only for the dashboard, and not part of the API.
         Get("/live", scope => scope.Live.HandleAsync);
+        Get("/live/job-history", scope => scope.Hub.Groups.Jobs.HandleAsync);
+        Get("/live/groups/{group}/jobs", scope => new JobsEndpoint(scope.Gateway).HandleListAsync);
+
+        Get("/cluster/problems", scope => scope.Hub.Problems.HandleAsync);
         Get("/cluster/topics", scope => scope.Hub.Topics.HandleSearchAsync);
         Get("/cluster/groups", scope => scope.Hub.Groups.HandleSearchAsync);
         Get("/cluster/groups/{group}/lag", scope => scope.Lags.HandleAsync);

@@ -122,9 +122,10 @@ internal sealed class LiveHub
         var topics = new TopicWatch(gateway.Poller, gateway.Ending);
         Topics = new TopicsFeed(topics);
         Groups = new GroupsFeed(gateway, lags);
+        Problems = new ProblemsFeed(gateway);
         ILiveFeed[] feeds =
         [
-            new StateFeed(gateway, topics), Topics, Groups, new TimeFeed(gateway),
+            new StateFeed(gateway, topics), Topics, Groups, Problems, new TimeFeed(gateway),
             new OrderingFeed(gateway), new DeliveriesFeed(gateway, topics), new PeerMessagesFeed(gateway),
             new ClientsFeed(gateway),
         ];
@@ -134,6 +135,8 @@ internal sealed class LiveHub
     public TopicsFeed Topics { get; }
 
     public GroupsFeed Groups { get; }
+
+    public ProblemsFeed Problems { get; }
 
     /// <summary>Begins to remember what pages show of the past.</summary>
     public void Start()

@@ -15,56 +15,21 @@ public sealed partial class AssetTests
     private readonly AssetTable _assets = AssetTable.OfDashboard();
 
     [Fact]
-    public void Everything_that_is_named_is_there()
+    public void The_page_and_its_modules_name_exactly_the_files_that_exist()
     {
-        Assert.Contains("index.html", _assets.Names);
-        foreach (Match link in Link().Matches(Read("index.html")))
-        {
-            Assert.Contains(link.Groups[1].Value, _assets.Names);
-        }
+        IEnumerable<string> linked = Link().Matches(Read("index.html")).Select(link => link.Groups[1].Value);
+        IEnumerable<string> imported = Scripts().SelectMany(script => Import().Matches(Read(script))
+            .Select(import => new Uri(new Uri($"http://host/{script}"), import.Groups[1].Value).AbsolutePath[1..]));
 
-        foreach (string script in Scripts())
-        {
-            foreach (Match import in Import().Matches(Read(script)))
-            {
-                var found = new Uri(new Uri($"http://host/{script}"), import.Groups[1].Value);
-                Assert.Contains(found.AbsolutePath[1..], _assets.Names);
-            }
-        }
+        Assert.Equal(_assets.Names.Order(StringComparer.Ordinal), linked.Union(imported).Append("index.html").Order(StringComparer.Ordinal));
     }
 
     [Fact]
-    public void The_page_comes_in_three_files_whose_paths_change_with_them()
+    public void The_page_names_every_file_by_a_versioned_path()
     {
-        string page = Encoding.UTF8.GetString(_assets.Start.Content);
         Assert.Equal(
-            ["js/core/start.js", "icon.svg", "page.css", "page.js"],
-            Link().Matches(page).Select(link => link.Groups[1].Value.Replace($"{_assets.Version}/", "", StringComparison.Ordinal)));
-        string script = Read("page.js");
-        Assert.DoesNotMatch(new Regex("^(import|export) ", RegexOptions.Multiline), script);
-        Assert.All(
-            _assets.Names.Where(name => name.StartsWith("js/", StringComparison.Ordinal) && name != "js/core/start.js"),
-            name => Assert.Single(Regex.Matches(script, $"^// {Regex.Escape(name)}$", RegexOptions.Multiline)));
-        Assert.All(
-            _assets.Names.Where(name => name.StartsWith("css/", StringComparison.Ordinal)),
-            name => Assert.Contains(Read(name), Read("page.css"), StringComparison.Ordinal));
-    }
-
-    [Fact]
-    public void Modules_that_need_each_other_are_told()
-    {
-        Dictionary<string, string> sources = new()
-        {
-            ["js/main.js"] = "import { a } from './a.js';\n",
-            ["js/a.js"] = "import { b } from './core/b.js';\nexport const a = b;\n",
-            ["js/core/b.js"] = "import { a } from '../a.js';\nexport const b = a;\n",
-        };
-
-        var error = Assert.Throws<InvalidDataException>(() => PageBundle.JoinScripts(name => sources[name]));
-
-        Assert.Equal(
-            "cannot bundle the web page's scripts: js/a.js has a circular import through js/main.js, js/a.js, js/core/b.js",
-            error.Message);
+            Link().Matches(Read("index.html")).Select(link => $"{_assets.Version}/{link.Groups[1].Value}"),
+            Link().Matches(Encoding.UTF8.GetString(_assets.Start.Content)).Select(link => link.Groups[1].Value));
     }
 
     [Fact]

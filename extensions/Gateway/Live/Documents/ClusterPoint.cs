@@ -40,7 +40,7 @@ internal sealed record NodePoint
     /// <summary>Log entries that are committed and not applied here.</summary>
     public long? Lag { get; init; }
 
-    /// <summary>Wall clock against synchronized clock, in microseconds.</summary>
+    /// <summary>How far the wall clock is ahead of cluster time, in microseconds.</summary>
     public long? OffsetUs { get; init; }
 
     /// <summary>How far the synchronized clock can be from cluster time, in microseconds.</summary>
@@ -78,4 +78,12 @@ internal sealed record NodeView
 
     /// <summary>What it last said of itself; null if it did not, or not since it is down.</summary>
     public NodeStatus? Status { get; init; }
+
+    public NodeLoss? Loss { get; init; }
 }
+
+/// <summary>The effect of stopping, suspending or isolating a node.</summary>
+internal sealed record NodeLoss(bool LacksMajority, string Text);
+
+/// <summary>The counts of a <see cref="Client.Diagnostics.ClusterMargin"/>.</summary>
+internal sealed record MarginView(int Voters, int Usable, int Healthy, int Spare);

@@ -159,6 +159,8 @@ internal sealed record StateFrame
     /// <summary>The leader's term; without a leader the highest term of any node.</summary>
     public long? Term { get; init; }
 
+    public required MarginView Margin { get; init; }
+
     public required IReadOnlyList<NodeView> Nodes { get; init; }
 
     /// <summary>The same as a point of the charts.</summary>
@@ -169,6 +171,9 @@ internal sealed record StateFrame
 internal sealed record TimeFrame(IReadOnlyList<NodeTime> Nodes)
 {
     public string Type => "time";
+
+    /// <summary>How far each node's wall clock is ahead of cluster time, in the order of the nodes.</summary>
+    public IReadOnlyList<long> WallAheadUs => [.. Nodes.Select(node => node.WallAheadUs)];
 }
 
 /// <summary>The topics.</summary>

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Diagnostics;
 using Wiber.Client.Processes;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Live.Documents;
@@ -134,12 +135,19 @@ internal static class ClusterView
             .Select(node => node.Status!)
             .MaxBy(status => status.Term);
         long? termMax = nodes.Max(node => node.Status?.Term);
+        // The last status of a silent or suspended node is stale.
+        var margin = ClusterMargin.Of(
+            [.. nodes.Where(node => node is { State: "up", SilentMs: <= SilentAfterMs, Status: not null }).Select(node => node.Status!)]);
         return new StateFrame
         {
             Cluster = cluster,
             Leader = leader?.Node,
             Term = leader?.Term ?? termMax,
-            Nodes = nodes,
+            Margin = new MarginView(margin.Voters, margin.Usable.Length, margin.Copies.Length, margin.Spare),
+            Nodes = [.. nodes.Select(node => node with
+            {
+                Loss = new NodeLoss(margin.LacksMajorityWithout(node.Id), margin.DescribeWithout(node.Id)),
+            })],
             Point = new ClusterPoint
             {
                 At = now.ToUnixTimeMilliseconds(),
@@ -160,7 +168,7 @@ internal static class ClusterView
             : node.Status?.Role ?? "unknown",
         Term = node.Status?.Term,
         Lag = node.Status is { } status ? Math.Max((commitIndex ?? 0) - status.AppliedIndex, 0) : null,
-        OffsetUs = node.Status?.Clock?.OffsetUs,
+        OffsetUs = node.Status?.Clock?.WallAheadUs,
         BoundUs = node.Status?.Clock?.BoundUs,
     };
 }
