@@ -33,6 +33,16 @@ internal static class AxeCheck
         Assert.True(overflow <= 0, $"{shown} is {overflow} pixels wider than the window");
     }
 
+    /// <summary>Checks a page at the width of a phone, and then at its own.</summary>
+    public static async Task PassOnDeskAndPhoneAsync(IPage page, string shown)
+    {
+        (int width, int height) = (page.ViewportSize!.Width, page.ViewportSize.Height);
+        await page.SetViewportSizeAsync(390, 844);
+        await PassAsync(page, $"{shown} on a phone", checksContrast: false);
+        await page.SetViewportSizeAsync(width, height);
+        await PassAsync(page, shown);
+    }
+
     private static async Task CheckAsync(IPage page, string shown, ColorScheme scheme, string rules)
     {
         await page.EmulateMediaAsync(new() { ColorScheme = scheme, ReducedMotion = ReducedMotion.Reduce });

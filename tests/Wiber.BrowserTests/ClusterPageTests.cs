@@ -49,6 +49,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         // The question can be answered with no, and then nothing happens.
         ILocator kill = page.GetByRole(AriaRole.Button, new() { Name = $"Kill {leader}" });
         await kill.ClickAsync();
+        await Expect(page.Locator("dialog .effect")).ToHaveTextAsync("2 of 3 voters will remain up.");
         await page.GetByRole(AriaRole.Button, new() { Name = "Cancel" }).ClickAsync();
         Assert.Equal(NodeRunState.Up, StateOf(leader));
 
@@ -60,6 +61,13 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         await Expect(page.Locator("#facts")).ToContainTextAsync($"leader {next}");
         await page.Locator($".node[data-node={leader}][data-role=down]").WaitForAsync();
         await page.Locator(".changes").GetByText($"{next} leads term").First.WaitForAsync();
+
+        await page.GetByRole(AriaRole.Button, new() { Name = $"Kill {next}" }).ClickAsync();
+        await Expect(page.Locator("dialog .effect.bad")).ToContainTextAsync("No majority will remain");
+        await page.Keyboard.PressAsync("Escape");
+        await page.Locator(".verdict").ClickAsync();
+        await page.GetByRole(AriaRole.Link, new() { Name = $"Node: {leader}" }).ClickAsync();
+        await page.Locator($".node.linked[data-node={leader}][data-tone=bad]").WaitForAsync();
 
         await page.GetByRole(AriaRole.Button, new() { Name = $"Start {leader}", Exact = true }).ClickAsync();
         await page.Locator($".node[data-node={leader}][data-role=follower]").WaitForAsync();
@@ -81,6 +89,11 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         await ActAsync(page, "Heal", leader, isAsked: false);
         await page.Locator($".node[data-node={leader}][data-role=follower]").GetByText($"Follows {next}").WaitForAsync();
 
+        await ActAsync(page, "Slow", leader, isAsked: false);
+        await page.GetByLabel("Delay per round trip").FillAsync("5ms");
+        await page.Keyboard.PressAsync("Enter");
+        await page.Locator($".node[data-node={leader}]").GetByText("Slowed: 5 ms.").WaitForAsync();
+
         await ActAsync(page, "Make leader", leader, isAsked: false);
         await page.Locator($".node[data-node={leader}][data-role=leader]").WaitForAsync();
         await ActAsync(page, "Suspend", leader, isAsked: true);
@@ -89,6 +102,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         await ActAsync(page, "Resume", leader, isAsked: false);
         await page.Locator($".node[data-node={leader}][data-role=follower]").WaitForAsync();
 
+        await page.GetByLabel("More sections").ClickAsync();
         await page.GetByRole(AriaRole.Link, new() { Name = "Consensus" }).ClickAsync();
         await page.Locator(".spacetime .arrow").First.WaitForAsync(new() { State = WaitForSelectorState.Attached });
         Assert.Empty(browser.Complaints);
@@ -129,7 +143,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         }
 
         // A button that does not apply does nothing, and the second click of a double click confirms nothing.
-        await page.GetByRole(AriaRole.Button, new() { Name = "Stop n3" }).DispatchEventAsync("click");
+        await page.GetByLabel("Stop n3").DispatchEventAsync("click");
         await Expect(page.GetByRole(AriaRole.Dialog)).ToHaveCountAsync(0);
         await page.GetByRole(AriaRole.Button, new() { Name = "Kill n1" }).ClickAsync();
         await page.Locator("dialog .danger").EvaluateAsync("button => button.dispatchEvent(new MouseEvent('click', { detail: 2 }))");
@@ -158,6 +172,8 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
 
         await page.Locator(".node[data-node=n1]").GetByText("is used by a node of another cluster.").WaitForAsync();
 
+        await browser.GoAsync(page, "overview");
+        await page.Locator(".problem").GetByText("another cluster").First.WaitForAsync();
         Assert.DoesNotContain(_folder, await page.ContentAsync(), StringComparison.Ordinal);
     }
 
@@ -201,7 +217,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         IPage page = await browser.NewPageAsync();
         bool comes = false;
         await page.RouteAsync(
-            "**/page.js", route => comes ? route.ContinueAsync() : route.AbortAsync("connectionreset"));
+            "**/core/dom.js", route => comes ? route.ContinueAsync() : route.AbortAsync("connectionreset"));
 
         // Later each time: who looks often enough sees it.
         await browser.GoAsync(page, "cluster");
@@ -221,6 +237,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         await page.Locator("#section-groups .state.error").WaitForAsync();
         await page.GetByRole(AriaRole.Link, new() { Name = "Messages" }).ClickAsync();
         await page.Locator("#section-messages .browser .state.error").WaitForAsync();
+        await page.GetByLabel("More sections").ClickAsync();
         await page.GetByRole(AriaRole.Link, new() { Name = "Chat" }).ClickAsync();
         await Expect(page.Locator(".chat-status")).ToHaveTextAsync(new Regex("reached|answer"));
 
@@ -259,6 +276,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
 
     private static async Task ActAsync(IPage page, string action, string node, bool isAsked)
     {
+        await page.GetByLabel($"More actions for {node}").ClickAsync();
         await page.GetByRole(AriaRole.Button, new() { Name = $"{action} {node}" }).ClickAsync();
         if (isAsked)
         {

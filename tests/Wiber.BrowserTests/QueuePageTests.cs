@@ -39,12 +39,16 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
             Acknowledged = [new JobRange { Topic = Topic, Partition = 0, Offset = 6 }],
         });
 
-        IPage page = await Browser.OpenAsync($"groups?filter={Queue}");
-        ILocator row = page.Locator("#section-groups .sorted tbody tr");
-        await Expect(row.Locator(".jobs")).ToHaveTextAsync(["4", "3", "2", "1"]);
-        await row.GetByRole(AriaRole.Link).ClickAsync();
+        // A released address, which now leads to the Queues section.
+        IPage page = await Browser.NewPageAsync();
+        await Browser.GoAsync(page, $"groups?filter={Queue}&sort=-dead");
+        ILocator row = page.Locator("#section-queues .sorted tbody tr");
+        await Expect(row.Locator(".jobs")).ToHaveTextAsync(["4", "3", "2", "1", "1"]);
+        await row.GetByRole(AriaRole.Link, new() { Name = "2" }).ClickAsync();
+        await Expect(page.Locator(".job-payload")).ToHaveTextAsync(["frame 1", "frame 2"]);
         ILocator queue = page.GetByRole(AriaRole.Region, new() { Name = Queue });
-        await Expect(queue.Locator(".about").Last).ToHaveTextAsync("Waiting4Running3Retrying2Dead1Done1Cancelled0Expired0");
+        await Expect(queue.Locator(".tile")).ToHaveTextAsync(
+            ["4 Waiting", "3 Running", "2 Retrying", "1 Dead", "1 Done", "0 Cancelled", "0 Expired"]);
         await Expect(queue.Locator(".about").First).ToContainTextAsync(
             new Regex(@"Oldest unfinished jobframes/0 @ 1, \d+ \w+ old"));
 
@@ -57,7 +61,7 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await page.GoForwardAsync();
 
         await queue.GetByRole(AriaRole.Button, new() { Name = "Resume" }).ClickAsync();
-        await queue.GetByText("stable").WaitForAsync();
+        await queue.GetByText("active").WaitForAsync();
         Assert.False((await client.GetGroupAsync(Queue)).Paused);
 
         await queue.Locator(".about").GetByRole(AriaRole.Link, new() { Name = "frames/0 @ 1" }).ClickAsync();
@@ -71,14 +75,20 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await FailingQueue.CreateAsync(Cluster.Client, "loader", "ledger");
         IPage page = await Browser.OpenAsync("dead?filter=ledger");
         await page.GetByRole(AriaRole.Cell, new() { Name = "ledger-rejected" }).WaitForAsync();
-        await page.EvaluateAsync("location.hash = '#groups?filter=loader'");
-        await Expect(page.Locator("#section-groups .sorted .bad")).ToHaveTextAsync("failing");
-        await page.GetByRole(AriaRole.Link, new() { Name = "loader" }).ClickAsync();
-        ILocator jobs = page.Locator(".job-panel");
+        await Browser.GoAsync(page, "queues?filter=loader");
+        await Expect(page.Locator("#section-queues .sorted .status .fair")).ToHaveTextAsync("failing");
+        await Browser.GoAsync(page, "");
+        ILocator problem = page.GetByRole(AriaRole.Link, new() { Name = "Queue: loader" });
+        await problem.WaitForAsync();
+        await AxeCheck.PassOnDeskAndPhoneAsync(page, "the overview");
+        await problem.ClickAsync();
+        ILocator jobs = page.Locator(".job-panel:visible");
         ILocator states = jobs.Locator("td:nth-child(3)");
 
+        await states.First.WaitForAsync();
+        await AxeCheck.PassOnDeskAndPhoneAsync(page, "a failing queue");
         await jobs.Locator(".job-error").First.ClickAsync();
-        await Expect(page.Locator(".job-error-text")).ToHaveTextAsync(FailingQueue.Error);
+        await Expect(page.GetByLabel("Last error")).ToHaveTextAsync(FailingQueue.Error);
         await page.Keyboard.PressAsync("Escape");
         await jobs.GetByLabel("Select ledger/0 @ 2").CheckAsync();
         await jobs.GetByText("Retry now").ClickAsync();
@@ -89,13 +99,20 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await page.GetByRole(AriaRole.Dialog).GetByText("Cancel jobs").ClickAsync();
         await Expect(states).ToHaveTextAsync(["retrying", "waiting", "retrying", "retrying", "cancelling", "waiting", "waiting"]);
 
-        await jobs.GetByLabel("State").SelectOptionAsync("dead");
+        await page.Locator("#section-queues .tile", new() { HasText = "Dead" }).ClickAsync();
         await Expect(states).ToHaveTextAsync(["dead"]);
         await jobs.GetByLabel("Select all").CheckAsync();
         await jobs.GetByText("Retry now").ClickAsync();
         await page.GetByText("retried job ledger/0 @ 0").WaitForAsync();
         await page.EvaluateAsync("location.hash = '#groups/loader?key=customer-3'");
         await Expect(states).ToHaveTextAsync(["cancelled"]);
+        await jobs.GetByRole(AriaRole.Button, new() { Name = "ledger/0 @ 3" }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Dialog).GetByText("Retry now")).ToBeDisabledAsync();
+        await page.Keyboard.PressAsync("Escape");
+
+        await Cluster.Client.AlterTopicAsync("ledger", new() { DeleteFinished = true });
+        await Browser.GoAsync(page, "topics/ledger");
+        await Expect(page.Locator("#section-topics .about a")).ToHaveTextAsync("loader");
         Assert.Empty(Browser.Complaints);
     }
 

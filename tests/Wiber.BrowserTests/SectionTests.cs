@@ -116,8 +116,8 @@ public sealed class SectionTests(DashboardFixture fixture) : DashboardTests(fixt
         await Cluster.Client.PublishAsync("reached.dead", OutgoingMessage.Text("late") with { HeaderList = DeadHeaders });
         string[] sections =
         [
-            "cluster", "messages/reached", "topics?filter=reached", "topics/reached", "dead", "dead/reached.dead", "groups", "groups/reachers",
-            "clients?filter=nobody", "chat", "time", "consensus", "logs",
+            "overview", "cluster", "messages/reached", "topics?filter=reached", "topics/reached", "dead", "dead/reached.dead",
+            "groups", "groups/reachers", "clients?filter=nobody", "chat", "time", "consensus", "logs",
         ];
         IPage page = await Browser.OpenAsync();
         foreach (string section in sections)

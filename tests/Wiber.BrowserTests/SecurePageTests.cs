@@ -46,11 +46,16 @@ public sealed class SecurePageTests(DashboardFixture fixture, SecurePageTests.Fi
     public async Task Who_is_connected_with_which_token_is_shown()
     {
         IPage page = await _browser!.OpenAsync("clients", LogIn(secure.Security.AdminToken!));
-        ILocator gateway = page.GetByRole(AriaRole.Row).Filter(new() { HasText = "Wiber.Client" }).First;
+        ILocator gateway = page.GetByRole(AriaRole.Row).Filter(new() { HasText = "Wiber.Client" }).Filter(new() { HasText = "admin" });
         await Expect(gateway).ToContainTextAsync("HTTP");
         await Expect(gateway).ToContainTextAsync("admin (admin)");
         await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Table: Tokens" }).Locator("tbody .name"))
             .ToHaveTextAsync(["admin", "monitor", "read", "write"]);
+        await Expect(gateway).ToHaveCountAsync(1);
+
+        await secure.Cluster.Client.PublishAsync("counted", OutgoingMessage.Text("x"));
+        await _browser.GoAsync(page, "quotas?filter=topics");
+        await Expect(page.Locator("#section-quotas tbody")).ToContainTextAsync("10,000");
         Assert.Empty(_browser.Complaints);
     }
 

@@ -197,6 +197,7 @@ internal sealed class AnswersTrial
 
     private async Task SmallSectionsAsync()
     {
+        await _page.GetByLabel("More sections").ClickAsync();
         await OpenAsync("Clients", Rows);
         await _meter.WatchAsync("Clients");
         await _meter.TimeAsync("filter the clients", () => Section.GetByLabel("Filter the clients").FillAsync("n1"), Section.GetByText("shown"));
@@ -221,6 +222,7 @@ internal sealed class AnswersTrial
         foreach ((string action, string done) in ((string, string)[])
             [("Isolate", "cut off from"), ("Heal", "healed"), ("Suspend", "suspended"), ("Resume", "resumed"), ("Make leader", "made leader")])
         {
+            await _page.GetByLabel($"More actions for {follower}").ClickAsync();
             await PressAsync($"{action} {follower}");
             await _meter.TimeAsync(
                 $"{action.ToLowerInvariant()}: a node",

@@ -19,13 +19,7 @@ internal static class Pictures
         await using RunningBrowser running = await RunningBrowser.StartAsync();
         await using DashboardBrowser browser = running.Open(cluster.Address);
         await Task.Delay(Past);
-        await TakeAsync("gateway.png", "cluster", new() { ViewportSize = Desk }, isWhole: true);
-        await TakeAsync("gateway-phone.png", "cluster", new()
-        {
-            ViewportSize = new() { Width = 390, Height = 844 },
-            DeviceScaleFactor = 2,
-            IsMobile = true,
-        });
+        await TakeAsync("gateway-cluster.png", "cluster", new() { ViewportSize = Desk });
         await TakeAsync("gateway-messages.png", $"messages/{EverydayCluster.Orders}", new() { ViewportSize = new() { Width = 1280, Height = 720 } });
         await TakeAsync("gateway-dark.png", "topics?sort=-messages", new() { ViewportSize = Desk, ColorScheme = ColorScheme.Dark });
         if ((await cluster.Client.GetGroupsAsync()).All(group => group.Group != "import"))
@@ -33,7 +27,16 @@ internal static class Pictures
             await FailingQueue.CreateAsync(cluster.Client, "import", "rows");
         }
 
-        await TakeAsync("gateway-jobs.png", "groups/import", new() { ViewportSize = Desk });
+        await cluster.Client.CreateScheduleAsync("nightly-import", "0 2 * * *", "rows", "start", new() { TimeZone = "Europe/Berlin" });
+        await TakeAsync("gateway.png", "overview", new() { ViewportSize = Desk });
+        await TakeAsync("gateway-phone.png", "overview", new()
+        {
+            ViewportSize = new() { Width = 390, Height = 844 },
+            DeviceScaleFactor = 2,
+            IsMobile = true,
+        });
+        await TakeAsync("gateway-schedules.png", "schedules", new() { ViewportSize = new() { Width = 1440, Height = 560 } });
+        await TakeAsync("gateway-jobs.png", "queues/import", new() { ViewportSize = Desk });
         ClusterStatus status = await cluster.Client.GetClusterStatusAsync();
         Uri leader = cluster.AddressOf(status.Leader!);
         await TakeAsync("gateway-consensus.png", "consensus", new() { ViewportSize = Desk }, isWhole: true, () => cluster.Client.IsolateAsync(leader));

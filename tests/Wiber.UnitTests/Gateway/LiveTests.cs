@@ -136,6 +136,29 @@ public sealed class LiveTests
     }
 
     [Fact]
+    public void The_margin_counts_neither_learners_nor_a_silent_voter()
+    {
+        ClusterMember[] members =
+            [.. Enumerable.Range(1, 5).Select(i => new ClusterMember { Id = $"n{i}", Role = i > 3 ? "learner" : "voter", Host = "h", Port = i })];
+        NodeView[] nodes = [.. members.Select(member => Node(member.Id, "up", member.Id == "n1" ? "leader" : "follower", 1, 1))
+            .Select(node => node with { Status = node.Status! with { Members = members }, SilentMs = node.Id == "n3" ? 5_000 : 0 })];
+
+        StateFrame frame = ClusterView.Compose("wiber", nodes, null, DateTimeOffset.UnixEpoch);
+
+        Assert.Equal(new MarginView(3, 2, 2, 0), frame.Margin);
+        Assert.Equal(["n1", "n2"], frame.Nodes.Where(node => node.Loss!.LacksMajority).Select(node => node.Id));
+    }
+
+    [Fact]
+    public void A_wall_clock_that_is_ahead_has_a_positive_offset()
+    {
+        NodeView node = Node("n1", "up", "follower", 1, 1);
+        node = node with { Status = node.Status! with { Clock = new ClockSummary { State = "following", OffsetUs = -3_000_000 } } };
+
+        Assert.Equal(3_000_000, ClusterView.Compose("wiber", [node], null, DateTimeOffset.UnixEpoch).Point.Nodes[0].OffsetUs);
+    }
+
+    [Fact]
     public void A_node_that_runs_and_says_nothing_is_silent_after_a_while()
     {
         NodeView asked = new() { Id = "n1", Url = "", State = "up", Configured = true, SilentMs = 100 };

@@ -14,6 +14,12 @@ import { bindTheme } from './core/theme.js';
 import { zoneName } from './core/format.js';
 import { followSpan } from './core/timeaxis.js';
 import { followMessage } from './messages/opened.js';
+import { health } from './core/problems.js';
+import { overviewSection } from './overview/section.js';
+import { queuesSection } from './queues/section.js';
+import { schedulesSection } from './schedules/section.js';
+import { quotasSection } from './quotas/section.js';
+import { transactionsSection } from './transactions/section.js';
 import { clusterSection } from './cluster/section.js';
 import { messagesSection } from './messages/section.js';
 import { chatSection } from './chat/section.js';
@@ -33,16 +39,21 @@ bindTheme(document.getElementById('theme'));
 showLink(live, document.getElementById('link'));
 
 const router = new Router(document.getElementById('sections'), document.getElementById('main'), live, [
-  { id: 'cluster', title: 'Cluster', make: () => clusterSection(app) },
-  { id: 'messages', title: 'Messages', make: () => messagesSection(app) },
-  { id: 'topics', title: 'Topics', make: () => topicsSection(app) },
-  { id: 'dead', title: 'Dead letters', make: () => deadSection(app) },
-  { id: 'groups', title: 'Groups', make: () => groupsSection(app) },
-  { id: 'clients', title: 'Clients', make: () => clientsSection(app) },
-  { id: 'chat', title: 'Chat', make: () => chatSection(app) },
-  { id: 'time', title: 'Time', make: () => timeSection(app) },
-  { id: 'consensus', title: 'Consensus', make: () => consensusSection(app) },
-  { id: 'logs', title: 'Logs', make: () => logsSection(app) },
+  { id: 'overview', title: 'Overview', key: 'o', make: () => overviewSection(app) },
+  { id: 'queues', title: 'Queues', key: 'q', make: () => queuesSection(app) },
+  { id: 'schedules', title: 'Schedules', key: 's', make: schedulesSection },
+  { id: 'cluster', title: 'Cluster', key: '1', make: () => clusterSection(app) },
+  { id: 'messages', title: 'Messages', key: '2', make: () => messagesSection(app) },
+  { id: 'topics', title: 'Topics', key: '3', make: () => topicsSection(app) },
+  { id: 'dead', title: 'Dead letters', key: '4', make: () => deadSection(app) },
+  { id: 'groups', title: 'Groups', key: '5', make: () => groupsSection(app) },
+  { id: 'clients', title: 'Clients', key: '6', make: () => clientsSection(app) },
+  { id: 'logs', title: 'Logs', key: '0', make: () => logsSection(app) },
+  { id: 'quotas', title: 'Quotas', isFolded: true, make: quotasSection },
+  { id: 'transactions', title: 'Transactions', isFolded: true, make: transactionsSection },
+  { id: 'chat', title: 'Chat', key: '7', isFolded: true, make: () => chatSection(app) },
+  { id: 'time', title: 'Time', key: '8', isFolded: true, make: () => timeSection(app) },
+  { id: 'consensus', title: 'Consensus', key: '9', isFolded: true, make: () => consensusSection(app) },
 ]);
 bindKeys(document.getElementById('help'), router);
 
@@ -65,6 +76,19 @@ live.on('state', frame => {
   app.history.add(frame.point);
   schedule(draw);
 });
+live.on('problems', ({ problems }) => {
+  Object.assign(health, { problems, failure: '' });
+  schedule(draw);
+});
+live.on('link', ({ status }) => status === 'waiting' && forgetProblems('the gateway is not responding'));
+live.on('failure', ({ feed, detail }) => feed === 'problems' && forgetProblems(detail));
+
+/** @param {string} failure */
+function forgetProblems(failure) {
+  Object.assign(health, { problems: null, failure });
+  schedule(draw);
+}
+
 const topicSearch = feedSearch('topic', (topics, note) => {
   app.topics = topics;
   app.topicsNote = note;
@@ -104,6 +128,11 @@ addEventListener('hashchange', followMessage);
 followMessage();
 
 // On a phone the sections are a line that may be longer than the screen.
-addEventListener('hashchange', () =>
-  document.querySelector('#sections [aria-current]').scrollIntoView({ block: 'nearest', inline: 'center' }));
+function revealSection() {
+  const link = document.querySelector('#sections [aria-current]');
+  link.parentElement.scrollLeft = link.offsetLeft - (innerWidth - link.offsetWidth) / 2;
+}
+
+addEventListener('hashchange', revealSection);
+revealSection();
 live.start();

@@ -151,8 +151,9 @@ public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<Tw
     public async Task Creation_returns_the_next_runs_in_the_zone()
     {
         Schedule created = await _admin.CreateScheduleAsync(
-            "preview", "0 0 9 ? 2 2#5", "preview", "x", new() { TimeZone = "Asia/Tokyo", SkipIfUnfinished = true });
+            "preview", "0 0 9 ? 2 2#5", "preview", "x", new() { TimeZone = "Tokyo Standard Time", SkipIfUnfinished = true });
 
+        Assert.Equal("Asia/Tokyo", created.Json.GetProperty("ianaTimeZone").GetString());
         Assert.Equal((true, created.NextRun), (created.SkipIfUnfinished, created.NextRuns[0]));
         Assert.Equal([(9, 9), (9, 9), (9, 9)], created.NextRuns.Distinct().Select(run => (run.Hour, run.Offset.Hours)));
         Assert.Empty(new SchemaCheck(node.Document).FindProblems(created.Json, node.Document.AnswerSchema("PUT /v1/schedules/{schedule}", 201)));

@@ -22,17 +22,18 @@ function clientsPanel(app) {
     placeholder: 'Filter',
     hint: 'Filter the clients',
     draw,
-    keyOf: client => `${client.node} ${client.protocol} ${client.address} ${client.since}`,
+    keyOf: programOf,
     columns: [
       { title: 'Client', value: client => client.name ?? '', text: client => client.name ?? 'unnamed', className: 'name' },
-      { title: 'Protocol', value: client => protocols[client.protocol] ?? client.protocol },
-      { title: 'Address', value: client => client.address ?? '–', className: 'extra place' },
-      { title: 'Node', value: client => client.node },
+      { title: 'Host', id: 'address', value: hostOf, className: 'place' },
+      { title: 'Connections', value: client => client.connections, className: 'number' },
+      { title: 'Protocol', value: client => protocols[client.protocol] ?? client.protocol, className: 'extra' },
+      { title: 'Nodes', id: 'node', value: client => [...client.nodes].sort().join(', '), className: 'extra' },
       { title: 'Token', value: client => client.token ?? '', text: client => client.token ? `${client.token} (${client.role})` : '–', className: 'extra' },
       { title: 'Since', value: client => client.since, text: client => moment(client.since), className: 'time extra' },
     ],
   });
-  const frame = panel({ title: 'Connected clients', hint: 'One row for each connection', tools: [list.field] }, found, problems, list.table.element);
+  const frame = panel({ title: 'Connected clients', hint: 'Connections by program, host and token', tools: [list.field] }, found, problems, list.table.element);
   let nodes = [];
 
   function draw() {
@@ -41,7 +42,7 @@ function clientsPanel(app) {
     const total = nodes.reduce((sum, node) => sum + node.count, 0);
     const matching = text === '' ? all : all.filter(client => Object.values(client).some(value => String(value).toLowerCase().includes(text)));
     setText(found, `${plural(total, 'connection')}${matching.length < total ? `, ${count(matching.length)} shown` : ''}`);
-    list.table.update(matching);
+    list.table.update(byProgram(matching));
   }
 
   showFeed(app.live, 'clients', frame, received => {
@@ -51,6 +52,29 @@ function clientsPanel(app) {
     draw();
   });
   return { element: frame.element, open: list.open };
+}
+
+/** @param {{ address?: string }} client */
+function hostOf({ address }) {
+  return address?.replace(/:\d+$/, '') ?? '–';
+}
+
+/** @param {{ name?: string, address?: string, protocol: string, token?: string }} client */
+function programOf(client) {
+  return JSON.stringify([client.name, hostOf(client), client.protocol, client.token]);
+}
+
+/** @param {any[]} connections */
+function byProgram(connections) {
+  const programs = new Map();
+  for (const client of connections.toSorted((a, b) => a.since.localeCompare(b.since))) {
+    const program = programs.get(programOf(client)) ?? { ...client, connections: 0, nodes: new Set() };
+    program.connections++;
+    program.nodes.add(client.node);
+    programs.set(programOf(client), program);
+  }
+
+  return [...programs.values()];
 }
 
 function tokensPanel(app) {

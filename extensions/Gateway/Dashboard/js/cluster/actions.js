@@ -11,11 +11,12 @@ const nodeActions = {
   resume: { label: 'Resume', cmdlet: 'Resume-WiberNode' },
   heal: { label: 'Heal', cmdlet: 'Connect-WiberNode', isVerb: true },
   lead: { label: 'Make leader', cmdlet: 'Move-WiberLeader' },
+  slow: { label: 'Slow' },
   suspend: {
     label: 'Suspend',
     cmdlet: 'Suspend-WiberNode',
     back: 'resume',
-    ask: id => [`Suspend ${id}?`, 'The process is frozen (SIGSTOP) until you resume it. If it is the leader, the other nodes elect a new one.'],
+    ask: id => [`Suspend ${id}?`, 'The process is frozen (SIGSTOP) until you resume it.'],
   },
   cut: {
     label: 'Isolate',
@@ -42,12 +43,9 @@ const nodeActions = {
     cmdlet: 'Stop-WiberNode -Force',
     isVerb: true,
     back: 'start',
-    ask: id => [`Kill ${id}?`, 'The process ends immediately, as in a crash (SIGKILL). No acknowledged message is lost while a majority remains.'],
+    ask: id => [`Kill ${id}?`, 'The process ends immediately, as in a crash (SIGKILL). Its data stays on disk.'],
   },
 };
-
-/** The buttons of every card in every state, three to a row. No action ever takes the position of another. */
-export const actionNames = ['start', 'stop', 'kill', 'resume', 'suspend', 'restart', 'heal', 'cut', 'lead'];
 
 /** The actions that make sense for a node as it is, by name. */
 export function actionsFor(node, role) {
@@ -65,7 +63,7 @@ export function actionsFor(node, role) {
 
   const isCut = (node.status?.isolatedFrom ?? []).length > 0;
   const links = isCut ? ['heal'] : node.status?.slowdown ? ['heal', 'cut'] : ['cut'];
-  return [role === 'leader' ? null : 'lead', ...links, 'suspend', 'restart', 'stop', 'kill'].filter(Boolean);
+  return [role === 'leader' ? null : 'lead', ...links, 'slow', 'suspend', 'restart', 'stop', 'kill'].filter(Boolean);
 }
 
 export function actionLabel(name) {
@@ -91,11 +89,11 @@ export function nodeCommands(id, name) {
 }
 
 /** Asks where it must, does it, and says what came of it. */
-export async function act(button, id, name) {
+export async function act(button, id, name, effect) {
   const { label, ask } = nodeActions[name];
   if (ask) {
     const [title, text] = ask(id);
-    if (!await confirm({ title, text, action: label, tools: [commandButton(() => nodeCommands(id, name))] })) {
+    if (!await confirm({ title, text, content: [effect], action: label, tools: [commandButton(() => nodeCommands(id, name))] })) {
       return;
     }
   }

@@ -7,8 +7,20 @@ import { nodeClass } from '../core/palette.js';
 import { panel } from '../core/panel.js';
 import { spanChoice } from '../core/timeaxis.js';
 
-export function chartsPanel(app) {
+/** @param {any} app */
+export function publishRateChart(app) {
   const rates = chart({ title: 'Publish rate', format: rate, mark: value => `${shortCount(value)}/s`, minSpan: 10 });
+  return {
+    element: rates.element,
+    update() {
+      const values = app.history.points.map(each => ({ at: each.at, value: each.rate }));
+      rates.update([{ id: 'rate', label: 'all topics', className: 'accent', values }], app.state.point.at, app.history.spanMs);
+    },
+  };
+}
+
+export function chartsPanel(app) {
+  const rates = publishRateChart(app);
   const latency = chart({ title: 'Commit latency', format: ms, minSpan: 1 });
   const lag = chart({ title: 'Replication lag', format: count, mark: shortCount, minSpan: 10 });
   const offsets = chart({ title: 'Clock offset, with bound', format: us, isSigned: true, minSpan: 100 });
@@ -28,7 +40,7 @@ export function chartsPanel(app) {
         className: nodeClass(index),
         values: points.map(({ at, point }) => ({ at, ...valueOf(point.nodes.find(each => each.id === node.id)) })),
       }));
-      rates.update([{ id: 'rate', label: 'all topics', className: 'accent', values: points.map(each => ({ at: each.at, value: each.rate })) }], now, spanMs);
+      rates.update();
       latency.update([
         { id: 'p50', label: 'p50', className: 'accent', values: points.map(each => ({ at: each.at, value: each.point.commitP50Ms ?? null })) },
         { id: 'p99', label: 'p99', className: 'second', values: points.map(each => ({ at: each.at, value: each.point.commitP99Ms ?? null })) },

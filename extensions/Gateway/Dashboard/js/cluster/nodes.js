@@ -3,10 +3,10 @@
 import { h, isAvailable, keyed, setAvailable, setClass, setHidden, setText } from '../core/dom.js';
 import { bytes, count, duration, ms, plural, signedUs, us } from '../core/format.js';
 import { panel } from '../core/panel.js';
-import { nodeClass, roleOf, roleText } from '../core/palette.js';
-import { act, actionLabel, actionNames, actionsFor, startCluster, stopCluster } from './actions.js';
-
-const downRoles = ['down', 'suspended', 'silent', 'unknown'];
+import { roleOf, roleText } from '../core/palette.js';
+import { problemsOf, toneOf } from '../core/problems.js';
+import { startCluster, stopCluster } from './actions.js';
+import { nodeButtons } from './buttons.js';
 
 /** The cards of all nodes, and what their roles mean together. */
 export function nodesPanel(app) {
@@ -15,39 +15,49 @@ export function nodesPanel(app) {
   const summary = h('p', { class: 'summary', role: 'status' });
   const kafka = h('p', { class: 'node-kafka' });
   const list = h('ul', { class: 'nodes' });
-  const frame = panel({ title: 'Nodes', tools: [start, stop] }, summary, kafka, list);
+  const frame = panel({ title: 'Nodes', tools: [start, stop], fold: 'Details' }, summary, kafka, list);
   return {
     element: frame.element,
-    update() {
+
+    /** @param {string} [linked] the node that the address names */
+    update(linked) {
       frame.ready();
       const { nodes } = app.state;
       const roles = nodes.map(roleOf);
       const downCount = roles.filter(role => role === 'down').length;
       setAvailable(start, downCount > 0);
       setAvailable(stop, downCount < nodes.length);
-      setText(summary, sentence(app.state, roles));
+      setText(summary, marginText(app.state));
       const addresses = nodes.map(node => node.kafka).filter(Boolean);
       setHidden(kafka, addresses.length === 0);
       setText(kafka, `Kafka bootstrap servers: ${addresses.join(',')}`);
-      keyed(list, nodes, node => node.id, node => makeCard(node, nodes.indexOf(node)), (card, node) => showCard(card, node, app.state));
+      keyed(list, nodes, node => node.id, makeCard, (card, node) => showCard(card, node, app.state));
+      for (const card of list.children) {
+        if (card.dataset.node !== linked) {
+          card.classList.remove('linked');
+        } else if (!card.classList.contains('linked')) {
+          card.classList.add('linked');
+          card.scrollIntoView({ block: 'nearest' });
+        }
+      }
     },
   };
 }
 
-/** What the roles mean for who uses the cluster. */
-function sentence(state, roles) {
-  const isCut = node => (node.status?.isolatedFrom ?? []).length > 0;
-  const cutCount = state.nodes.filter((node, i) => !downRoles.includes(roles[i]) && isCut(node)).length;
-  const upCount = roles.filter(role => !downRoles.includes(role)).length;
-  const unhealthyCount = state.nodes.filter((node, i) => !downRoles.includes(roles[i]) && !isCut(node) && isUnhealthy(node.status)).length;
-  const connectedSpare = upCount - cutCount - (Math.floor(roles.length / 2) + 1);
-  const spare = connectedSpare - unhealthyCount;
-  return upCount === 0 ? 'No node is up. Start the cluster to publish and read.'
-    : connectedSpare < 0 ? `${upCount - cutCount} of ${roles.length} nodes are connected: no majority, so publishing fails.`
-    : state.leader === null ? 'The nodes are electing a leader.'
-    : spare < 0 ? `${state.leader} leads term ${state.term}, but no majority of the nodes is healthy.`
-    : spare === 0 && roles.length > 1 ? `${state.leader} leads term ${state.term}. One more failure would lose the majority.`
-    : `${state.leader} leads term ${state.term}. ${spare === 0 ? 'It is the only node.' : `The cluster tolerates ${plural(spare, 'node failure')}.`}`;
+/** The gateway's margin as a sentence. */
+export function marginText({ nodes, leader, term, margin: { voters, usable, spare } }) {
+  return nodes.every(node => node.state === 'down') ? 'No node is up. Start the cluster to publish and read.'
+    : voters === 0 ? 'No node has reported the membership yet.'
+    : spare < 0 ? `${usable} of ${voters} voters are usable: no majority, so publishing fails.`
+    : leader === null ? 'The nodes are electing a leader.'
+    : `${leader} leads term ${term}. ${voters === 1 ? 'It is the only voter.'
+      : spare === 0 ? 'The cluster tolerates no further failure.' : `The cluster tolerates ${plural(spare, 'node failure')}.`}`;
+}
+
+/** The class that colors a node by its health. */
+export function nodeTone(node) {
+  return node.state !== 'up' || node.problem || isUnhealthy(node.status) ? 'bad'
+    : toneOf(problemsOf(node.id, 'node', 'clock')) || (['silent', 'unknown'].includes(roleOf(node)) ? 'fair' : 'good');
 }
 
 /**
@@ -58,7 +68,7 @@ function isUnhealthy(status) {
   return (status?.health ?? 'ok') !== 'ok';
 }
 
-function makeCard(node, index) {
+function makeCard(node) {
   const parts = {
     role: h('span', { class: 'role' }),
     note: h('p', { class: 'node-note' }),
@@ -70,18 +80,24 @@ function makeCard(node, index) {
     live: h('dd'),
     disk: h('dd'),
     reclaimable: h('dd'),
-    buttons: actionNames.map(name => makeButton(node.id, name)),
+    buttons: nodeButtons(node.id),
   };
-  const term = (label, value) => h('div', {}, h('dt', { text: label }), value);
-  parts.element = h('li', { class: `node ${nodeClass(index)}`, data: { node: node.id } },
+  const term = (label, value, title) => h('div', { title }, h('dt', { text: label }), value);
+  parts.element = h('li', { class: 'node', data: { node: node.id } },
     h('div', { class: 'node-head' },
       h('h3', { text: node.id }), parts.role,
       h('span', { class: 'node-url', text: node.url.replace('http://', '') })),
     parts.note,
-    h('dl', { class: 'node-facts' },
-      term('Term', parts.term), term('Commit', parts.commit), term('Lag', parts.lag), term('Clock', parts.clock),
-      term('Uptime', parts.uptime), term('Live', parts.live), term('On disk', parts.disk), term('Reclaimable', parts.reclaimable)),
-    h('div', { class: 'node-buttons admin' }, ...parts.buttons));
+    h('dl', { class: 'node-facts foldable' },
+      term('Term', parts.term, 'Increases with each election'),
+      term('Log position', parts.commit, 'The commit index: the last entry that a majority has stored'),
+      term('Lag', parts.lag, 'Committed entries that this node has not applied'),
+      term('Clock offset', parts.clock, 'Positive if the wall clock is ahead of cluster time'),
+      term('Uptime', parts.uptime),
+      term('On disk', parts.disk, 'The log, the archive and the state store'),
+      term('Message data', parts.live, 'The disk space of readable messages'),
+      term('Can be freed', parts.reclaimable, 'The disk space that wiber reclaim frees')),
+    parts.buttons.element);
   return parts;
 }
 
@@ -91,19 +107,19 @@ function showCard(card, node, state) {
   setText(card.role, roleText(role));
   setClass(card.role, `role role-${role}`);
   card.element.dataset.role = role;
+  card.element.dataset.tone = nodeTone(node);
   card.note.title = noteOf(node, role, status);
   setText(card.note, card.note.title);
   setText(card.term, count(status?.term));
   setText(card.commit, count(status?.commitIndex));
-  const lag = state.point.nodes.find(each => each.id === node.id)?.lag;
+  const { lag, offsetUs, boundUs } = state.point.nodes.find(each => each.id === node.id);
   setText(card.lag, status ? lag === 0 ? 'none' : count(lag) : '–');
-  setText(card.clock, status?.clock ? clockText(status.clock) : '–');
+  setText(card.clock, status?.clock ? clockText({ offsetUs, boundUs }) : '–');
   setText(card.uptime, status ? duration(status.uptimeMs) : '–');
   setText(card.live, bytes(status?.storage?.liveBytes));
   setText(card.disk, bytes(status?.storage && status.storage.diskBytes + (status.storage.stateBytes ?? 0)));
   setText(card.reclaimable, bytes(status?.storage?.reclaimableBytes));
-  const available = actionsFor(node, role);
-  actionNames.forEach((name, i) => setAvailable(card.buttons[i], available.includes(name)));
+  card.buttons.show(node);
 }
 
 function clockText(clock) {
@@ -122,6 +138,7 @@ function slowdownNote({ linkDelayMs, linkBitsPerSecond, diskDelayMs }) {
 function noteOf(node, role, status) {
   const cut = status?.isolatedFrom ?? [];
   const missing = (status?.peers ?? []).filter(peer => !peer.connected).map(peer => peer.id);
+  const [problem] = problemsOf(node.id, 'node', 'clock');
   const verdict = isUnhealthy(status) ? `Unhealthy: ${status.health.replaceAll('_', ' ')}. ` : '';
   return !node.configured ? 'This member is not listed in cluster.toml.'
     : node.problem ? `Unhealthy: ${node.problem}.`
@@ -134,22 +151,7 @@ function noteOf(node, role, status) {
     : status?.storage?.corruptFiles > 0 ? `${verdict}Repairing ${plural(status.storage.corruptFiles, 'archive file')}.`
     : verdict ? verdict.trim()
     : status?.slowdown ? slowdownNote(status.slowdown)
+    : problem ? `${problem.check}: ${problem.message}.`
     : missing.length > 0 ? `Not connected to ${missing.join(', ')}.`
     : role === 'leader' ? 'Handles all writes.' : status?.leader ? `Follows ${status.leader}.` : 'No leader is known.';
-}
-
-/**
- * @param {string} id of the node
- * @param {string} name of the action
- * @returns {HTMLElement}
- */
-function makeButton(id, name) {
-  const button = h('button', {
-    type: 'button',
-    class: name === 'kill' ? 'danger' : name === 'start' || name === 'resume' || name === 'heal' ? 'primary' : 'plain',
-    text: actionLabel(name),
-    'aria-label': `${actionLabel(name)} ${id}`,
-    on: { click: () => isAvailable(button) && act(button, id, name) },
-  });
-  return button;
 }

@@ -10,12 +10,17 @@ export function clusterSection(app) {
   const charts = chartsPanel(app);
   const timeline = timelinePanel(app);
   const deliveries = deliveriesPanel(app);
+  let linked;
   return {
     elements: [nodes.element, charts.element, h('div', { class: 'pair' }, timeline.element, deliveries.element)],
     feeds: ['deliveries'],
+    hasList: true,
+    open({ parts }) {
+      [linked] = parts;
+    },
     update() {
       if (app.state) {
-        nodes.update();
+        nodes.update(linked);
         charts.update();
         timeline.update();
       }

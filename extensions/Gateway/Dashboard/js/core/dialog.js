@@ -4,10 +4,13 @@ import { h } from './dom.js';
 
 const toastMs = 7_000;
 
-/** Asks; answers true if the user wants it. `tools` are further buttons. */
-export function confirm({ title, text, action, dismiss = 'Cancel', isDanger = true, tools = [] }) {
+/**
+ * Asks; answers true if the user wants it. `tools` are further buttons, and `content` follows the text.
+ * @param {{ title: string, text: string, action: string, dismiss?: string, isDanger?: boolean, tools?: Element[], content?: Element[] }} options
+ */
+export function confirm({ title, text, action, dismiss = 'Cancel', isDanger = true, tools = [], content = [] }) {
   return new Promise(resolve => {
-    const dialog = openDialog(title, [h('p', { text })], [
+    const dialog = openDialog(title, [h('p', { text }), ...content], [
       ...tools,
       h('button', { type: 'button', class: 'plain', text: dismiss, on: { click: () => dialog.close() } }),
       h('button', { type: 'button', class: isDanger ? 'danger solid' : 'primary', text: action, on: {

@@ -6,6 +6,9 @@ import { sortedTable } from './table.js';
 
 /**
  * @param {object} options as a sorted table takes them, and
+ * @param {string} options.label
+ * @param {import('./table.js').Column<any>[]} options.columns
+ * @param {(item: any) => string} options.keyOf
  * @param {string} options.placeholder
  * @param {string} options.hint what the field filters, for who does not see it
  * @param {(text: string) => void} options.draw shows what has this text, in lower case, in its names

@@ -53,6 +53,15 @@ export function duration(value) {
 }
 
 /**
+ * A time of the API as its distance from now, such as "in 5 min".
+ * @param {string} text
+ */
+export function relative(text) {
+  const aheadMs = Date.parse(text) - Date.now();
+  return Math.abs(aheadMs) < 1000 ? 'now' : aheadMs > 0 ? `in ${duration(aheadMs)}` : `${duration(-aheadMs)} ago`;
+}
+
+/**
  * @param {number | null | undefined} value
  */
 export function bytes(value) {

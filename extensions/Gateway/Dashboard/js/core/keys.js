@@ -4,7 +4,6 @@ import { h } from './dom.js';
 import { openDialog } from './dialog.js';
 
 const help = [
-  ['1 … 9, 0', 'Go to a section; 0 is the tenth'],
   ['/', 'Go to the filter'],
   ['n', 'Publish a message'],
   ['↑ ↓', 'Select a message in a list; Enter opens it'],
@@ -15,7 +14,8 @@ const help = [
 
 export function bindKeys(button, router) {
   const show = () => {
-    const rows = help.map(([keys, text]) => h('tr', {}, h('th', { scope: 'row' }, h('kbd', { text: keys })), h('td', { text })));
+    const sections = router.sections.filter(section => section.key).map(({ key, title }) => [key, `Go to ${title}`]);
+    const rows = [...help, ...sections].map(([keys, text]) => h('tr', {}, h('th', { scope: 'row' }, h('kbd', { text: keys })), h('td', { text })));
     const dialog = openDialog('Keyboard shortcuts', [h('table', { class: 'keys' }, h('tbody', {}, ...rows))], [
       h('button', { type: 'button', class: 'plain', text: 'Close', on: { click: () => dialog.close() } }),
     ]);
@@ -27,8 +27,9 @@ export function bindKeys(button, router) {
       return;
     }
 
-    if (/^\d$/.test(event.key)) {
-      router.go((Number(event.key) + 9) % 10);
+    const section = router.sections.find(each => each.key === event.key);
+    if (section) {
+      router.open(section.id);
     } else if (event.key === '/') {
       event.preventDefault();
       document.querySelector('.section:not([hidden]) [data-key="filter"]')?.focus();

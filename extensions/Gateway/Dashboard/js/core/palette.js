@@ -1,4 +1,4 @@
-// Each node has a colour of its own, the same everywhere on the page.
+// Each node has its own color in charts. Green, amber and red are reserved for health.
 
 const count = 6;
 

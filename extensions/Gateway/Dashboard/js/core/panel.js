@@ -7,16 +7,22 @@ let panelCount = 0;
 
 /**
  * A panel. `say(kind, text)` shows a state in the place of the content, `ready()` the content. `back` is a text and an address: where
- * the list is of which the panel shows one.
+ * the list is of which the panel shows one. On a phone, a button named `fold` reveals the secondary tools and the parts of class `foldable`.
+ * @param {{ title: string, hint?: string, tools?: Element[], className?: string, back?: string[], fold?: string }} options
+ * @param {...Element} content
  */
-export function panel({ title, hint, tools = [], className = '', back }, ...content) {
+export function panel({ title, hint, tools = [], className = '', back, fold }, ...content) {
   const id = `panel-${++panelCount}`;
   const body = h('div', { class: 'panel-content' }, ...content);
   const state = h('p', { class: 'state loading', text: 'Loading …' });
   const heading = h('h2', { id, text: title });
-  const element = h('section', { class: `panel ${className}`, 'aria-labelledby': id },
+  const unfold = fold && h('button', { type: 'button', class: 'plain unfold', text: fold, 'aria-expanded': 'false', on: {
+    click: () => unfold.setAttribute('aria-expanded', String(!element.classList.toggle('folded'))),
+  } });
+  const element = h('section', { class: `panel ${className} ${fold ? 'folded' : ''}`, 'aria-labelledby': id },
     h('header', { class: 'panel-head' },
       h('div', {}, back ? h('a', { class: 'back', href: back[1], text: `← ${back[0]}` }) : null, heading, hint ? h('p', { class: 'hint', text: hint }) : null),
+      unfold,
       tools.length > 0 ? h('div', { class: 'panel-tools' }, ...tools) : null),
     state,
     body);

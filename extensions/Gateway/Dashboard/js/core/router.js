@@ -2,32 +2,29 @@
 // address, also when it changes later; its link leads to where it was left, or to its list if it has one.
 
 import { parseAddress, visit } from './address.js';
-import { h, setHidden } from './dom.js';
+import { h, setClass, setHidden, setText } from './dom.js';
+import { health, sectionOf, toneOf } from './problems.js';
 
 export class Router {
   #shown = null;
+  #more = h('button', { type: 'button', class: 'quiet', text: 'More', 'aria-label': 'More sections', 'aria-expanded': 'false' });
 
   constructor(nav, main, live, sections) {
     this.main = main;
     this.live = live;
     this.sections = sections.map(section => ({
       ...section,
-      link: h('a', { href: `#${section.id}`, text: section.title }),
+      link: h('a', { href: `#${section.id}`, text: section.title }, h('span', { 'aria-hidden': 'true' })),
       made: null,
     }));
-    nav.append(...this.sections.map(section => section.link));
+    const links = isFolded => this.sections.filter(section => Boolean(section.isFolded) === isFolded).map(section => section.link);
+    nav.append(...links(false), this.#more, ...links(true));
+    this.#more.addEventListener('click', () => this.#more.setAttribute('aria-expanded', String(this.#more.ariaExpanded === 'false')));
   }
 
   start() {
     addEventListener('hashchange', () => this.#show());
     this.#show();
-  }
-
-  /** Goes to a section by its place. */
-  go(index) {
-    if (index < this.sections.length) {
-      this.open(this.sections[index].id);
-    }
   }
 
   /** Goes to a section by its name, where it was left. */
@@ -37,6 +34,12 @@ export class Router {
 
   /** Draws what is shown. */
   update() {
+    for (const { id, link } of this.sections) {
+      const problems = (health.problems ?? []).filter(problem => sectionOf(problem) === id);
+      setText(link.lastChild, problems.length || '');
+      setClass(link.lastChild, `badge ${toneOf(problems)}`);
+    }
+
     this.#shown?.made.update?.();
   }
 
@@ -79,7 +82,7 @@ export class Router {
 
     document.title = `${next.title} – Wiber`;
     this.#shown = next;
-    this.live.watch(['state', ...(next.made.feeds ?? [])]);
+    this.live.watch(['state', 'problems', ...(next.made.feeds ?? [])]);
     next.made.show?.();
   }
 }

@@ -1,22 +1,25 @@
 // A table that its heads sort, for hundreds of rows: each is made once, and only what changed is written.
 
-import { h, keyed, setText } from './dom.js';
+import { h, keyed, setClass, setText } from './dom.js';
 
 /**
+ * @template T
  * @typedef {object} Column
  * @property {string} title
  * @property {string} [id] the name in URLs, if it differs from the title
- * @property {(item: any) => string | number | null} value by which it is sorted
- * @property {(item: any) => string} [text] what is shown, where that is not the value itself
- * @property {(item: any) => string} [href] where it leads
- * @property {(item: any) => boolean} [isBad] whether the value is marked as a problem
+ * @property {(item: T) => string | number | null} value by which it is sorted
+ * @property {(item: T) => string} [text] what is shown, where that is not the value itself
+ * @property {(item: T) => string} [href] where it leads
+ * @property {(item: T) => string} [tone] `good`, `fair` or `bad`, which colors the value
+ * @property {(item: T) => string | null | undefined} [note] a second line
+ * @property {(item: T) => { element: Element, show?: (item: T) => void }} [make] creates the cell's content, such as buttons
  * @property {string} [className] `number`, and `extra` for what a phone has no room for
  */
 
 /**
  * @param {object} options
  * @param {string} options.label
- * @param {Column[]} options.columns
+ * @param {Column<any>[]} options.columns
  * @param {(item: any) => string} options.keyOf
  * @param {number} [options.sortBy] the column by which it is sorted at first
  * @param {boolean} [options.isDescending]
@@ -47,7 +50,7 @@ export function sortedTable({ label, columns, keyOf, sortBy = 0, isDescending = 
     const sorted = isHeld ? order.map(key => keys.get(key)) : items.toSorted(compare);
     order = sorted.map(keyOf);
     heads.forEach((head, i) => head.setAttribute('aria-sort', i !== sortBy ? 'none' : isDescending ? 'descending' : 'ascending'));
-    keyed(body, sorted, keyOf, () => makeRow(columns), (row, item) => row.show(item));
+    keyed(body, sorted, keyOf, item => makeRow(columns, item), (row, item) => row.show(item));
   }
 
   function compare(a, b) {
@@ -81,18 +84,31 @@ function nameOf({ id, title }) {
   return id ?? title.toLowerCase().replaceAll(' ', '-');
 }
 
-function makeRow(columns) {
-  const cells = columns.map(column => column.href ? h('a') : h('td', { class: column.className }));
+function makeRow(columns, first) {
+  const cells = columns.map(column => makeCell(column, first));
+  return { element: h('tr', {}, ...cells.map(cell => cell.element)), show: item => cells.forEach(cell => cell.show?.(item)) };
+}
+
+/**
+ * @param {Column<any>} column
+ * @param {any} first the item when its row is created
+ */
+function makeCell({ title, className, value, text = value, href, tone, note, make }, first) {
+  const custom = make?.(first);
+  const content = custom?.element ?? h(href ? 'a' : 'span');
+  const small = note && h('small');
   return {
-    element: h('tr', {}, ...cells.map((cell, i) => columns[i].href ? h('td', { class: columns[i].className }, cell) : cell)),
-    show(item) {
-      columns.forEach(({ value, text, href, isBad }, i) => {
-        cells[i].classList.toggle('bad', isBad?.(item) ?? false);
-        setText(cells[i], text ? text(item) : value(item));
-        if (href && cells[i].getAttribute('href') !== href(item)) {
-          cells[i].setAttribute('href', href(item));
-        }
-      });
+    element: h('td', { class: className, data: { title } }, content, small),
+    show: custom ? custom.show : item => {
+      setClass(content, tone?.(item) ?? '');
+      setText(content, text(item));
+      if (note) {
+        setText(small, note(item));
+      }
+
+      if (href && content.getAttribute('href') !== href(item)) {
+        content.setAttribute('href', href(item));
+      }
     },
   };
 }

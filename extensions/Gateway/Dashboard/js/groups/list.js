@@ -5,60 +5,84 @@ import { h, setText } from '../core/dom.js';
 import { filteredTable } from '../core/filtered.js';
 import { count, plural } from '../core/format.js';
 import { panel, showFeed } from '../core/panel.js';
+import { problemsOf, toneOf } from '../core/problems.js';
 import { feedSearch } from '../core/search.js';
 
-const kinds = { wiber: 'Wiber', queue: 'Queue', kafka: 'Kafka' };
+export const kinds = { wiber: 'consumer group', queue: 'queue', kafka: 'Kafka group' };
 
-const jobColumns = ['Waiting', 'Running', 'Retrying', 'Dead'].map(title => {
-  const value = group => group.jobs?.[title.toLowerCase()] ?? null;
-  return { title, value, text: group => count(value(group)), className: 'number extra jobs' };
-});
+/** @param {{ group: string }} group */
+export const groupProblems = group => problemsOf(group.group, 'queue', 'group');
+
+/** @param {any} group as the feed or the API describes it */
+export function stateOf(group) {
+  const { paused, jobs, state } = group;
+  return paused ? 'paused'
+    : !jobs ? groupProblems(group).some(problem => problem.check === 'Group') ? 'stuck' : state
+    : jobs.failing ? 'failing' : state === 'empty' ? 'no workers' : 'active';
+}
 
 export const stateColumn = {
-  title: 'State', value: group => group.paused ? 'paused' : group.jobs?.failing ? 'failing' : group.state, isBad: group => Boolean(group.jobs?.failing),
+  title: 'State',
+  value: stateOf,
+  tone: group => toneOf(groupProblems(group)) || (['active', 'stable'].includes(stateOf(group)) ? 'good' : ''),
+  className: 'status',
 };
 
-export function groupList(app) {
+export const topicsColumn = { title: 'Topics', value: group => group.topics.map(each => each.topic).join(', '), className: 'extra reason' };
+
+const allGroups = {
+  title: 'Consumer groups',
+  noun: 'group',
+  hint: 'Lag is the number of messages that a group or queue has not finished yet',
+  empty: 'No consumer groups yet. A group is created when its first member joins: wiber receive TOPIC --group NAME.',
+  includes: () => true,
+  columns: [
+    { title: 'Group', value: group => group.group, href: group => addressOf(group.jobs ? 'queues' : 'groups', [group.group]), className: 'name' },
+    { title: 'Lag', value: group => group.lag, text: group => count(group.lag), className: 'number' },
+    stateColumn,
+    { title: 'Members', value: group => group.memberCount, className: 'number extra' },
+    { title: 'Kind', id: 'clients', value: group => kinds[group.kind] ?? group.kind, className: 'extra' },
+    topicsColumn,
+  ],
+};
+
+/**
+ * @param {any} app
+ * @param {{ title: string, noun: string, hint: string, empty: string, className?: string, includes: (group: any) => boolean,
+ *   columns: import('../core/table.js').Column<any>[] }} [options]
+ */
+export function groupList(app, { title, noun, hint, empty, className, includes, columns } = allGroups) {
   const found = h('p', { class: 'hint', role: 'status' });
   const list = filteredTable({
-    label: 'Consumer groups',
-    placeholder: 'Filter by group or topic',
-    hint: 'Filter the groups by their name or topic',
+    label: title,
+    placeholder: `Filter by ${noun} or topic`,
+    hint: `Filter the ${noun}s by their name or topic`,
     draw,
     keyOf: group => group.group,
-    columns: [
-      { title: 'Group', value: group => group.group, href: group => addressOf('groups', [group.group]), className: 'name' },
-      { title: 'Lag', value: group => group.lag, text: group => count(group.lag), className: 'number' },
-      stateColumn,
-      ...jobColumns,
-      { title: 'Members', value: group => group.memberCount, className: 'number extra' },
-      { title: 'Kind', id: 'clients', value: group => kinds[group.kind] ?? group.kind, className: 'extra' },
-      { title: 'Topics', value: group => group.topics.map(each => each.topic).join(', '), className: 'extra reason' },
-    ],
+    columns,
   });
-  const frame = panel({ title: 'Consumer groups', hint: 'Lag is the number of messages that a group or queue has not finished yet', tools: [list.field] }, found, list.table.element);
+  const frame = panel({ title, hint, className, tools: [list.field] }, found, list.table.element);
   let groups = [];
-  let total = 0;
-  let listed = 0;
+  let isPartial = false;
   let note = '';
-  const search = feedSearch('group', (...result) => {
-    [groups, note] = result;
+  const search = feedSearch('group', (items, reason) => {
+    [groups, note] = [items.filter(includes), reason];
     draw();
   });
 
   function draw() {
     const { text } = list;
     const matching = groups.filter(({ group, topics }) => [group, ...topics.map(each => each.topic)].some(name => name.toLowerCase().includes(text)));
-    setText(found, (note !== '' ? `${plural(matching.length, 'group')}; ${note}`
-      : text === '' || total > listed ? plural(matching.length, 'group') : `${count(matching.length)} of ${plural(total, 'group')}`));
-    list.table.element.classList.toggle('without-queues', !groups.some(group => group.jobs));
+    setText(found, (note !== '' ? `${plural(matching.length, noun)}; ${note}`
+      : text === '' || isPartial ? plural(matching.length, noun) : `${count(matching.length)} of ${plural(groups.length, noun)}`));
     list.table.update(matching);
   }
 
+  app.live.on('problems', draw);
   showFeed(app.live, 'groups', frame, received => {
-    [total, listed] = [received.count, received.groups.length];
-    if (total === 0) {
-      frame.say('empty', 'No consumer groups yet. A group is created when its first member joins: wiber receive TOPIC --group NAME.');
+    isPartial = received.count > received.groups.length;
+    if (!isPartial && !received.groups.some(includes)) {
+      frame.say('empty', empty);
       return;
     }
 

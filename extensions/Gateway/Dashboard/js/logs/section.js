@@ -1,5 +1,4 @@
 import { h, keyed } from '../core/dom.js';
-import { nodeClass } from '../core/palette.js';
 import { Terminal } from './terminal.js';
 
 /** The nodes' logs, side by side. */
@@ -26,7 +25,7 @@ export function logsSection(app) {
     update() {
       const nodes = (app.state?.nodes ?? []).filter(node => node.configured);
       keyed(element, nodes, node => node.id, node => {
-        const terminal = new Terminal(app.live, node.id, nodeClass(nodes.indexOf(node)));
+        const terminal = new Terminal(app.live, node.id);
         terminals = [...terminals, terminal];
         terminal.filter(filters);
         if (isShown) {
@@ -34,7 +33,7 @@ export function logsSection(app) {
         }
 
         return terminal;
-      }, () => {});
+      }, (terminal, node) => terminal.showNode(node));
     },
   };
 }

@@ -1,10 +1,13 @@
 // A node's log, live: it follows the end, can be held, and shows only lines with a text in them.
 
+import { nodeButtons } from '../cluster/buttons.js';
+import { nodeTone } from '../cluster/nodes.js';
 import { note } from '../core/address.js';
 import { ansiPieces } from '../core/ansi.js';
 import { h, setText } from '../core/dom.js';
 import { clockMs, count } from '../core/format.js';
 import { schedule } from '../core/frame.js';
+import { roleOf, roleText } from '../core/palette.js';
 
 const linesMax = 2_000;
 const tail = 500;
@@ -21,8 +24,11 @@ export class Terminal {
   #screen;
   #status;
   #filter;
+  #buttons;
+  #role = h('span', { class: 'role' });
 
-  constructor(live, id, className) {
+  constructor(live, id) {
+    this.#buttons = nodeButtons(id);
     this.#live = live;
     this.#id = id;
     this.#screen = h('div', { class: 'screen', role: 'log', 'aria-live': 'off', 'aria-label': `Log of ${id}`, tabindex: '0' });
@@ -58,11 +64,17 @@ export class Terminal {
         follow.checked = this.#follows;
       }), { passive: true });
     }
-    this.element = h('section', { class: `panel terminal ${className}`, 'aria-label': `Log of ${id}` },
+    this.element = h('section', { class: 'panel terminal', 'aria-label': `Log of ${id}` },
       h('header', { class: 'terminal-head' },
-        h('h2', { text: id }), this.#status, this.#filter,
+        h('div', { class: 'terminal-node' }, h('h2', { text: id }), this.#role, this.#buttons.element), this.#status, this.#filter,
         h('label', { class: 'switch' }, follow, h('span', { text: 'Follow' })), pause, clear),
       this.#screen);
+  }
+
+  showNode(node) {
+    this.element.dataset.tone = nodeTone(node);
+    setText(this.#role, roleText(roleOf(node)));
+    this.#buttons.show(node);
   }
 
   /**

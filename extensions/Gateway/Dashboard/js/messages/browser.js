@@ -27,7 +27,7 @@ export function browserPanel(app, { tools, sendAgain }) {
   const on = h('button', { type: 'button', class: 'plain', on: { click: () => go({ ...view, page: next }) } });
   const hiddenLine = h('p', { class: 'notice', role: 'status' });
   const pages = h('div', { class: 'pages' }, back, on);
-  const frame = panel({ title: 'Messages', className: 'browser', tools },
+  const frame = panel({ title: 'Messages', className: 'browser', tools, fold: 'Options' },
     form.element, h('div', { class: 'browse-line' }, status, stop, form.limit), hiddenLine, state, table.element, pages);
   const tail = new LiveTail(app, 'browse', table, text => setText(status, text));
 

@@ -35,7 +35,8 @@ export function viewForm(submitted) {
   const clear = h('button', { type: 'button', class: 'quiet', text: 'Clear filter' });
   const element = h('form', { class: 'view-form', 'aria-label': 'Message filter' },
     h('div', { class: 'filter' },
-      field('Topic', topic, 'grow'), field('Partition', partition), field('From', from), offsetField, field('Text in payload', text, 'grow'),
+      field('Topic', topic, 'grow'), field('Partition', partition, 'foldable'), field('From', from, 'foldable'), offsetField,
+      field('Text in payload', text, 'grow'),
       h('div', { class: 'filter-buttons' },
         h('label', { class: 'switch' }, live, h('span', { text: 'Live' })),
         h('button', { type: 'submit', class: 'primary', text: 'Find' }), clear)),

@@ -17,7 +17,7 @@ export function clocksPanel(app) {
     table('Nodes', ['Node', 'State', 'Wall clock offset', 'Bound', 'Drift', 'Round trip', 'Last measured', ''], rows),
     table('Peer measurements', ['Node', 'Peer', 'Clock offset', 'Round trip', 'Drift', 'Last round'], peers));
   let ids = [];
-  showFeed(app.live, 'time', frame, ({ nodes }) => {
+  showFeed(app.live, 'time', frame, ({ nodes, wallAheadUs }) => {
     ids = nodes.map(node => node.node);
     if (nodes.length === 0) {
       frame.say('empty', 'No node is responding.');
@@ -25,7 +25,7 @@ export function clocksPanel(app) {
     }
 
     frame.ready();
-    keyed(rows, nodes, node => node.node, makeRow, showRow);
+    keyed(rows, nodes, node => node.node, makeRow, (row, node) => showRow(row, node, wallAheadUs[nodes.indexOf(node)]));
     const pairs = nodes.flatMap(node => node.peers.map(peer => ({ from: node.node, peer })));
     keyed(peers, pairs, pair => `${pair.from}/${pair.peer.node}`, makePair, showPair);
   });
@@ -66,10 +66,10 @@ function makeRow(node) {
   return parts;
 }
 
-function showRow(row, node) {
+function showRow(row, node, wallAheadUs) {
   setText(row.state, node.source && node.source !== node.node ? `${node.state} ${node.source}` : node.state);
   row.state.className = node.state === 'unsynchronized' || node.inBound === false ? 'bad' : node.state === 'holdover' ? 'fair' : 'good';
-  setText(row.offset, signedUs(node.offsetUs));
+  setText(row.offset, signedUs(wallAheadUs));
   setText(row.bound, node.boundUs === null ? 'none' : node.state === 'leading' ? 'reference' : `± ${us(node.boundUs)}`);
   setText(row.drift, ppm(node.driftPpm));
   setText(row.delay, us(node.delayUs));

@@ -1,4 +1,3 @@
-import { h } from '../core/dom.js';
 import { clocksPanel } from './clocks.js';
 import { correctionPanel } from './correction.js';
 import { orderingPanel } from './ordering.js';
@@ -9,7 +8,7 @@ export function timeSection(app) {
   const correction = correctionPanel(app);
   const ordering = orderingPanel(app);
   return {
-    elements: [clocks.element, h('div', { class: 'pair' }, ordering.element, correction.element)],
+    elements: [clocks.element, ordering.element, correction.element],
     feeds: ['time', 'ordering', 'topics'],
     hide: ordering.hide,
     update: ordering.update,

@@ -7,6 +7,7 @@ import { h, setHidden, setText } from '../core/dom.js';
 import { bytes, count, rate } from '../core/format.js';
 import { facts, panel, scrollBox, tableHead } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
+import { problemList, problemsOf } from '../core/problems.js';
 import { sizeText } from '../core/quantity.js';
 import { sortedTable } from '../core/table.js';
 import { stateColumn } from '../groups/list.js';
@@ -27,8 +28,12 @@ export function topicDetail(app) {
   const actions = h('div', { class: 'panel-tools' },
     messages, button('Settings', () => askSettings(topic, () => poll.start())), commandButton(() => topicCommands(name)), empty, forget, dead);
   const about = facts(['Messages', 'Size', 'On disk per node', 'Publish rate', 'Retention', 'Maximum message size', 'A publish waits for']);
+  const holder = h('a');
+  const held = h('div', { title: 'The queue or group that keeps the most messages from being deleted' }, h('dt', { text: 'Held by' }), h('dd', {}, holder));
+  about.element.append(held);
+  const problems = problemList();
   const partitions = h('tbody');
-  const frame = panel({ title: 'Topic', back: ['All topics', addressOf('topics')] }, actions, about.element,
+  const frame = panel({ title: 'Topic', back: ['All topics', addressOf('topics')] }, actions, about.element, problems.element,
     scrollBox('Partitions', h('table', {}, tableHead(['Partition', 'First offset', 'End offset', 'Messages']), partitions)));
   const groups = groupsOfTopic(app);
   let name = null;
@@ -42,6 +47,10 @@ export function topicDetail(app) {
     const deadTopic = name.endsWith('.dead') ? name : `${name}.dead`;
     setHidden(dead, !app.topics.some(each => each.topic === deadTopic && each.messageCount > 0));
     dead.setAttribute('href', addressOf('dead', [deadTopic]));
+    setHidden(held, !topic.heldBy);
+    setText(holder, topic.heldBy);
+    holder.href = addressOf('groups', [topic.heldBy ?? '']);
+    problems.show(problemsOf(name, 'topic'));
     about.show([
       count(topic.messageCount), bytes(topic.bytes), diskText(topic), rate(head?.rate), keptText(topic), sizeText(topic.messageBytesMax), acksText[topic.acks],
     ]);
@@ -71,7 +80,7 @@ export function topicDetail(app) {
  * @returns {string}
  */
 function diskText({ diskBytes, liveBytes, reclaimableBytes }) {
-  return diskBytes === undefined ? '–' : `${bytes(diskBytes)} (${bytes(liveBytes)} live, ${bytes(reclaimableBytes)} reclaimable)`;
+  return diskBytes === undefined ? '–' : `${bytes(diskBytes)} (${bytes(liveBytes)} of messages, ${bytes(reclaimableBytes)} can be freed)`;
 }
 
 function groupsOfTopic(app) {

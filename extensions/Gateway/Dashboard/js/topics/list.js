@@ -22,7 +22,7 @@ export function topicList(app) {
       { title: 'Messages', value: topic => topic.messageCount, text: topic => count(topic.messageCount), className: 'number' },
       { title: 'Size', value: topic => topic.bytes, text: topic => bytes(topic.bytes), className: 'number extra' },
       { title: 'On disk', value: topic => topic.diskBytes, text: topic => bytes(topic.diskBytes), className: 'number extra' },
-      { title: 'Reclaimable', value: topic => topic.reclaimableBytes, text: topic => bytes(topic.reclaimableBytes), className: 'number extra' },
+      { title: 'Can be freed', id: 'reclaimable', value: topic => topic.reclaimableBytes, text: topic => bytes(topic.reclaimableBytes), className: 'number extra' },
       { title: 'Rate', id: 'stored', value: topic => topic.rate, text: topic => rate(topic.rate), className: 'number' },
       { title: 'Partitions', value: topic => topic.partitions, className: 'number extra' },
       { title: 'Retention', id: 'kept', value: topic => keptText(topic), className: 'extra' },

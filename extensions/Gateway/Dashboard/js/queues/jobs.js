@@ -1,38 +1,32 @@
-// A queue's jobs, one page at a time. The address holds the view: #groups/render?state=retrying&key=a.
+// A queue's jobs, one page at a time. The address holds the view: #queues/render?state=retrying&key=a.
 
-import { addressOf, note } from '../core/address.js';
+import { note } from '../core/address.js';
 import { get, path, post, query } from '../core/api.js';
 import { commandButton } from '../core/commands.js';
-import { confirm, openDialog, perform } from '../core/dialog.js';
-import { h, isAvailable, keyed, setAvailable, setClass, setHidden, setText, setValue } from '../core/dom.js';
-import { count, moment, plural } from '../core/format.js';
+import { button } from '../core/controls.js';
+import { confirm, perform } from '../core/dialog.js';
+import { h, keyed, setAvailable, setClass, setHidden, setText, setValue } from '../core/dom.js';
+import { count, plural } from '../core/format.js';
 import { field, panel, scrollBox, select, tableHead } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
-import { jobCommands } from './commands.js';
+import { jobCommands } from '../groups/commands.js';
+import { jobRow, jobTitles, nameOf } from './job.js';
 
 /**
- * @typedef {{ topic: string, topicNumber: number, partition: number, offset: number, state: string, attempts?: number, id?: string,
- *   key?: string, preview?: string, worker?: string, nextRetry?: string, lastError?: string }} Job
+ * @typedef {import('./job.js').Job} Job
  * @typedef {{ jobs: Job[], next?: string | null }} JobPage
  */
 
-const pageSize = 50;
 const states = ['waiting', 'running', 'cancelling', 'retrying', 'postponed', 'dead', 'cancelled', 'expired', 'done'];
 
-/** @type {Record<string, string>} */
-const tones = { retrying: 'fair', cancelling: 'fair', dead: 'bad', expired: 'bad' };
-
-/** The states that each action applies to, and those that confirm it. */
+/** The states that confirm each action. */
 const actions = {
-  retry: { from: ['retrying', 'postponed', 'dead'], to: ['waiting', 'running', 'retrying', 'postponed', 'done'], done: 'retried' },
-  cancel: { from: ['waiting', 'running', 'retrying', 'postponed', 'dead'], to: ['cancelling', 'cancelled'], done: 'cancelled' },
+  retry: { to: ['waiting', 'running', 'retrying', 'postponed', 'done'], done: 'retried' },
+  cancel: { to: ['cancelling', 'cancelled'], done: 'cancelled' },
 };
 
 /** @param {Job} job */
 const keyOf = job => `${job.topicNumber}/${job.partition}/${job.offset}`;
-
-/** @param {Job} job */
-const nameOf = job => `${job.topic}/${job.partition} @ ${job.offset}`;
 
 /** @param {() => void} changed called after jobs were cancelled or retried */
 export function jobsPanel(changed) {
@@ -48,19 +42,20 @@ export function jobsPanel(changed) {
   const filter = () => note({ state: state.value, key: key.value, id: id.value, after: '' });
   const state = select([['', 'unfinished'], ...states.map(each => [each, each])], { on: { change: filter } });
   const [key, id] = [0, 1].map(() => h('input', { type: 'search', autocomplete: 'off', on: { change: filter } }));
-  const retry = button('Retry now', 'plain', () => act(retry, 'retry'));
-  const cancel = button('Cancel jobs', 'danger', () => act(cancel, 'cancel'));
+  const retry = button('Retry now', 'plain', () => act(retry, 'retry', targets('retry')));
+  const cancel = button('Cancel jobs', 'danger', () => act(cancel, 'cancel', targets('cancel')));
   const first = button('First page', 'plain', () => note({ after: '' }));
   const next = button('Next page', 'plain', () => note({ after: page.next }));
   const all = h('input', { type: 'checkbox', 'aria-label': 'Select all jobs of this page', on: { change: () => choose(page.jobs, all.checked) } });
-  const head = tableHead(['', 'Job', 'State', 'Attempts', 'Key', 'Id', 'Worker', 'Next retry', 'Last error', 'Payload']);
+  const head = tableHead(['', ...jobTitles]);
   head.rows[0].cells[0].replaceChildren(all, h('span', { class: 'visually-hidden', text: 'Selected' }));
   const rows = h('tbody');
   const table = scrollBox('Table: jobs', h('table', { class: 'job-list' }, head, rows));
   const status = h('p', { class: 'hint', role: 'status' });
-  const frame = panel(/** @type {any} */ ({ title: 'Jobs', className: 'job-panel', tools: [retry, cancel, commandButton(() => jobCommands(queue, view))] }),
-    h('div', { class: 'filter' }, field('State', state), field('Key', key), field('Id', id), h('div', { class: 'filter-buttons' }, first, next)),
-    status, table);
+  const tools = [retry, cancel, commandButton(() => jobCommands(queue, view))];
+  const frame = panel({ title: 'Jobs', className: 'job-panel', tools, fold: 'Options' },
+    h('div', { class: 'filter foldable' }, field('State', state), field('Key', key), field('Id', id)),
+    table, h('div', { class: 'pages' }, first, next, status));
   const poll = new Poll(signal => read(queue, view, signal), show, error => say('bad', error.message));
   frame.ready();
   setHidden(frame.element, true);
@@ -76,7 +71,7 @@ export function jobsPanel(changed) {
 
   /** @param {keyof actions} action */
   function targets(action) {
-    return page.jobs.filter(job => selected.has(keyOf(job)) && actions[action].from.includes(job.state));
+    return page.jobs.filter(job => selected.has(keyOf(job)) && (action === 'retry' ? job.canRetry : job.canCancel));
   }
 
   /**
@@ -92,7 +87,7 @@ export function jobsPanel(changed) {
   function show(loaded) {
     page = loaded;
     const chosen = page.jobs.filter(job => selected.has(keyOf(job))).length;
-    keyed(rows, page.jobs, keyOf, (/** @type {Job} */ job) => jobRow(job, choose),
+    keyed(rows, page.jobs, keyOf, (/** @type {Job} */ job) => jobRow(job, choose, act),
       (/** @type {ReturnType<jobRow>} */ row, /** @type {Job} */ job) => row.show(job, selected.has(keyOf(job))));
     all.checked = chosen > 0 && chosen === page.jobs.length;
     all.indeterminate = chosen > 0 && !all.checked;
@@ -108,9 +103,10 @@ export function jobsPanel(changed) {
   /**
    * @param {HTMLElement} pressed
    * @param {keyof actions} action
+   * @param {Job[]} jobs
    */
-  async function act(pressed, action) {
-    const [target, jobs] = [queue, targets(action)];
+  async function act(pressed, action, jobs) {
+    const target = queue;
     const what = jobs.length === 1 ? `job ${nameOf(jobs[0])}` : plural(jobs.length, 'job');
     const question = { title: `Cancel ${what}?`, text: 'A running job is stopped. A cancelled job cannot be retried.', action: 'Cancel jobs', dismiss: 'Keep' };
     if (action === 'retry' || await confirm(question)) {
@@ -166,7 +162,9 @@ async function read(queue, view, signal) {
   let page = { jobs: [], next: view.after };
   let requestsLeft = 10;
   do {
-    page = await get(path`/v1/groups/${queue}/jobs` + query({ ...view, after: page.next, limit: pageSize }), signal);
+    /** @type {{ jobs: { job: Job }[], next: string | null }} */
+    const { jobs, next } = await get(path`/live/groups/${queue}/jobs` + query({ ...view, after: page.next }), signal);
+    page = { jobs: jobs.map(({ job, ...additions }) => ({ ...job, ...additions })), next };
   } while (page.jobs.length === 0 && page.next && --requestsLeft > 0);
   return page;
 }
@@ -187,50 +185,4 @@ async function send(queue, action, jobs) {
   if (missed.length > 0) {
     throw new Error(`${actions[action].done} ${count(jobs.length - missed.length)} of ${plural(jobs.length, 'job')}; ${nameOf(missed[0])} is ${missed[0].state}`);
   }
-}
-
-/**
- * @param {string} text
- * @param {string} className
- * @param {() => unknown} click
- * @returns {HTMLElement}
- */
-function button(text, className, click) {
-  const element = h('button', { type: 'button', class: className, text, on: { click: () => isAvailable(element) && click() } });
-  return element;
-}
-
-/**
- * @param {Job} job
- * @param {(jobs: Job[], isSelected: boolean) => void} choose
- */
-function jobRow(job, choose) {
-  const { topic, partition, offset } = job;
-  const box = h('input', { type: 'checkbox', 'aria-label': `Select ${nameOf(job)}`, on: { change: () => choose([job], box.checked) } });
-  const link = h('a', { text: nameOf(job), href: addressOf('messages', [topic], { offset, partition, open: `${partition}@${offset}` }) });
-  const cells = Array.from({ length: 6 }, () => h('td'));
-  const preview = h('td', { class: 'place' });
-  const error = button('', 'job-error', () => {
-    const dialog = openDialog(`Last error of ${nameOf(job)}`, [h('pre', { class: 'job-error-text', text: error.textContent })],
-      [button('Close', 'plain', () => dialog.close())]);
-    dialog.classList.add('wide-dialog');
-  });
-  return {
-    element: h('tr', {},
-      h('td', {}, box), h('td', { class: 'place' }, link), ...cells, h('td', {}, error), preview),
-
-    /**
-     * @param {Job} now
-     * @param {boolean} isSelected
-     */
-    show(now, isSelected) {
-      box.checked = isSelected;
-      [now.state, now.attempts || null, now.key, now.id, now.worker, now.nextRetry && moment(now.nextRetry)]
-        .forEach((value, i) => setText(cells[i], value ?? '–'));
-      setClass(cells[0], tones[now.state] ?? '');
-      setText(preview, now.preview ?? '–');
-      setText(error, now.lastError);
-      setHidden(error, !now.lastError);
-    },
-  };
 }

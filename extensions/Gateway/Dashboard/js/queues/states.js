@@ -1,0 +1,43 @@
+// The names and colors of job states.
+
+import { addressOf } from '../core/address.js';
+import { count } from '../core/format.js';
+
+export const mainStates = ['waiting', 'running', 'retrying', 'dead', 'done'];
+
+/** @type {Record<string, string>} */
+export const tones = { retrying: 'fair', cancelling: 'fair', dead: 'bad', expired: 'bad', done: 'good' };
+
+/** @param {string} state */
+export const titleOf = state => state[0].toUpperCase() + state.slice(1);
+
+/**
+ * @param {string} state
+ * @param {number} jobs how many have this state
+ */
+export const countTone = (state, jobs) => jobs > 0 ? tones[state] ?? '' : '';
+
+/** @type {import('../core/table.js').Column<any>[]} Counts that open their jobs. */
+export const jobColumns = mainStates.map(state => ({
+  title: titleOf(state),
+  value: queue => queue.jobs[state],
+  text: queue => count(queue.jobs[state]),
+  tone: queue => countTone(state, queue.jobs[state]),
+  href: queue => addressOf('queues', [queue.group], { state }),
+  className: 'number jobs',
+}));
+
+/**
+ * @param {{ group: string, jobs: Record<string, number> }} queue
+ * @param {string | null} shown the state whose jobs are listed
+ * @returns {import('../core/tiles.js').Tile[]}
+ */
+export function jobTiles({ group, jobs }, shown) {
+  return [...mainStates, 'cancelled', 'expired'].map(state => ({
+    label: titleOf(state) + (state === 'running' && jobs.maxRunning ? ` (limit ${count(jobs.maxRunning)})` : ''),
+    value: count(jobs[state]),
+    tone: countTone(state, jobs[state]),
+    href: addressOf('queues', [group], { state: state === shown ? '' : state }),
+    isCurrent: state === shown,
+  }));
+}

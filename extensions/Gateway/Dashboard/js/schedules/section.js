@@ -1,0 +1,130 @@
+// The schedules with their next and last runs.
+
+import { addressOf } from '../core/address.js';
+import { path, post } from '../core/api.js';
+import { commandButton, curl } from '../core/commands.js';
+import { button } from '../core/controls.js';
+import { confirm, perform } from '../core/dialog.js';
+import { h, setAvailable } from '../core/dom.js';
+import { plural, relative } from '../core/format.js';
+import { polledList } from '../core/polledlist.js';
+import { problemsOf, toneOf } from '../core/problems.js';
+import { powerShell, sh } from '../core/shell.js';
+
+/**
+ * @typedef {{ name: string, cron: string, timeZone: string, ianaTimeZone?: string, topic: string, paused: boolean,
+ *   nextRun: string | null, lastRun: string | null, error: string | null, skipped?: number }} Schedule
+ */
+
+/** @type {Map<string, Intl.DateTimeFormat>} By zone, because a formatter is slow to create. */
+const formats = new Map();
+
+export function schedulesSection() {
+  /** @type {import('../core/table.js').Column<Schedule>[]} */
+  const columns = [
+    { title: 'Schedule', value: each => each.name, className: 'name' },
+    { title: 'State', value: stateOf, tone: stateTone, note: stateNote, className: 'status' },
+    { title: 'Cron', value: each => each.cron, note: each => each.timeZone, className: 'place' },
+    { title: 'Topic', value: each => each.topic, href: each => addressOf('messages', [each.topic], { header: `wiber-schedule:${each.name}` }) },
+    runColumn('Next run', 'nextRun'),
+    runColumn('Last run', 'lastRun'),
+    { title: 'Actions', value: () => null, make: each => actions(each, () => list.refresh()), className: 'actions' },
+  ];
+  const list = polledList({
+    title: 'Schedules',
+    hint: 'Times are in each schedule’s time zone',
+    empty: 'No schedules yet. Create one: wiber schedule create NAME "0 2 * * *" TOPIC TEXT.',
+    route: '/v1/schedules',
+    commands: { console: 'wiber schedule', powerShell: 'Get-WiberSchedule' },
+    itemsOf: response => response.schedules,
+    keyOf: each => `${each.name} ${each.topic}`,
+    columns,
+  });
+  return list;
+}
+
+/** @param {Schedule} schedule */
+const stateOf = ({ error, paused }) => error ? 'blocked' : paused ? 'paused' : 'active';
+
+/** @param {Schedule} schedule */
+const stateTone = schedule => toneOf(problemsOf(schedule.name, 'schedule')) || (stateOf(schedule) === 'active' ? 'good' : '');
+
+/** @param {Schedule} schedule */
+const stateNote = ({ name, error, skipped }) =>
+  error ?? problemsOf(name, 'schedule')[0]?.message ?? (skipped ? `${plural(skipped, 'run')} skipped` : '');
+
+/**
+ * @param {string} title
+ * @param {'nextRun' | 'lastRun'} run
+ * @returns {import('../core/table.js').Column<Schedule>}
+ */
+function runColumn(title, run) {
+  return {
+    title,
+    value: each => each[run] ?? '',
+    text: ({ [run]: time, ianaTimeZone, timeZone }) => time ? timeInZone(time, ianaTimeZone ?? timeZone) : '–',
+    note: ({ [run]: time }) => time && relative(time),
+    className: 'time',
+  };
+}
+
+/**
+ * @param {string} time of the API
+ * @param {string} timeZone
+ * @returns {string} marked as UTC if the browser does not know the zone
+ */
+export function timeInZone(time, timeZone) {
+  let format = formats.get(timeZone);
+  try {
+    // Swedish dates have the form of ISO 8601.
+    format ??= new Intl.DateTimeFormat('sv', { timeZone, dateStyle: 'short', timeStyle: 'medium' });
+  } catch {
+    return `${timeInZone(time, 'UTC')} UTC`;
+  }
+
+  formats.set(timeZone, format);
+  return format.format(new Date(time));
+}
+
+/**
+ * @param {Schedule} schedule
+ * @param {() => void} changed
+ */
+function actions({ name, topic }, changed) {
+  /**
+   * @param {HTMLElement} pressed
+   * @param {string} action
+   * @param {string} done
+   * @param {string} [query]
+   */
+  const send = (pressed, action, done, query = '') =>
+    perform(pressed, () => post(path`/v1/schedules/${name}/${action}` + query), () => `${done} ${name}`).then(changed);
+  const run = button('Run now', 'plain', async pressed => {
+    const text = `Its message is published to ${topic}. The next run does not change.`;
+    if (await confirm({ title: `Run ${name} now?`, text, action: 'Run now', isDanger: false, tools: [commandButton(() => commands(name))] })) {
+      // The id deduplicates a request that the gateway resends after a failover.
+      await send(pressed, 'run', 'ran', `?id=${crypto.getRandomValues(new Uint32Array(2)).join('-')}`);
+    }
+  }, name);
+  const pause = button('Pause', 'plain', pressed => send(pressed, 'pause', 'paused'), name);
+  const resume = button('Resume', 'plain', pressed => send(pressed, 'resume', 'resumed'), name);
+  return {
+    element: h('div', {}, run, pause, resume),
+
+    /** @param {Schedule} now */
+    show({ paused }) {
+      setAvailable(pause, !paused);
+      setAvailable(resume, paused);
+    },
+  };
+}
+
+/** @param {string} name */
+function commands(name) {
+  const cmdlets = { Run: 'Start-WiberSchedule', Pause: 'Suspend-WiberSchedule', Resume: 'Resume-WiberSchedule' };
+  return Object.fromEntries(Object.entries(cmdlets).map(([verb, cmdlet]) => [`${verb} ${name}`, {
+    curl: curl('POST', path`/v1/schedules/${name}/${verb.toLowerCase()}`),
+    console: `wiber schedule ${verb.toLowerCase()} ${sh(name)}`,
+    powerShell: `${cmdlet} ${powerShell(name)}`,
+  }]));
+}
