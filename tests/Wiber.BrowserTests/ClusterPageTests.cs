@@ -66,7 +66,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         await Expect(page.Locator("dialog .effect.bad")).ToContainTextAsync("No majority will remain");
         await page.Keyboard.PressAsync("Escape");
         await page.Locator(".verdict").ClickAsync();
-        await page.GetByRole(AriaRole.Link, new() { Name = $"Node: {leader}" }).ClickAsync();
+        await page.GetByRole(AriaRole.Link, new() { Name = $"Node: {leader}" }).First.ClickAsync();
         await page.Locator($".node.linked[data-node={leader}][data-tone=bad]").WaitForAsync();
 
         await page.GetByRole(AriaRole.Button, new() { Name = $"Start {leader}", Exact = true }).ClickAsync();

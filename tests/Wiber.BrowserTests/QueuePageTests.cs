@@ -61,7 +61,7 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await page.GoForwardAsync();
 
         await queue.GetByRole(AriaRole.Button, new() { Name = "Resume" }).ClickAsync();
-        await queue.GetByText("active").WaitForAsync();
+        await queue.GetByText("active", new() { Exact = true }).WaitForAsync();
         Assert.False((await client.GetGroupAsync(Queue)).Paused);
 
         await queue.Locator(".about").GetByRole(AriaRole.Link, new() { Name = "frames/0 @ 1" }).ClickAsync();
@@ -78,7 +78,7 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await Browser.GoAsync(page, "queues?filter=loader");
         await Expect(page.Locator("#section-queues .sorted .status .fair")).ToHaveTextAsync("failing");
         await Browser.GoAsync(page, "");
-        ILocator problem = page.GetByRole(AriaRole.Link, new() { Name = "Queue: loader" });
+        ILocator problem = page.GetByRole(AriaRole.Link, new() { Name = "Queue: loader" }).First;
         await problem.WaitForAsync();
         await AxeCheck.PassOnDeskAndPhoneAsync(page, "the overview");
         await problem.ClickAsync();

@@ -24,8 +24,8 @@ export function polledList({ title, hint, empty, route, commands, itemsOf, keyOf
   const list = filteredTable({ label: title, placeholder: 'Filter', hint: `Filter the ${noun}`, draw, keyOf, columns });
   const none = h('p', { class: 'state', text: `No ${noun} match the filter.` });
   const tools = [list.field, commandButton(() => ({ [`List the ${noun}`]: { curl: curl('GET', route), ...commands } }))];
-  const frame = panel({ title, hint, tools, className: 'cards' }, list.table.element, none);
-  const poll = new Poll(signal => get(route, signal), show, error => frame.say('error', error.message));
+  const frame = panel({ title, hint, tools, className: 'cards', fold: 'Options' }, list.table.element, none);
+  const poll = new Poll(signal => get(route, signal), show, fail);
 
   /** @type {T[]} */
   let items = [];
@@ -38,6 +38,15 @@ export function polledList({ title, hint, empty, route, commands, itemsOf, keyOf
       frame.say('empty', empty);
     } else {
       frame.ready();
+    }
+  }
+
+  /** @param {Error & { code?: string }} error */
+  function fail({ code, message }) {
+    if (code === 'tokens_disabled') {
+      frame.say('empty', `This cluster does not use tokens, so it has no ${noun}.`);
+    } else {
+      frame.say('error', message);
     }
   }
 

@@ -41,6 +41,9 @@ function causeOf(problem) {
     { filter: subject === 'schedule' ? target : '' });
 }
 
+/** @param {Problem} problem */
+const titleOf = ({ check, target }) => `${check}: ${target}`;
+
 /** Problems with their remedies. Each links to its cause. */
 export function problemList() {
   const element = h('ul', { class: 'problems' });
@@ -49,7 +52,10 @@ export function problemList() {
 
     /** @param {Problem[]} problems */
     show(problems) {
-      keyed(element, problems, (/** @type {Problem} */ problem) => `${problems.indexOf(problem)} ${problem.check} ${problem.target}`, problemRow,
+      // A message can change with every poll, and a target can have several problems of one check.
+      const keyOf = (/** @type {Problem} */ problem) =>
+        `${problems.filter(each => titleOf(each) === titleOf(problem)).indexOf(problem)} ${titleOf(problem)}`;
+      keyed(element, problems, keyOf, problemRow,
         (/** @type {ReturnType<problemRow>} */ row, /** @type {Problem} */ problem) => row.show(problem));
     },
   };
@@ -58,7 +64,7 @@ export function problemList() {
 /** @param {Problem} problem */
 function problemRow(problem) {
   const [severity, message, remedy] = ['severity', 'message', 'remedy'].map(name => h('p', { class: `problem-${name}` }));
-  const element = h('li', {}, severity, h('a', { href: causeOf(problem), text: `${problem.check}: ${problem.target}` }), message, remedy);
+  const element = h('li', {}, severity, h('a', { href: causeOf(problem), text: titleOf(problem) }), message, remedy);
   return {
     element,
 

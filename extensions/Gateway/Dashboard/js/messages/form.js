@@ -25,7 +25,7 @@ export function viewForm(submitted) {
   const text = h('input', { name: 'text', type: 'search', autocomplete: 'off', spellcheck: 'false', 'data-key': 'filter' });
   const live = h('input', { type: 'checkbox', name: 'live', id: 'browse-live' });
   const partition = select([['', 'all']], { name: 'partition' });
-  const limit = select(pageSizes.map(each => [String(each), `${count(each)} per page`]), { name: 'limit', 'aria-label': 'Messages per page' });
+  const limit = select(pageSizes.map(each => [String(each), `${count(each)} per page`]), { name: 'limit', class: 'foldable', 'aria-label': 'Messages per page' });
   const inputs = Object.fromEntries(fields.map(([name, , props]) =>
     [name, h('input', { name, autocomplete: 'off', spellcheck: 'false', ...props })]));
   const summary = h('summary', { text: 'More filters' });

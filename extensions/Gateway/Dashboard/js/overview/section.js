@@ -92,7 +92,7 @@ function totalsPanel(app) {
         total('Queues', 'queues', sumText(queues.length)),
         total('Schedules', 'schedules', schedules),
         total('Topics', 'topics', app.topicsState === 'known' ? shortCount(app.topicCount) : '–'),
-        total('Groups', 'groups', sumText(groups.length - queues.length)),
+        total('Groups', 'groups', sumText(groups.length)),
       ]);
     },
   };

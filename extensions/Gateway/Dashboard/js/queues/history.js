@@ -38,7 +38,8 @@ export function outcomesChart(app) {
       const { spanMs } = app.history;
 
       // The last sample holds until now; a single point would draw no line.
-      const shown = [...points, ...points.slice(-1).map(last => ({ ...last, at: now }))].filter(point => point.at >= now - spanMs);
+      const held = points.slice(-1).filter(last => now - last.at < gapMs).map(last => ({ ...last, at: now }));
+      const shown = [...points, ...held].filter(point => point.at >= now - spanMs);
       outcomes.update([
         { id: 'dead', label: 'failed (dead)', className: 'bad', values: shown.map(({ at, dead }) => ({ at, value: dead })) },
         { id: 'done', label: 'done', className: 'good', values: shown.map(({ at, done }) => ({ at, value: done })) },

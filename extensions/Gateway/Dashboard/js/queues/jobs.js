@@ -97,7 +97,8 @@ export function jobsPanel(changed) {
     setAvailable(first, view.after !== '');
     setAvailable(next, Boolean(page.next));
     say('hint', page.jobs.length > 0 ? `${count(chosen)} of ${plural(page.jobs.length, 'job')} selected`
-      : page.next ? 'No job matches so far. The next page continues the search.' : 'No job matches.');
+      : page.next ? 'No job matches so far. The next page continues the search.'
+        : query(view) === '' ? 'No job is unfinished. Select a count above to list finished jobs.' : 'No job matches.');
   }
 
   /**
