@@ -51,6 +51,16 @@ public sealed partial class WiberClient
         CancellationToken cancellationToken = default) =>
         BackUpAnyAsync(target, node, consistency, allowsLoss: true, cancellationToken);
 
+    /// <summary>
+    /// Reports <c>ok</c>, <c>failed</c> or <c>removed</c> to every configured node. Failures are ignored: without new reports, the
+    /// last one becomes too old, which is a problem too.
+    /// </summary>
+    internal Task ReportBackupScheduleAsync(string state, CancellationToken cancellationToken)
+    {
+        ApiRequest request = Change(HttpMethod.Put, $"/v1/backup/schedule?state={state}", default) with { AttemptTimeout = CommandTimeout };
+        return Task.WhenAll(_nodes.Select(async node => await _sender.TryAsync(request, node, cancellationToken).ConfigureAwait(false)));
+    }
+
     private async Task<BackupSummary> BackUpAnyAsync(
         BackupFile target, string? node, ReadConsistency consistency, bool allowsLoss, CancellationToken cancellationToken)
     {

@@ -255,6 +255,26 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? FailingQueues { get; init; }
 
+    /// <summary>Gets up to 20 queues whose jobs have had no worker for 10 seconds, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? UnattendedQueues { get; init; }
+
+    /// <summary>Gets up to 20 groups that have a <see cref="Groups.GroupPartition.Stuck"/> partition, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? StuckGroups { get; init; }
+
+    /// <summary>Gets the cause for each of the <see cref="BlockedSchedules"/>, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyDictionary<string, string>? ScheduleErrors { get; init; }
+
+    /// <summary>Gets the last report of the backup schedule: <c>ok</c>, <c>failed</c>, <c>removed</c> or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? BackupSchedule { get; init; }
+
+    /// <summary>Gets the milliseconds since the node received <see cref="BackupSchedule"/>, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? BackupScheduleAgeMs { get; init; }
+
     /// <summary>Gets the names of the background jobs that keep failing, or null from an older node.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? FailingJobs { get; init; }

@@ -30,6 +30,9 @@ internal sealed class AttemptCounter(
     /// <summary>A crash dead-letters a message only after an attempt that ran alone, even if the limit is one attempt.</summary>
     private const int CrashAttemptsMin = 2;
 
+    /// <summary>Without an attempt limit, the cluster learns of a message after this many failures.</summary>
+    private const int StuckAttemptsMin = 4;
+
     private readonly object _reporting = new();
     private readonly RetryOptions _retry = options.Retry ?? new RetryOptions { Attempts = null };
 
@@ -147,6 +150,11 @@ internal sealed class AttemptCounter(
     {
         if (_retry.Attempts is null)
         {
+            if (attempt >= StuckAttemptsMin)
+            {
+                await MarkStuckAsync(failed, error.Reason, cancellationToken).ConfigureAwait(false);
+            }
+
             return FailureAhead(failed, attempt, error)!;
         }
 
@@ -188,6 +196,19 @@ internal sealed class AttemptCounter(
                 await committer.InTurnAsync(
                     () => requests.CountAttemptAsync(attempt, cancellationToken), cancellationToken).ConfigureAwait(false);
             }
+        }
+    }
+
+    /// <summary>Attempt 0 counts nothing, so that a later consumer with a limit still gets all of its attempts.</summary>
+    private async Task MarkStuckAsync(FetchedMessage failed, string reason, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await CountAsync(failed, attempt: 0, reason, cancellationToken).ConfigureAwait(false);
+        }
+        catch (WiberApiException)
+        {
+            // The mark is only a diagnosis, so a rejection must not stop the consumer.
         }
     }
 

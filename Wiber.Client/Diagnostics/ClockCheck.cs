@@ -15,31 +15,38 @@ internal sealed class ClockCheck(ClusterSurvey cluster, IClusterAdvice advice)
     /// <summary>A larger offset is shown in seconds or larger units.</summary>
     private const long RoughMsMin = 10_000;
 
+    private const long AgreementUsMax = 1_000_000;
+
+    /// <summary>Whether a clock's offset is close enough to that of a wrong cluster time to have the same cause.</summary>
+    public static bool Agrees(long offsetUs, long errorUs) => Math.Abs(offsetUs - errorUs) <= Math.Min(Math.Abs(errorUs) / 2, AgreementUsMax);
+
     public IEnumerable<ClusterFinding> Run()
     {
         NodeStatus[] known = cluster.Responses.Where(node => node.Clock is not null).ToArray();
-        NodeStatus[] wrong = known.Where(node => node.Clock!.InBound == false).ToArray();
-        if (ClusterCheck.FindClusterTimeError([.. known.Select(node => (node.Clock!.InBound, node.Clock.OffsetUs))]) is { } errorUs)
+        long aheadMs = known.Select(node => node.Clock!.TimestampsAheadUs).DefaultIfEmpty().Max() / UsPerMs;
+        long? clusterErrorUs = ClusterCheck.FindClusterTimeError([.. known.Select(node => (node.Clock!.InBound, node.Clock.OffsetUs))]);
+        if (clusterErrorUs is { } errorUs)
         {
             yield return ClusterFinding.Warning(
                 "Clock",
                 cluster.Name,
-                $"cluster time is {Distance(errorUs, "ahead of", "behind")} most wall clocks, and so are new timestamps",
+                $"cluster time is {Distance(errorUs, "ahead of", "behind")} most wall clocks{(aheadMs == 0 ? ", and so are new timestamps" : "")}",
                 "Schedules and delayed messages do not follow cluster time, but retention and reads by time do. "
                     + $"If those clocks are correct, stop all nodes and run {advice.StartCluster} to reset cluster time to them.");
-            wrong = [];
         }
 
-        foreach (NodeStatus node in wrong)
+        // If cluster time is wrong, the outliers are the clocks that differ from the majority, even those that match cluster time.
+        string reference = clusterErrorUs is null ? "cluster time" : "most wall clocks";
+        foreach (NodeStatus node in known.Where(node => node.Clock!.InBound is { } isInBound
+            && !(clusterErrorUs is { } us ? Agrees(node.Clock.OffsetUs, us) : isInBound)))
         {
             yield return ClusterFinding.Warning(
                 "Clock",
                 node.Node,
-                $"the wall clock is {Distance(-node.Clock!.OffsetUs, "ahead of", "behind")} cluster time",
+                $"the wall clock is {Distance(node.Clock!.WallAheadUs + (clusterErrorUs ?? 0), "ahead of", "behind")} {reference}",
                 $"Correct the machine's clock, preferably with NTP; {advice.ShowTime}");
         }
 
-        long aheadMs = known.Select(node => node.Clock!.TimestampsAheadUs).DefaultIfEmpty().Max() / UsPerMs;
         if (aheadMs > 0)
         {
             yield return ClusterFinding.Warning(
@@ -66,7 +73,7 @@ internal sealed class ClockCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 "Clock", node.Node, "the clock is not synchronized yet", $"Check again shortly; {advice.ShowTime}");
         }
 
-        if (known.Length > 0 && known.All(node => node.Clock!.InBound == true) && aheadMs == 0)
+        if (known.Length > 0 && known.All(node => node is { Clock.InBound: true, DelaysLateMs: null }) && aheadMs == 0)
         {
             yield return ClusterFinding.Ok("Clock", cluster.Name, "all clocks are within the skew limit");
         }

@@ -15,16 +15,15 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
     internal ClusterMargin Margin => new(_survey);
 
     /// <summary>
-    /// Returns how far cluster time is ahead of the wall clocks, in microseconds, if most clocks are out of bound in the same
-    /// direction, which indicates that cluster time itself is wrong. Otherwise, returns null.
+    /// Returns how far cluster time is ahead of the wall clocks, in microseconds, if most clocks are out of bound by a similar
+    /// offset, which indicates that cluster time itself is wrong. Otherwise, returns null.
     /// </summary>
     /// <param name="clocks">For each node, whether its clock is in bound, and cluster time minus its wall clock.</param>
     public static long? FindClusterTimeError(IReadOnlyCollection<(bool? IsInBound, long OffsetUs)> clocks)
     {
         ArgumentNullException.ThrowIfNull(clocks);
-        long[] off = [.. clocks.Where(clock => clock.IsInBound == false).Select(clock => clock.OffsetUs)];
-        long[] side = off.Count(us => us > 0) > off.Length / 2 ? [.. off.Where(us => us > 0)] : [.. off.Where(us => us < 0)];
-        return side.Length > clocks.Count / 2 ? side.MinBy(Math.Abs) : null;
+        long[] off = [.. clocks.Where(clock => clock.IsInBound == false).Select(clock => clock.OffsetUs).OrderBy(Math.Abs)];
+        return off.Where(us => off.Count(other => ClockCheck.Agrees(other, us)) > clocks.Count / 2).Cast<long?>().FirstOrDefault();
     }
 
     /// <summary>Runs all checks.</summary>
@@ -36,7 +35,7 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         return
         [
             .. quorum.CheckLeader(), .. nodes.CheckNodes(), .. quorum.CheckMargin(), .. nodes.CheckMembership(),
-            .. CheckRetention(), .. CheckSchedules(), .. CheckQueues(),
+            .. new WorkCheck(_survey).Run(),
             .. new LagCheck(_survey, advice).Run(), .. CheckAgreement(), .. new ClockCheck(_survey, advice).Run(), .. CheckVersions(),
             .. storage.CheckSpeed(), .. storage.CheckReserve(), .. storage.CheckArchives(), .. CheckCertificates(), .. LimitCheck.Run(answers),
         ];
@@ -70,34 +69,6 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
     private IEnumerable<ClusterFinding> CheckCertificates() => answers
         .Where(node => node.CertificateExpiresAt is not null)
         .Select(node => CertificateExpiry.Check(node.Node, "the certificate", node.CertificateExpiresAt!.Value, advice.RenewCertificates));
-
-    private ClusterFinding[] CheckRetention() =>
-    [
-        .. answers.SelectMany(node => node.OvertakenGroups ?? []).Distinct().Select(group => ClusterFinding.Warning(
-            "Retention",
-            group,
-            "in the last 24 hours, messages expired before this group or queue finished them",
-            "Add consumers, raise the topic's retention, or let it delete only finished messages. Delete the group if it is unused.")),
-        .. answers.SelectMany(node => node.UnclaimedTopics ?? []).Distinct().Select(topic => ClusterFinding.Warning(
-            "Retention",
-            topic,
-            "this topic keeps its finished messages, because no group is known to have received an earlier message",
-            "Consume it from the earliest offset in a new group or queue. To discard the earlier messages, reset a group past them.")),
-    ];
-
-    private IEnumerable<ClusterFinding> CheckSchedules() => answers.SelectMany(node => node.BlockedSchedules ?? []).Select(name =>
-        ClusterFinding.Warning(
-            "Schedule",
-            name,
-            "the schedule is late, has run ahead of the clock, or the cluster has paused it",
-            "wiber schedule and Get-WiberSchedule show the cause."));
-
-    private IEnumerable<ClusterFinding> CheckQueues() =>
-        (answers.MaxBy(node => node.AppliedIndex)?.FailingQueues ?? []).Select(queue => ClusterFinding.Warning(
-            "Queue",
-            queue,
-            "the queue is failing: none of its recent attempts succeeded",
-            "List its retrying and dead jobs to see their errors. Fix the cause, then retry or cancel them."));
 
     /// <summary>Nodes that have applied the same entries have the same hash.</summary>
     private IEnumerable<ClusterFinding> CheckAgreement()

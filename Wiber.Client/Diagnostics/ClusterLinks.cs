@@ -99,8 +99,10 @@ internal sealed class ClusterLinks
             linked.Where((peers, index) => (alive >> index & 1) == 1 && BitOperations.PopCount(peers & alive) >= majority).Any();
     }
 
-    private bool AreInTouch(NodeStatus one, NodeStatus other) =>
-        ViewOf(one, other) is not { IsConnected: false } && ViewOf(other, one) is not { IsConnected: false };
+    private bool AreInTouch(NodeStatus one, NodeStatus other) => Reaches(one, other) && Reaches(other, one);
+
+    private bool Reaches(NodeStatus node, NodeStatus peer) =>
+        node.IsolatedFrom?.Contains(peer.Node) != true && ViewOf(node, peer) is not { IsConnected: false };
 
     /// <summary>
     /// A node's report of its link to a peer, or null. A node that replays an old membership may report on a disk that the peer has

@@ -22,6 +22,8 @@ internal sealed class ClusterMargin
 
     public int Majority => (Voters / 2) + 1;
 
+    public bool HasMajority => Usable.Length >= Majority;
+
     /// <summary>The voters that respond.</summary>
     public NodeStatus[] Up { get; }
 
@@ -44,11 +46,11 @@ internal sealed class ClusterMargin
     public static ClusterMargin Of(IReadOnlyList<NodeStatus> responses) => new(new ClusterSurvey(new ClusterStatus { Nodes = [] }, responses));
 
     /// <summary>Whether no voter could lead if this node were stopped, suspended or isolated.</summary>
-    public bool LacksMajorityWithout(string node) =>
+    public bool LacksMajorityWithout(string? node) =>
         Voters > 0 && _cluster.Links.CountTolerableFailures(Usable.Where(each => each.Node != node), Majority) < 0;
 
     /// <summary>Returns the sentence that a prompt shows before it stops, suspends or isolates a node.</summary>
-    public string DescribeWithout(string node) =>
+    public string DescribeWithout(string? node) =>
         Voters == 0 ? "No node reports the membership, so the effect is unknown."
         : LacksMajorityWithout(node) ? "No majority will remain: the cluster will not accept writes."
         : $"{Usable.Count(each => each.Node != node)} of {Voters} voters will remain up.";

@@ -1,7 +1,10 @@
 namespace Wiber.Client.Diagnostics;
 
 /// <summary>A warning or an error, and what its <see cref="ClusterFinding.Target"/> names, so that a view can link to it.</summary>
-internal sealed record ClusterProblem(ClusterFinding Finding, ProblemSubject Subject);
+internal sealed record ClusterProblem(ClusterFinding Finding, ProblemSubject Subject)
+{
+    public override string ToString() => $"{Finding.Check} {Finding.Target}: {Finding.Message}";
+}
 
 /// <summary>The place where a user finds the cause of a problem.</summary>
 internal enum ProblemSubject

@@ -58,22 +58,26 @@ internal sealed class BackupSchedule(ServiceManager services)
         string[] command =
         [
             start.FileName, .. start.ArgumentList, "backup", folder, "--keep", keep.ToString(CultureInfo.InvariantCulture),
-            "--config", services.Config.FilePath, .. login,
+            "--config", services.Config.FilePath, .. login, "--scheduled",
         ];
         await Job.InstallAsync(command, time, folder, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Removes the schedule, and keeps the backups. Returns false if there was none.</summary>
-    public async Task<bool> RemoveAsync(CancellationToken cancellationToken)
+    public async Task<bool> RemoveAsync(WiberClientOptions options, CancellationToken cancellationToken)
     {
         services.RequirePrivileges();
         bool existed = await Job.RemoveAsync(cancellationToken).ConfigureAwait(false);
         StagedProgram.Delete(Job.Programs);
         if (File.Exists(TokenPath))
         {
+            // The caller may have no token of its own.
+            options = options with { Token = options.Token ?? await File.ReadAllTextAsync(TokenPath, cancellationToken).ConfigureAwait(false) };
             File.Delete(TokenPath);
         }
 
+        using var client = new WiberClient(services.Config, options);
+        await client.ReportBackupScheduleAsync("removed", cancellationToken).ConfigureAwait(false);
         return existed;
     }
 

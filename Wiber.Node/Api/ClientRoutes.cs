@@ -137,6 +137,7 @@ internal sealed class ClientRoutes(
         routes.MapPut("/v1/slowdown", WithoutQuery(isolation.HandleSlowAsync));
         routes.MapPost("/v1/reload", reload.HandleAsync);
         routes.MapGet("/v1/backup", ToLeader(backup.HandleAsync));
+        routes.MapPut("/v1/backup/schedule", new BackupReportEndpoint(node).HandleAsync);
         routes.MapGet("/healthz", HealthEndpoints.HandleHealthAsync);
         routes.MapGet("/readyz", health.HandleReadyAsync);
         routes.MapGet("/metrics", new MetricsEndpoint(node.Metrics).HandleAsync);

@@ -89,6 +89,11 @@ internal sealed record NodeContext(
     /// <inheritdoc cref="RepairHistory"/>
     public required RepairHistory Repairs { get; init; }
 
+    /// <inheritdoc cref="ConsumerWatch"/>
+    public required ConsumerWatch Consumers { get; init; }
+
+    public required BackupReports BackupReports { get; init; }
+
     /// <inheritdoc cref="Storage.DiskDelay"/>
     public required DiskDelay DiskDelay { get; init; }
 

@@ -212,6 +212,8 @@ internal sealed class NodeServices : IAsyncDisposable
             Disk = diskWatch,
             Folder = disk,
             Repairs = recovery.Repairs,
+            Consumers = new ConsumerWatch(broker.Groups),
+            BackupReports = new BackupReports(node.DataDirectory),
             Archiver = _archiving.Archiver,
             Usage = usage,
             Stall = stall,
@@ -244,6 +246,7 @@ internal sealed class NodeServices : IAsyncDisposable
             .. BrokerMetrics.Of(broker, Applier, () => clock.Now),
             .. TransactionMetrics.Of(broker, transactions),
             .. ScheduleMetrics.Of(broker, delays),
+            .. ProblemMetrics.Of(broker, Context.Consumers, Context.BackupReports),
             .. ClockMetrics.Of(Clocks),
             .. TlsMetrics.Of(security.Tls),
             JobMetrics.Of(_jobs),
@@ -274,6 +277,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add([new PacedJob(Context.Usage, () => broker.PartitionCount)]);
         _jobs.Add([new GroupSessionWatch(broker, groupSessions, () => Loop.Status, _logger)]);
         _jobs.Add([transactions]);
+        _jobs.Add([new HealthLog(() => Context.Health, _logger), new PacedJob(Context.Consumers, () => Context.Consumers.ScannedCount)]);
         _jobs.Add([digests], _digestPoller.Responded);
         _jobs.Add(
             [new VersionRaiser(broker, () => Loop.Status, () => VersionRaiser.AllowedBy(Peers.CommonVersion), _logger)], versionSignal);

@@ -81,7 +81,8 @@ public sealed class UnregisterWiberBackupCommand : ClusterCommand
     internal override void ProcessInput()
     {
         var schedule = new BackupSchedule(ServiceManager.Of(Connect().RequireConfig(), User));
-        if (ShouldProcess($"job {schedule.Name}", "Remove") && !Await(schedule.RemoveAsync))
+        WiberClientOptions options = ClientOptions;
+        if (ShouldProcess($"job {schedule.Name}", "Remove") && !Await(token => schedule.RemoveAsync(options, token)))
         {
             WriteWarning($"{schedule.Name} was not scheduled");
         }

@@ -22,7 +22,7 @@ internal static class TimeText
             [
                 Name(node.Node, node.State),
                 State(node.State, node.Source),
-                new Cell(Signed(-node.OffsetUs), node.InBound is false && node.OutsideUs == 0 ? Tone.Warning : Tone.Plain),
+                new Cell(Signed(node.WallAheadUs), node.InBound is false && node.OutsideUs == 0 ? Tone.Warning : Tone.Plain),
                 new Cell(Ms(node.BoundUs)),
                 new Cell(Ms(node.DelayUs)),
                 new Cell(Drift(node.DriftPpm)),

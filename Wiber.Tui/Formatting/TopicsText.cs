@@ -99,16 +99,17 @@ internal static class GroupsText
     /// <summary>A group a line.</summary>
     public static IEnumerable<string> Of(IReadOnlyList<GroupSummary> groups, Palette palette)
     {
-        var table = new TextTable("group", "state", ">members", ">offsets", ">generation", "kind");
+        var table = new TextTable("group", "state", ">members", ">offsets", ">generation", "kind", ">lag");
         foreach (GroupSummary group in groups)
         {
             table.Add(
                 new Cell(TerminalText.Escape(group.Group)),
-                State(group.Paused ? "paused" : group.Failing ? "failing" : group.State),
+                State(GroupDescription.DescribeState(group.State, group.Paused, group.Failing, group is { Kind: "queue", Lag: > 0 })),
                 Cell.Of(group.MemberCount),
                 Cell.Of(group.OffsetCount),
                 Cell.Of(group.Generation),
-                Cell.Of(group.Kind));
+                Cell.Of(group.Kind),
+                Cell.Of(group.Lag));
         }
 
         return table.Lines(palette);
@@ -120,8 +121,7 @@ internal static class GroupsText
         string kind = group.Kind == "kafka" ? ", Kafka clients" : "";
         bool isQueue = group.Jobs is not null;
         yield return $"{(isQueue ? "queue" : "group")} {TerminalText.Escape(group.Group)}: "
-            + (group.Paused ? "paused" : group.Jobs is { Failing: true } ? "failing" : group.State)
-            + $", generation {group.Generation}, lag {group.Lag}{kind}";
+            + $"{group.DisplayState}, generation {group.Generation}, lag {group.Lag}{kind}";
         if (group.Jobs is { } jobs)
         {
             yield return $"jobs: {jobs.Waiting} waiting, {jobs.Running} running, {jobs.Retrying} retrying, {jobs.Dead} dead, "
@@ -138,6 +138,11 @@ internal static class GroupsText
         if (group.Partitions.Sum(each => each.Blocked) is > 0 and var blocked)
         {
             yield return $"blocked: {blocked} messages wait for an open transaction; see wiber transactions";
+        }
+
+        foreach (GroupPartition stuck in group.Partitions.Where(each => each.Stuck))
+        {
+            yield return $"stuck: {stuck.Topic}[{stuck.Partition}]@{stuck.Offset} keeps failing; the consumer logs the error";
         }
 
         var partitions = new TextTable("topic", ">partition", ">offset", ">end", ">lag", "member");
@@ -179,5 +184,5 @@ internal static class GroupsText
         }
     }
 
-    private static Cell State(string state) => new(state, state is "rebalancing" or "paused" or "failing" ? Tone.Warning : Tone.Plain);
+    private static Cell State(string state) => new(state, state is "stable" or "empty" ? Tone.Plain : Tone.Warning);
 }

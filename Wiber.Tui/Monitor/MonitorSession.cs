@@ -167,7 +167,7 @@ internal sealed class MonitorSession(ClusterConfig config, MonitorOptions option
     {
         yield return TickAsync;
         yield return new MessageCounter(client, _queue).RunAsync;
-        yield return new DiskMeter(roster, _queue).RunAsync;
+        yield return new ProblemSource(roster, options.Client, _queue).RunAsync;
         yield return roster.RunAsync;
     }
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Wiber.Client;
 using Wiber.Client.Services;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
@@ -51,7 +52,7 @@ internal static class BackupScheduleVerb
             var schedule = new BackupSchedule(ServiceManager.Of(context.LoadConfig(), given.GetValue(user)));
             if (target is null)
             {
-                return await schedule.RemoveAsync(context.CancellationToken)
+                return await schedule.RemoveAsync(context.ClientOptions, context.CancellationToken)
                     ? Print(context, schedule, "removed", "removed")
                     : Print(context, schedule, "none", "was not scheduled");
             }
@@ -64,6 +65,22 @@ internal static class BackupScheduleVerb
             return Print(context, schedule, "scheduled", $"runs daily at {time} and keeps {count}; the first backup is in {target}");
         });
         return verb;
+    }
+
+    /// <summary>Runs the schedule's backup, and reports its outcome for the list of problems.</summary>
+    public static async Task<int> RunAsync(CommandContext context, Func<CommandContext, Task<int>> backUp)
+    {
+        using WiberClient client = context.Connect(await context.LoadClusterAsync());
+        int exitCode = ExitCode.Failed;
+        try
+        {
+            exitCode = await backUp(context);
+            return exitCode;
+        }
+        finally
+        {
+            await client.ReportBackupScheduleAsync(exitCode == ExitCode.Done ? "ok" : "failed", CancellationToken.None);
+        }
     }
 
     public static Option<long?> CreateKeep(string description) =>

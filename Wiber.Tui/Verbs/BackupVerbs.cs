@@ -57,15 +57,19 @@ internal static class BackupVerbs
             + "works without a quorum. Default: linearizable.";
         Option<long?> keep = BackupScheduleVerb.CreateKeep(
             "If FILE is a directory: after the backup, delete all but the newest N generated files of this cluster.");
+        var scheduled = new Option<bool>("--scheduled") { Description = "Report the outcome to the nodes.", Hidden = true };
         verb.Arguments.Add(target);
-        foreach (Option option in (Option[])[node, offline, consistency, salvage, from, keep])
+        foreach (Option option in (Option[])[node, offline, consistency, salvage, from, keep, scheduled])
         {
             verb.Options.Add(option);
         }
 
         verb.Subcommands.Add(CreateVerify(runner));
         verb.Subcommands.Add(BackupScheduleVerb.Create(runner));
-        runner.Bind(verb, async context =>
+        runner.Bind(verb, context => context.Arguments.GetValue(scheduled) ? BackupScheduleVerb.RunAsync(context, RunAsync) : RunAsync(context));
+        return verb;
+
+        async Task<int> RunAsync(CommandContext context)
         {
             string path = context.Arguments.GetRequiredValue(target);
             string? id = context.Arguments.GetValue(node);
@@ -114,8 +118,7 @@ internal static class BackupVerbs
 
                 return Print(context, backup);
             }
-        });
-        return verb;
+        }
     }
 
     public static Verb CreateRestore(CommandRunner runner)

@@ -28,7 +28,7 @@ internal static class GroupsVerb
             """
             Without a subcommand, lists the groups. A group is created when its first member joins: wiber receive TOPIC --group
             NAME. KIND is queue if the members join with --queue, and kafka if they are Kafka clients.
-            With --json: {"groups": [{"group", "kind", "state", "generation", "memberCount", "offsetCount", "paused"?}]}.
+            With --json: {"groups": [{"group", "kind", "state", "generation", "memberCount", "offsetCount", "lag", "paused"?}]}.
 
             Examples:
               wiber groups

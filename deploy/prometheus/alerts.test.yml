@@ -151,6 +151,32 @@ tests:
       - {expr: *firing, eval_time: 4m}
       - {expr: *firing, eval_time: 6m, exp_samples: [{labels: '{alertname="WiberQueueFailing", group="q"}', value: 1}]}
 
+  - name: work is blocked, a backup fails, a link is down and an upgrade is unfinished
+    interval: 1m
+    input_series:
+      - {series: 'up{job="wiber", instance="a"}', values: 1x70}
+      - {series: 'wiber_raft_is_leader{job="wiber", instance="a"}', values: 1x70}
+      - {series: 'wiber_queue_unattended{job="wiber", instance="a", group="q"}', values: 1x70}
+      - {series: 'wiber_group_stuck{job="wiber", instance="a", group="g"}', values: 1x70}
+      - {series: 'wiber_topic_unclaimed{job="wiber", instance="a", topic="t"}', values: 1x70}
+      - {series: 'wiber_peer_connected{job="wiber", instance="a", peer="n2"}', values: 0x70}
+      - {series: 'wiber_build_info{job="wiber", instance="a", version="1"}', values: 1x70}
+      - {series: 'wiber_build_info{job="wiber", instance="b", version="2"}', values: 1x70}
+      - {series: 'wiber_backup_schedule_timestamp_seconds{job="wiber", instance="a", state="failed"}', values: 2x70}
+      - {series: 'wiber_backup_schedule_timestamp_seconds{job="wiber", instance="b", state="ok"}', values: 1x65 3x5}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m}
+      - expr: *firing
+        eval_time: 62m
+        exp_samples:
+          - {labels: '{alertname="WiberQueueUnattended", group="q"}', value: 1}
+          - {labels: '{alertname="WiberGroupStuck", group="g"}', value: 1}
+          - {labels: '{alertname="WiberTopicUnclaimed"}', value: 1}
+          - {labels: '{alertname="WiberPeerDisconnected", instance="a"}', value: 1}
+          - {labels: '{alertname="WiberMixedVersions"}', value: 1}
+          - {labels: '{alertname="WiberBackupFailed"}', value: 1}
+      - {expr: 'ALERTS{alertname="WiberBackupFailed"}', eval_time: 68m}
+
   - name: a job does not finish, next to a queue whose job an isolated follower still reports
     interval: 1m
     input_series:

@@ -98,6 +98,25 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.job }} has had no backup for 26 hours."}
 
+      # A node that was down has missed reports, so the newest one counts.
+      - alert: WiberBackupFailed
+        expr: max by (job) (wiber_backup_schedule_timestamp_seconds{state="failed"}) == max by (job) (wiber_backup_schedule_timestamp_seconds)
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "The last scheduled backup of {{ $labels.job }} failed."}
+
+      - alert: WiberMixedVersions
+        expr: count by (job) (count by (job, version) (wiber_build_info)) > 1
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "The nodes of {{ $labels.job }} run different versions."}
+
+      - alert: WiberPeerDisconnected
+        expr: wiber_peer_connected == 0 and on (job) min by (job) (up) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot connect to {{ $labels.peer }}, although all nodes are up."}
+
       - alert: WiberClockSkew
         expr: wiber_clock_in_bound == 0
         for: 5m
@@ -150,6 +169,24 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "None of the recent attempts of queue {{ $labels.group }} succeeded."}
+
+      - alert: WiberQueueUnattended
+        expr: max by (job, group) (wiber_queue_unattended and on (job, instance) wiber_raft_is_leader == 1) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Jobs are waiting, but queue {{ $labels.group }} has no worker."}
+
+      - alert: WiberGroupStuck
+        expr: max by (job, group) (wiber_group_stuck and on (job, instance) wiber_raft_is_leader == 1) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "A message keeps failing and blocks a partition of group {{ $labels.group }}."}
+
+      - alert: WiberTopicUnclaimed
+        expr: max by (job, topic) (wiber_topic_unclaimed and on (job, instance) wiber_raft_is_leader == 1) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "Topic {{ $labels.topic }} keeps finished messages, because no group receives an earlier one."}
 
       - alert: WiberJobStuck
         expr: max by (job, group) (wiber_queue_oldest_lease_age_seconds and on (job, instance) wiber_raft_is_leader == 1) > 3600

@@ -1,32 +1,45 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Wiber.Client.Api;
+using Wiber.Client.Diagnostics;
 
 namespace Wiber.Client.Hosting;
 
-/// <summary>Whether the service's cluster has a leader, and its consumers are in their groups and not stalled.</summary>
+/// <summary>Reports the cluster's problems, and whether the service's consumers are in their groups and not stalled.</summary>
 internal sealed class ClusterHealthCheck(WiberClient client, ConsumerStates consumers) : IHealthCheck
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        ClusterStatus status = await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
-        if (status.Leader is not { } leader)
+        ClusterCheck check = await ClusterCheck.ReadAsync(client, new ConsoleAdvice(), cancellationToken).ConfigureAwait(false);
+        ClusterProblem[] problems = check.FindProblems();
+        var data = new Dictionary<string, object> { ["problems"] = Array.ConvertAll(problems, problem => problem.ToString()) };
+        ClusterStatus status = check.Status;
+        string[] failures = status.Leader is not null
+            ? consumers.FindStalled()
+            : [status.Term is null ? "no node of the cluster responds" : "the cluster has no leader"];
+        if (failures.Length > 0)
         {
-            return new HealthCheckResult(
-                context.Registration.FailureStatus,
-                status.Term is null ? "no node of the cluster responds" : "the cluster has no leader");
+            return new HealthCheckResult(context.Registration.FailureStatus, string.Join("; ", failures), data: data);
         }
 
-        if (consumers.FindStalled() is { Length: > 0 } stalled)
+        List<string> warnings = [.. problems.Where(problem => Degrades(problem, check)).Select(problem => problem.ToString())];
+        if (consumers.FindAway() is { Length: > 0 } away)
         {
-            return new HealthCheckResult(context.Registration.FailureStatus, string.Join("; ", stalled));
+            warnings.Insert(0, $"consumers that have not joined their group: {string.Join(", ", away)}");
         }
 
-        string[] away = consumers.FindAway();
-        return away.Length > 0
-            ? HealthCheckResult.Degraded($"consumers that have not joined their group: {string.Join(", ", away)}")
-            : HealthCheckResult.Healthy($"{leader} is the leader");
+        return warnings.Count > 0
+            ? HealthCheckResult.Degraded(string.Join("; ", warnings), data: data)
+            : HealthCheckResult.Healthy($"{status.Leader} is the leader", data);
     }
+
+    /// <summary>Another service's queue does not degrade this one, and neither does a cluster that never had a margin.</summary>
+    private bool Degrades(ClusterProblem problem, ClusterCheck check) => problem switch
+    {
+        { Subject: ProblemSubject.Group or ProblemSubject.Queue } => consumers.Uses(problem.Finding.Target),
+        { Finding.Severity: FindingSeverity.Error } => true,
+        _ => problem.Finding.Check == "Margin" && check.Margin.Voters > 2,
+    };
 }
 
 /// <summary>Which of a service's consumers are in their groups, and which are stalled.</summary>
@@ -34,9 +47,16 @@ internal sealed class ConsumerStates
 {
     private readonly ConcurrentDictionary<string, int> _joined = new();
     private readonly ConcurrentDictionary<object, string> _stalled = new();
+    private readonly ConcurrentDictionary<string, bool> _groups = new();
 
     /// <summary>A consumer that is to be in its group from now on.</summary>
-    public void Add(string topic, string group) => _joined.TryAdd(NameOf(topic, group), 0);
+    public void Add(string topic, string group)
+    {
+        _joined.TryAdd(NameOf(topic, group), 0);
+        _groups[group] = true;
+    }
+
+    public bool Uses(string group) => _groups.ContainsKey(group);
 
     /// <summary>It is in its group until this is disposed.</summary>
     public IDisposable Join(string topic, string group)

@@ -31,6 +31,7 @@ public sealed record GroupAttempt
 
     /// <summary>
     /// Gets the attempt number, starting at 1, which makes the request idempotent. Null increments the count, and 0 resets it.
+    /// With a <see cref="Reason"/>, 0 also marks the partition as <see cref="GroupPartition.Stuck"/>.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? Attempt { get; init; }

@@ -37,6 +37,13 @@ public sealed record GroupDescription
 
     public required IReadOnlyList<GroupPartition> Partitions { get; init; }
 
+    /// <summary>The state that front ends show.</summary>
+    internal string DisplayState =>
+        DescribeState(State, Paused, Jobs is { Failing: true } || Partitions.Any(each => each.Stuck), Jobs is not null && Lag > 0);
+
+    internal static string DescribeState(string state, bool isPaused, bool isFailing, bool hasJobs) =>
+        isPaused ? "paused" : isFailing ? "failing" : hasJobs && state == "empty" ? "unattended" : state;
+
     /// <summary>Returns the display name of a member, which may have left.</summary>
     internal string NameOf(string member) => WorkerName.Of(member, Members.FirstOrDefault(each => each.Member == member)?.Client);
 }
@@ -105,7 +112,11 @@ public sealed record GroupSummary
     /// <summary>Gets the number of partitions with a committed offset.</summary>
     public required int OffsetCount { get; init; }
 
-    /// <inheritdoc cref="QueueJobs.Failing"/>
+    /// <summary>Gets the number of unprocessed messages, or null from an older node or a Kafka cluster.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? Lag { get; init; }
+
+    /// <summary>Gets a value indicating whether a queue is <see cref="QueueJobs.Failing"/>, or a group has a stuck partition.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Failing { get; init; }
 
@@ -163,6 +174,10 @@ public sealed record GroupPartition
     /// <summary>Gets the part of <see cref="Lag"/> that cannot be read until an open transaction ends.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long Blocked { get; init; }
+
+    /// <summary>Gets a value indicating whether the message at <see cref="Offset"/> keeps failing, and blocks the partition.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Stuck { get; init; }
 
     /// <summary>Gets the member that the partition is assigned to, or null.</summary>
     public string? Member { get; init; }

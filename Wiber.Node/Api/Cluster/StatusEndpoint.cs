@@ -70,6 +70,9 @@ internal sealed class StatusEndpoint(NodeContext node)
         new ScheduleJsonWriter(node, caller).WriteBlocked(json);
         WriteGroups(json, "overtakenGroups"u8, node.Broker.Groups.ListOvertaken(), caller);
         WriteGroups(json, "failingQueues"u8, node.Broker.Groups.ListFailing(), caller);
+        WriteGroups(json, "unattendedQueues"u8, node.Consumers.UnattendedQueues, caller);
+        WriteGroups(json, "stuckGroups"u8, node.Consumers.StuckGroups, caller);
+        WriteBackupSchedule(json);
         WriteNames(json, "unclaimedTopics"u8, node.Broker.ListUnclaimed().Where(topic => caller.May(ClientAction.DescribeTopic, topic)));
         WritePeers(json, status);
         WriteMembers(json, "members"u8, status.Membership.Members.Select(member => MemberDocument.Of(member, node.Addresses)));
@@ -109,6 +112,15 @@ internal sealed class StatusEndpoint(NodeContext node)
         }
 
         json.WriteEndArray();
+    }
+
+    private void WriteBackupSchedule(Utf8JsonWriter json)
+    {
+        if (node.BackupReports.Last is { } report)
+        {
+            json.WriteString("backupSchedule"u8, report.State);
+            json.WriteNumber("backupScheduleAgeMs"u8, Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - report.UnixMs));
+        }
     }
 
     private static void WriteGroups(Utf8JsonWriter json, ReadOnlySpan<byte> field, string[] names, Caller caller) =>

@@ -56,13 +56,14 @@ internal sealed class AttemptsEndpoint(
 
         // One that begins is known to be too many by one more than there may be.
         int attempt = Math.Min(wanted.Attempt ?? (counted?.Attempts ?? 0) + 1, AttemptCount.Max + 1);
+        string text = counted?.Text.Replace("\0", "", StringComparison.Ordinal) ?? "";
         bool isBehind = !await CommitAsync(
             context.Request,
             group,
             wanted,
             partition,
             wanted.Offset,
-            AttemptCount.Write(attempt, counted?.Text.Replace("\0", "", StringComparison.Ordinal) ?? ""));
+            wanted is { Attempt: 0, Reason: not null } ? AttemptCount.WriteStuck(text) : AttemptCount.Write(attempt, text));
         int pauseMs = wanted.Reason is null ? 0 : retry.Backoff.AfterMs(attempt);
         AttemptAnswer answer = !IsLast(wanted, attempt) || deadTopic is null
             ? new AttemptAnswer { Attempt = attempt, PauseMs = isBehind ? null : pauseMs, DeadLetterError = letterError }

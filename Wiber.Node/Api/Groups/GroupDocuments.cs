@@ -103,6 +103,7 @@ internal static class GroupDocuments
                 EndOffset = each.EndOffset,
                 Lag = each.Lag,
                 Blocked = each.Blocked,
+                Stuck = each is { Ownership: not null, Committed.IsStuck: true },
                 Member = each.Ownership?.Owner,
                 Revoking = each.Ownership?.IsRevoking ?? false,
             }),

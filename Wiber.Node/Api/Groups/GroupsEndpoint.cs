@@ -37,7 +37,13 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
         IEnumerable<string> names = (limit is null ? broker.Groups.ListNames() : broker.Groups.ListByActivity())
             .Where(name => name.Contains(text, StringComparison.OrdinalIgnoreCase) && caller.May(ClientAction.DescribeGroup, name))
             .Take(limit ?? int.MaxValue);
-        var list = new GroupList { Groups = [.. broker.Groups.Summarize(names).Select(GroupDocuments.Of)] };
+        long? FindLag(string name) => broker.Groups.DescribeGroup(name) is { } group
+            ? GroupDocuments.VisibleTo(caller, group).Partitions.Sum(partition => partition.Lag)
+            : null;
+        var list = new GroupList
+        {
+            Groups = [.. broker.Groups.Summarize(names).Select(group => GroupDocuments.Of(group) with { Lag = FindLag(group.Name) })],
+        };
         await context.Response.WriteAsJsonAsync(
             list, WiberJsonContext.Default.GroupList, cancellationToken: context.RequestAborted);
     }

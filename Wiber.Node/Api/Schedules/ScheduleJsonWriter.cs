@@ -95,6 +95,9 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
             json.WriteStartArray("blockedSchedules"u8);
             Array.ForEach(shown, schedule => json.WriteStringValue(schedule.Name));
             json.WriteEndArray();
+            json.WriteStartObject("scheduleErrors"u8);
+            Array.ForEach(shown, schedule => json.WriteString(schedule.Name, FindError(schedule) ?? "its next run is more than a minute late"));
+            json.WriteEndObject();
         }
     }
 

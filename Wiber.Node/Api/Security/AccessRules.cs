@@ -132,6 +132,7 @@ internal static class AccessRules
             "POST /v1/time/sync",
             "POST /v1/reload",
             "GET /v1/backup",
+            "PUT /v1/backup/schedule",
             // It names who has tokens, and where they are.
             "GET /v1/clients",
             "GET /v1/tokens",

@@ -14,6 +14,18 @@ internal static class AttemptCount
 
     private const char Mark = '\u0001';
 
+    /// <summary>A count of 0 in a form that <see cref="Write"/> never produces. Earlier releases read it as 0.</summary>
+    private const string StuckPrefix = "\u000100\u0001";
+
+    /// <summary>The count includes a running attempt, so this is at least four failures.</summary>
+    private const int StuckMin = 5;
+
+    /// <summary>Marks a message that keeps failing in a consumer without an attempt limit.</summary>
+    public static string WriteStuck(string text) => StuckPrefix + text;
+
+    public static bool IsStuck(string metadata) =>
+        metadata.StartsWith(StuckPrefix, StringComparison.Ordinal) || Read(metadata).Attempts >= StuckMin;
+
     /// <summary>Takes what is kept with an offset apart.</summary>
     public static (int Attempts, string Text) Read(string metadata)
     {

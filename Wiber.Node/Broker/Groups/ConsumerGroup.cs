@@ -47,6 +47,9 @@ internal sealed class ConsumerGroup(string name)
     /// <summary>Whether a queue only fails: its recent attempts all failed, and it still has failed or dead jobs.</summary>
     public bool IsFailing => Totals.FailureStreak >= QueueLimits.FailingStreak && Queue is { Count: > 0 } or { DeadCount: > 0 };
 
+    /// <summary>Whether a member keeps failing at the next message of one of its partitions.</summary>
+    public bool IsStuck => _ownerships.Keys.Any(partition => FindOffset(partition) is { IsStuck: true });
+
     /// <summary>Whether consumers that resume from the committed offsets would run jobs that have ended.</summary>
     public bool HasJobs => Queue is { } queue && queue.Count + queue.Ended.CountRecords(JobPhase.CancelledAhead) > 0;
 
@@ -222,6 +225,8 @@ internal readonly record struct CommittedOffset(long Offset, string Metadata)
 
     /// <summary>How often the message at the offset was tried; 0 if nobody counts, or none was.</summary>
     public int Attempts => AttemptCount.Read(Metadata).Attempts;
+
+    public bool IsStuck => AttemptCount.IsStuck(Metadata);
 
     /// <summary>What the consumer keeps with it; may be empty.</summary>
     public string Text => Kafka.Text;

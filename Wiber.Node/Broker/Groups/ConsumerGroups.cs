@@ -143,6 +143,8 @@ internal sealed partial class ConsumerGroups
 
     public IReadOnlyList<string> ListQueues() => NamesOf(table => table.Queues);
 
+    public IReadOnlyList<string> ListActive() => NamesOf(table => table.Active);
+
     public IReadOnlyList<string> ListPaused() => NamesOf(table => table.Paused);
 
     /// <summary>A group, or nothing if there is none of that name.</summary>

@@ -20,7 +20,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
                 Kind = FindKind(group),
                 ProtocolType = FindProtocolType(group),
                 IsPaused = group.IsPaused,
-                IsFailing = group.IsFailing,
+                IsFailing = group.IsFailing || group.IsStuck,
                 UsesConsumerProtocol = group.UsesConsumerProtocol,
             }),
     ];
@@ -281,7 +281,7 @@ internal enum GroupPhase
 /// <summary>A group in a list.</summary>
 internal sealed record GroupSummary(string Name, GroupPhase Phase, long Generation, int MemberCount, int OffsetCount)
 {
-    /// <inheritdoc cref="ConsumerGroup.IsFailing"/>
+    /// <summary>Whether a queue is failing, or a group is stuck.</summary>
     public bool IsFailing { get; init; }
 
     /// <inheritdoc cref="ConsumerGroup.UsesConsumerProtocol"/>

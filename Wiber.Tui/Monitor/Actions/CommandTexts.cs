@@ -19,6 +19,9 @@ internal static class CommandTexts
         MonitorCommand.Publish => Text(state.Cluster, "wiber send TOPIC TEXT", "Send-WiberMessage TOPIC TEXT"),
         MonitorCommand.BrowseTopics => Topics(state.Cluster),
         MonitorCommand.BrowseGroups => Groups(state.Cluster),
+        MonitorCommand.ShowProblems => Text(state.Cluster, "wiber doctor", "Test-WiberCluster"),
+        MonitorCommand.BrowseSchedules => Text(state.Cluster, "wiber schedule", "Get-WiberSchedule"),
+        MonitorCommand.BrowseDeadLetters => Text(state.Cluster, "wiber dead list TOPIC", "Get-WiberDeadLetter TOPIC"),
         MonitorCommand.ToggleFollow => Logs(state.Cluster, state.Focused.Id),
         _ => null,
     };
@@ -64,6 +67,16 @@ internal static class CommandTexts
             $"wiber jobs {ShellQuote.Sh(jobs.Queue.Group)}{(jobs.State is null ? "" : $" --state {jobs.State}")}{Options(filter)}",
             $"Get-WiberJob {ShellQuote.PowerShell(jobs.Queue.Group)}{(jobs.State is null ? "" : $" -State {jobs.State}")}{Parameters(filter)}");
     }
+
+    /// <summary>A command whose only argument is a name.</summary>
+    public static CommandText Named(ClusterFacts cluster, string command, string cmdlet, string name) =>
+        Text(cluster, $"wiber {command} {ShellQuote.Sh(name)}", $"{cmdlet} {ShellQuote.PowerShell(name)}");
+
+    public static CommandText SendBack(ClusterFacts cluster, Message letter) => Text(
+        cluster,
+        $"wiber dead send-back {ShellQuote.Sh(letter.Topic)} {letter.Offset} --partition {letter.Partition}",
+        $"Get-WiberDeadLetter {ShellQuote.PowerShell(letter.Topic)} | Where-Object Partition -eq {letter.Partition} | "
+            + $"Where-Object Offset -eq {letter.Offset} | Restore-WiberDeadLetter");
 
     public static CommandText StartAll(ClusterFacts cluster) => Text(cluster, "wiber up", "Start-WiberCluster");
 

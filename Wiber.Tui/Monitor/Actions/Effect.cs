@@ -26,6 +26,18 @@ internal abstract record Effect
 
     public sealed record LoadTopics(int Request) : Effect;
 
+    public sealed record LoadSchedules(int Request) : Effect;
+
+    public sealed record LoadDeadLetters(int Request) : Effect;
+
+    public sealed record PauseGroup(string Group, bool Resumes) : Effect;
+
+    public sealed record PauseSchedule(string Name, bool Resumes) : Effect;
+
+    public sealed record RunSchedule(string Name) : Effect;
+
+    public sealed record SendBack(DeadLetter Letter) : Effect;
+
     /// <summary>Loads the first groups whose names contain the filter.</summary>
     /// <param name="Request">The number of the request.</param>
     /// <param name="Filter">The text that the names must contain.</param>

@@ -58,6 +58,25 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
             case Effect.LoadJobs load:
                 Start(token => LoadAsync(load.Request, () => JobEffects.LoadAsync(client, load, token), token));
                 break;
+            case Effect.PauseGroup pause:
+                Start(token => ActAsync(null, () => RowEffects.PauseAsync(client, pause, token), token));
+                break;
+            case Effect.PauseSchedule pause:
+                Start(token => ActAsync(null, () => RowEffects.PauseAsync(client, pause, token), token));
+                break;
+            case Effect.RunSchedule run:
+                Start(token => ActAsync(null, () => RowEffects.RunAsync(client, run.Name, token), token));
+                break;
+            case Effect.SendBack send:
+                Start(token => ActAsync(null, () => RowEffects.SendBackAsync(client, send.Letter, token), token));
+                break;
+            case Effect.LoadSchedules load:
+                Start(token => LoadAsync(load.Request, async () => new MonitorEvent.SchedulesLoaded(
+                    load.Request, await client.GetSchedulesAsync(token)), token));
+                break;
+            case Effect.LoadDeadLetters load:
+                Start(token => LoadAsync(load.Request, () => RowEffects.LoadDeadLettersAsync(client, load.Request, token), token));
+                break;
             case Effect.LoadTopics load:
                 Start(token => LoadAsync(load.Request, async () => new MonitorEvent.TopicsLoaded(
                     load.Request, await client.GetTopicsAsync(token)), token));

@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Diagnostics;
 using Wiber.Client.Processes;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Keys;
@@ -53,7 +54,7 @@ internal abstract record MonitorEvent
 
     public sealed record LogRead(string Node, IReadOnlyList<string> Lines) : MonitorEvent;
 
-    public sealed record DiskMeasured(string Node, long? Bytes) : MonitorEvent;
+    public sealed record ProblemsFound(IReadOnlyList<ClusterProblem> Problems) : MonitorEvent;
 
     /// <summary>How many messages all topics have had.</summary>
     public sealed record MessagesCounted(long Total) : MonitorEvent;
@@ -76,6 +77,10 @@ internal abstract record MonitorEvent
     public sealed record MessagesLoaded(int Request, FetchAnswer Answer, bool IsOlder) : MonitorEvent;
 
     public sealed record JobsLoaded(int Request, GroupDescription Queue, JobPage Jobs) : MonitorEvent;
+
+    public sealed record SchedulesLoaded(int Request, IReadOnlyList<Schedule> Schedules) : MonitorEvent;
+
+    public sealed record DeadLettersLoaded(int Request, IReadOnlyList<DeadLetter> Letters) : MonitorEvent;
 
     public sealed record MessageArrived(int Request, Message Message) : MonitorEvent;
 

@@ -39,6 +39,12 @@ internal enum KeyScope
     /// <summary>A <see cref="List"/> of jobs.</summary>
     Jobs = 1024,
 
+    /// <summary>A <see cref="List"/> of schedules.</summary>
+    Schedules = 2048,
+
+    /// <summary>A <see cref="List"/> of dead letters.</summary>
+    DeadLetters = 4096,
+
     /// <summary>Wherever characters are text instead of commands.</summary>
     Input = Line | Form | Commands,
 
@@ -96,9 +102,12 @@ internal static class KeyTable
         new(Node, KeyScope.Logs, MonitorCommand.HealNode, "Heal", "end an isolation or a slowdown", "heal", 'h'),
         new(Node, KeyScope.Logs, MonitorCommand.TransferLeader, "Make leader", "transfer leadership to the node", "lead", 'L'),
 
-        new(Cluster, KeyScope.Anywhere, MonitorCommand.Publish, "Publish", "publish a message", "publish", 'p'),
+        new(Cluster, KeyScope.Anywhere, MonitorCommand.ShowProblems, "Problems", "list problems and their remedies", "problems", '!'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseTopics, "Topics", "list topics and their messages", "topics", 't'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseGroups, "Groups", "list consumer groups and their lag", "groups", 'g'),
+        new(Cluster, KeyScope.Anywhere, MonitorCommand.Publish, "Publish", "publish a message", "publish", 'p'),
+        new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseSchedules, "Schedules", "list schedules", "schedules", 'a'),
+        new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseDeadLetters, "Dead letters", "list dead letters", "dead", 'l'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.ShowEvents, "Events", "list elections, actions and failures", "events", 'e'),
         new(Cluster, KeyScope.Logs, MonitorCommand.StartAll, "Start all nodes", "start all nodes (log view only)", null, 'U'),
         new(Cluster, KeyScope.Logs, MonitorCommand.StopAll, "Stop all nodes", "stop all nodes (log view only)", null, 'D'),
@@ -121,10 +130,15 @@ internal static class KeyTable
         new(Lists, KeyScope.Jobs, MonitorCommand.PreviousJobState, null, "list the jobs of the previous state", null, KeyCode.BackTab),
         new(Lists, KeyScope.Jobs, MonitorCommand.NextJobs, null, "show the next page of jobs", null, 'n'),
         new(Lists, KeyScope.Jobs, MonitorCommand.FirstJobs, null, "show the first page of jobs", null, 'N'),
+        new(Lists, KeyScope.Groups | KeyScope.Schedules, MonitorCommand.PauseOrResume, null,
+            "pause or resume a group or schedule", "pause", 'P'),
+        new(Lists, KeyScope.Schedules, MonitorCommand.RunSchedule, null, "run the selected schedule now", "run", 'r'),
+        new(Lists, KeyScope.DeadLetters, MonitorCommand.SendBack, null, "send the selected dead letter back", "send back", 'r'),
         new(Lists, KeyScope.List | KeyScope.Topic, MonitorCommand.OpenSelected, null,
             "open the selected row", "open", KeyCode.Enter),
         new(Lists, KeyScope.List | KeyScope.Events | KeyScope.Topic, MonitorCommand.Filter, null,
             "filter the list", "filter", '/', 'f'),
+        new(Lists, KeyScope.List, MonitorCommand.Sort, null, "change the sort order", "sort", 'o'),
         new(Lists, KeyScope.Topic, MonitorCommand.ToggleFollow, null, "pause or follow a topic's messages", "follow", ' '),
 
         new(View, KeyScope.Anywhere, MonitorCommand.Commands, "Commands", "find a command by name", "commands", ':'),
@@ -201,6 +215,9 @@ internal static class KeyTable
             MonitorCommand.Commands or MonitorCommand.Help => 0,
             MonitorCommand.Leave => 1,
             MonitorCommand.Accept or MonitorCommand.Decline => 2,
+
+            // Views come before faults.
+            _ when scope == KeyScope.Logs && binding.Section == Cluster => 2,
             _ => scope == KeyScope.Logs || (binding.Scope & KeyScope.Logs) == 0 ? 3 : 4,
         });
 }

@@ -12,7 +12,11 @@ internal abstract record FilterablePage(KeyScope Scope) : ListPage(Scope, 0)
     /// <summary>The text that a row must contain, ignoring case; empty for all rows.</summary>
     public string Filter { get; private init; } = "";
 
-    public sealed override string Title => TerminalText.Escape(Filter.Length == 0 ? Name : $"{Name} /{Filter}");
+    /// <summary>One of <see cref="Orders"/>, or null for the order in which the rows were loaded.</summary>
+    public string? Order { get; private init; }
+
+    public sealed override string Title =>
+        TerminalText.Escape(Name + (Order is null ? "" : $", by {Order}") + (Filter.Length == 0 ? "" : $" /{Filter}"));
 
     public sealed override string EmptyText =>
         Filter.Length == 0 ? NoRowsText : $"Nothing matches \"{TerminalText.Escape(Filter)}\". Esc clears the filter.";
@@ -21,7 +25,15 @@ internal abstract record FilterablePage(KeyScope Scope) : ListPage(Scope, 0)
 
     protected abstract string NoRowsText { get; }
 
+    protected virtual string[] Orders => [];
+
+    public FilterablePage WithNextOrder() => this with { Order = Orders.ElementAtOrDefault(Array.IndexOf(Orders, Order) + 1), Selected = 0 };
+
     public FilterablePage WithFilter(string text) => text.Trim() == Filter ? this : this with { Filter = text.Trim(), Selected = 0 };
+
+    /// <summary>Puts the rows with the highest value of the current order first.</summary>
+    protected IReadOnlyList<TRow> Sort<TRow>(IEnumerable<TRow> rows, Func<TRow, long?> valueOf) =>
+        [.. Order is null ? rows : rows.OrderByDescending(valueOf)];
 
     protected bool Matches(string? text) => (text ?? "").Contains(Filter, StringComparison.OrdinalIgnoreCase);
 
@@ -36,13 +48,16 @@ internal abstract record FilterablePage(KeyScope Scope) : ListPage(Scope, 0)
 /// <summary>The topics.</summary>
 internal sealed record TopicsPage(IReadOnlyList<TopicDescription> Topics) : FilterablePage(KeyScope.List)
 {
-    public IReadOnlyList<TopicDescription> Rows => [.. Topics.Where(topic => Matches(topic.Topic))];
+    public IReadOnlyList<TopicDescription> Rows =>
+        Sort(Topics.Where(topic => Matches(topic.Topic)), topic => Order == "messages" ? topic.MessageCount : topic.DiskBytes);
 
     public override int Count => Rows.Count;
 
     protected override string Name => "Topics";
 
     protected override string NoRowsText => "There are no topics yet.";
+
+    protected override string[] Orders => ["messages", "disk"];
 
     public TopicsPage Show(IReadOnlyList<TopicDescription> topics)
     {
@@ -57,13 +72,16 @@ internal sealed record GroupsPage(IReadOnlyList<GroupDescription> Groups) : Filt
     /// <summary>Each group's lag takes a request, so only this many of the matching groups are loaded.</summary>
     public const int GroupsMax = 50;
 
-    public IReadOnlyList<GroupDescription> Rows => [.. Groups.Where(group => Matches(group.Group))];
+    public IReadOnlyList<GroupDescription> Rows =>
+        Sort(Groups.Where(group => Matches(group.Group)), group => Order == "lag" ? group.Lag : group.Jobs?.Dead);
 
     public override int Count => Rows.Count;
 
     protected override string Name => Groups.Count < GroupsMax ? "Consumer groups" : $"Consumer groups (first {GroupsMax})";
 
     protected override string NoRowsText => "There are no consumer groups. `wiber receive TOPIC --group NAME` creates one.";
+
+    protected override string[] Orders => ["lag", "dead jobs"];
 
     public GroupsPage Show(IReadOnlyList<GroupDescription> groups)
     {
@@ -76,7 +94,7 @@ internal sealed record GroupsPage(IReadOnlyList<GroupDescription> Groups) : Filt
 internal sealed record GroupPage(GroupDescription Group) : FilterablePage(KeyScope.List | KeyScope.Groups)
 {
     public IReadOnlyList<GroupPartition> Rows =>
-        [.. Group.Partitions.Where(partition => Matches(partition.Topic) || Matches(partition.Member))];
+        Sort(Group.Partitions.Where(partition => Matches(partition.Topic) || Matches(MemberOf(partition))), partition => partition.Lag);
 
     public override int Count => Rows.Count;
 
@@ -84,11 +102,13 @@ internal sealed record GroupPage(GroupDescription Group) : FilterablePage(KeySco
     public Message? Oldest { get; init; }
 
     protected override string Name =>
-        $"{(Group.Jobs is null ? "Group" : "Queue")} {Group.Group}: {StateOf(Group)}, {Group.Members.Count} members, lag {Group.Lag}";
+        $"{(Group.Jobs is null ? "Group" : "Queue")} {Group.Group}: {Group.DisplayState}, {Group.Members.Count} members, lag {Group.Lag}";
 
     protected override string NoRowsText => "The group has no partitions.";
 
-    public static string StateOf(GroupDescription group) => group.Paused ? "paused" : group.Jobs is { Failing: true } ? "failing" : group.State;
+    protected override string[] Orders => ["lag"];
+
+    public string MemberOf(GroupPartition partition) => Group.NameOf(partition.Member ?? "-");
 
     public GroupPage Show(GroupDescription group, Message? oldest)
     {

@@ -26,19 +26,23 @@ internal sealed record JobsPage(GroupDescription Queue) : FilterablePage(KeyScop
 
     public bool IsSearch => (Key ?? Id) is not null;
 
-    public IReadOnlyList<QueueJob> Rows => IsSearch
-        ? Loaded.Jobs
-        : [.. Loaded.Jobs.Where(job => ((string?[])[job.State, job.Key, job.Id, job.Worker, job.LastError, job.Preview]).Any(Matches))];
+    public IReadOnlyList<QueueJob> Rows => Sort(
+        Loaded.Jobs.Where(job => IsSearch || ((string?[])[job.State, job.Key, job.Id, WorkerOf(job), job.LastError, job.Preview]).Any(Matches)),
+        job => Order == "attempts" ? job.Attempts : -job.Since?.UtcTicks);
 
     public QueueJob? Chosen => Rows.ElementAtOrDefault(Place);
 
     public override int Count => Rows.Count;
 
-    protected override string Name => $"Queue {Queue.Group} ({GroupPage.StateOf(Queue)}): {State ?? (IsSearch ? "all" : "unfinished")} jobs";
+    protected override string Name => $"Queue {Queue.Group} ({Queue.DisplayState}): {State ?? (IsSearch ? "all" : "unfinished")} jobs";
 
     protected override string NoRowsText => "There are no such jobs. Tab selects another state.";
 
+    protected override string[] Orders => ["attempts", "age"];
+
     public static string NameOf(QueueJob job) => TerminalText.Escape($"{job.Topic}[{job.Partition}]@{job.Offset}");
+
+    public string? WorkerOf(QueueJob job) => job.Worker is { } member ? Queue.NameOf(member) : null;
 
     public JobsPage Show(GroupDescription queue, JobPage loaded)
     {
@@ -48,7 +52,7 @@ internal sealed record JobsPage(GroupDescription Queue) : FilterablePage(KeyScop
 }
 
 /// <summary>A job with its complete last error.</summary>
-internal sealed record JobDetailPage(QueueJob Job, int Top = 0) : TextPage(Top)
+internal sealed record JobDetailPage(QueueJob Job, string? Worker, int Top = 0) : TextPage(Top)
 {
     public override string Title => $"Job {JobsPage.NameOf(Job)}";
 
@@ -56,7 +60,7 @@ internal sealed record JobDetailPage(QueueJob Job, int Top = 0) : TextPage(Top)
     {
         (string Label, string? Value)[] fields =
         [
-            ("state", Job.State), ("id", Job.Id), ("key", Job.Key), ("attempts", ShortText.Of(Job.RecordedAttempts)), ("worker", Job.Worker),
+            ("state", Job.State), ("id", Job.Id), ("key", Job.Key), ("attempts", ShortText.Of(Job.RecordedAttempts)), ("worker", Worker),
             ("since", Job.Since?.ToString("u", CultureInfo.InvariantCulture)),
             ("next retry", Job.NextRetry?.ToString("u", CultureInfo.InvariantCulture)), ("payload", Job.Preview),
         ];

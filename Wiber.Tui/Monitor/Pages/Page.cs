@@ -1,4 +1,5 @@
-using Wiber.Client.Api.Groups;
+using Wiber.Tui.Formatting;
+using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.State;
 
@@ -41,6 +42,9 @@ internal abstract record TextPage(int Top) : Page(KeyScope.Text)
 
     /// <summary>The lines as they fit into a width.</summary>
     public abstract IReadOnlyList<string> Lines(int width);
+
+    /// <summary>The lines with their colors.</summary>
+    public virtual IReadOnlyList<Cell> Cells(int width) => [.. Lines(width).Select(line => new Cell(line))];
 
     public TextPage Move(int lineCount, Room room) =>
         this with { Top = (int)Math.Clamp((long)Top + lineCount, 0, Math.Max(0, Lines(room.Width).Count - room.Height)) };
@@ -94,6 +98,9 @@ internal sealed record HelpPage(bool IsReadOnly, int Top = 0) : TextPage(Top)
             (line, i) => (line.PadRight(width / 2) + lines.ElementAtOrDefault(half + i)).TrimEnd())];
     }
 
+    public override IReadOnlyList<Cell> Cells(int width) =>
+        [.. Lines(width).Select(line => new Cell(line, line.StartsWith(' ') ? Tone.Plain : Tone.Accent))];
+
     private static IEnumerable<string> Section(IGrouping<string, KeyBinding> section) => section
         .Select(binding => $"  {binding.KeyText.PadRight(KeyColumns)} {binding.Help}")
         .Prepend(KeyTable.Heading(section.Key))
@@ -112,8 +119,8 @@ internal sealed record QuestionPage(string Question, Outlook Outlook, MonitorCom
     /// <summary>When the prompt was first on the screen; null until it has been drawn.</summary>
     public DateTimeOffset? ShownAt { get; init; }
 
-    /// <summary>The job to act on instead of a node, even if its row moves while the prompt is open.</summary>
-    public QueueJob? Job { get; init; }
+    /// <summary>The action on a row instead of a node. It keeps its target even if the row moves while the prompt is open.</summary>
+    public Effect? RowEffect { get; init; }
 }
 
 /// <summary>What a written line is for.</summary>

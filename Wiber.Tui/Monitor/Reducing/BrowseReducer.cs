@@ -13,18 +13,22 @@ internal static class BrowseReducer
     /// <summary>Lists are asked for again so often, in seconds.</summary>
     private const int RefreshSeconds = 2;
 
+    /// <summary>Dead letters are loaded with their payloads.</summary>
+    private const int DeadLetterRefreshSeconds = 10;
+
     public static Step Open(MonitorState state, MonitorCommand command)
     {
-        MonitorState alone = state with { Pages = [] };
+        MonitorState alone = state with { Pages = [], LastCommand = CommandTexts.Of(state, command) ?? state.LastCommand };
         return command switch
         {
             MonitorCommand.ShowEvents => Step.Of(
                 alone.Open(new NotesPage(state.Notes) { Selected = state.Notes.Count - 1 }), new Effect.StopFollowing()),
-            MonitorCommand.BrowseTopics => Ask(
-                alone.Open(new TopicsPage([]) { IsLoading = true }) with { LastCommand = CommandTexts.Topics(state.Cluster) },
-                request => new Effect.LoadTopics(request)),
-            _ => LoadGroups(
-                alone.Open(new GroupsPage([]) { IsLoading = true }) with { LastCommand = CommandTexts.Groups(state.Cluster) }),
+            MonitorCommand.ShowProblems => Step.Of(alone.Open(new ProblemsPage(state.Problems)), new Effect.StopFollowing()),
+            MonitorCommand.BrowseTopics => Ask(alone.Open(new TopicsPage([]) { IsLoading = true }), request => new Effect.LoadTopics(request)),
+            MonitorCommand.BrowseSchedules =>
+                Ask(alone.Open(new SchedulesPage([]) { IsLoading = true }), request => new Effect.LoadSchedules(request)),
+            MonitorCommand.BrowseDeadLetters => LoadDeadLetters(alone.Open(new DeadLettersPage([]) { IsLoading = true })),
+            _ => LoadGroups(alone.Open(new GroupsPage([]) { IsLoading = true })),
         };
     }
 
@@ -42,8 +46,12 @@ internal static class BrowseReducer
                 });
             case GroupPage { Count: > 0 } opened:
                 return OpenTopic(state, opened.Rows[opened.Place].Topic, "");
-            case JobsPage { Chosen: { } job }:
-                return state.Open(new JobDetailPage(job));
+            case JobsPage { Chosen: { } job } jobs:
+                return state.Open(new JobDetailPage(job, jobs.WorkerOf(job)));
+            case SchedulesPage { Chosen: { } schedule }:
+                return OpenTopic(state, schedule.Topic, "");
+            case DeadLettersPage { Chosen.Message: { } letter }:
+                return state.Open(new MessagePage(letter)) with { LastCommand = CommandTexts.Message(state.Cluster, letter) };
             case TopicPage { Chosen: { } message }:
                 return state.Open(new MessagePage(message)) with { LastCommand = CommandTexts.Message(state.Cluster, message) };
             default:
@@ -84,10 +92,14 @@ internal static class BrowseReducer
             TopicsPage { IsLoading: false } => Ask(state, request => new Effect.LoadTopics(request)),
             GroupsPage { IsLoading: false } or GroupPage => LoadGroups(state),
             JobsPage { Pending: null } jobs => JobReducer.Refresh(state, jobs),
+            SchedulesPage { IsLoading: false } => Ask(state, request => new Effect.LoadSchedules(request)),
+            DeadLettersPage { IsLoading: false } when state.Now.Second % DeadLetterRefreshSeconds == 0 => LoadDeadLetters(state),
             NotesPage notes => state.ReplaceTop(notes.Show(state.Notes)),
             _ => state,
         };
     }
+
+    public static Step LoadDeadLetters(MonitorState state) => Ask(state, request => new Effect.LoadDeadLetters(request));
 
     public static Step Take(MonitorState state, MonitorEvent happened) => happened switch
     {
@@ -99,6 +111,10 @@ internal static class BrowseReducer
                 loaded.Groups.FirstOrDefault(group => group.Group == view.Group.Group) is { } group
                     ? view.Show(group, loaded.Oldest)
                     : view with { Problem = "the group no longer exists" }),
+        MonitorEvent.SchedulesLoaded loaded when loaded.Request == state.LatestRequest =>
+            state.Update<SchedulesPage>(view => view.Show(loaded.Schedules)),
+        MonitorEvent.DeadLettersLoaded loaded when loaded.Request == state.LatestRequest =>
+            state.Update<DeadLettersPage>(view => view.Show(loaded.Letters)),
         MonitorEvent.JobsLoaded loaded =>
             state.Update<JobsPage>(view => view.Pending == loaded.Request ? view.Show(loaded.Queue, loaded.Jobs) : view),
         MonitorEvent.MessagesLoaded loaded => Take(state, loaded),
@@ -111,11 +127,9 @@ internal static class BrowseReducer
                 view.Request == failed.Request
                     ? view with { Problem = failed.Text, IsLoading = false, IsLoadingOlder = false }
                     : view)
-            .Update<TopicsPage>(view =>
-                failed.Request == state.LatestRequest ? view with { Problem = failed.Text, IsLoading = false } : view)
-            .Update<GroupsPage>(view =>
-                failed.Request == state.LatestRequest ? view with { Problem = failed.Text, IsLoading = false } : view)
-            .Update<GroupPage>(view => failed.Request == state.LatestRequest ? view with { Problem = failed.Text } : view),
+            .Update<FilterablePage>(view => view is not (JobsPage or NotesPage) && failed.Request == state.LatestRequest
+                ? view with { Problem = failed.Text, IsLoading = false }
+                : view),
         _ => state,
     };
 

@@ -37,9 +37,6 @@ internal static class JobReducer
             new Effect.LoadJobs(request, jobs.Queue.Group, jobs.State, jobs.Key, jobs.Id, jobs.After));
     }
 
-    public static Step Carry(MonitorState state, MonitorCommand command, QueueJob job) =>
-        Step.Of(state.Tell(CommandTexts.Steer(state.Cluster, command, job)), new Effect.SteerJob(command, job));
-
     private static Step Open(MonitorState state, GroupDescription group)
     {
         var jobs = new JobsPage(group);
@@ -51,7 +48,6 @@ internal static class JobReducer
     private static Step ShiftState(MonitorState state, JobsPage jobs, int steps) =>
         Show(state, jobs with { State = States[(Array.IndexOf(States, jobs.State) + steps) % States.Length], After = null });
 
-    /// <summary>Even a retry is confirmed, because a refresh can move the selection just before the key arrives.</summary>
     private static Step Ask(MonitorState state, MonitorCommand command, QueueJob job)
     {
         string name = JobsPage.NameOf(job);
@@ -61,8 +57,11 @@ internal static class JobReducer
             return state.Tell(Tone.Warning, $"{name} is {ActionText.Line(job.State)}, so it cannot be {(cancels ? "cancelled" : "retried")}");
         }
 
-        var question = new QuestionPage(
-            cancels ? $"Cancel {name}?" : $"Retry {name} now?", default, command, "", CommandTexts.Steer(state.Cluster, command, job));
-        return state.Cluster.AsksFirst ? state.Open(question with { Job = job }) : Carry(state, command, job);
+        return RowReducer.Ask(
+            state,
+            cancels ? $"Cancel {name}?" : $"Retry {name} now?",
+            $"{job.State}: {job.Preview}",
+            CommandTexts.Steer(state.Cluster, command, job),
+            new Effect.SteerJob(command, job));
     }
 }

@@ -41,8 +41,8 @@ internal static class KeyReducer
         >= MonitorCommand.KillNode and <= MonitorCommand.StopAll => SteerReducer.Ask(state, command),
         >= MonitorCommand.CancelJob and <= MonitorCommand.FirstJobs => JobReducer.Do(state, command),
         MonitorCommand.Publish => state.Open(new PublishPage(state.LastTopic)),
-        MonitorCommand.BrowseTopics or MonitorCommand.BrowseGroups or MonitorCommand.ShowEvents =>
-            BrowseReducer.Open(state, command),
+        >= MonitorCommand.PauseOrResume and <= MonitorCommand.SendBack => RowReducer.Do(state, command),
+        >= MonitorCommand.BrowseTopics and <= MonitorCommand.ShowEvents => BrowseReducer.Open(state, command),
         MonitorCommand.Commands => state.Open(CommandsPage.Of("", state)),
         MonitorCommand.Help => state.Top is HelpPage ? state.Close() : state.Open(new HelpPage(state.Cluster.IsReadOnly)),
         MonitorCommand.NextTheme => Step.Of(state, new Effect.ChangeTheme()),

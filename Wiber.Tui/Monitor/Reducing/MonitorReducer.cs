@@ -26,12 +26,15 @@ internal static class MonitorReducer
         MonitorEvent.Ticked => StatusReducer.Tick(state),
         MonitorEvent.NodePolled polled => StatusReducer.Poll(state, polled),
         MonitorEvent.NodesKnown known => RosterReducer.Know(state, known.Nodes),
-        MonitorEvent.DiskMeasured measured => state.With(measured.Node, node => node with { DiskBytes = measured.Bytes }),
+        MonitorEvent.ProblemsFound found when state.Problems?.SequenceEqual(found.Problems) != true =>
+            (state with { Problems = found.Problems })
+                .Update<ProblemsPage>(page => (ProblemsPage)(page with { Problems = found.Problems }).Move(0, state.Room)),
         MonitorEvent.MessagesCounted counted => state with { Rate = state.Rate.Count(counted.Total, state.Now) },
         MonitorEvent.LogRead read => LogReducer.Read(state, read),
         MonitorEvent.ActionEnded ended => End(state, ended),
         MonitorEvent.TopicsLoaded or MonitorEvent.GroupsLoaded or MonitorEvent.MessagesLoaded or MonitorEvent.MessageArrived
-            or MonitorEvent.JobsLoaded or MonitorEvent.LoadFailed => BrowseReducer.Take(state, happened),
+            or MonitorEvent.JobsLoaded or MonitorEvent.SchedulesLoaded or MonitorEvent.DeadLettersLoaded
+            or MonitorEvent.LoadFailed => BrowseReducer.Take(state, happened),
         MonitorEvent.Told told => state.Tell(told.Tone, told.Text),
         _ => state,
     };
@@ -41,6 +44,7 @@ internal static class MonitorReducer
         MonitorState idle = ended.Node is { } id
             ? state.With(id, node => node with { Activity = NodeActivity.None, SteeredAt = state.Now })
             : state;
-        return Step.Of(idle.Tell(ended.IsFailure ? Tone.Bad : Tone.Plain, ended.Text), new Effect.PollNow());
+        MonitorState told = idle.Tell(ended.IsFailure ? Tone.Bad : Tone.Plain, ended.Text);
+        return told.Top is DeadLettersPage ? BrowseReducer.LoadDeadLetters(told) : Step.Of(told, new Effect.PollNow());
     }
 }

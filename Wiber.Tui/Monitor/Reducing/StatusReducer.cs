@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Wiber.Client.Api;
+using Wiber.Client.Diagnostics;
 using Wiber.Client.Processes;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Events;
@@ -28,6 +29,7 @@ internal static class StatusReducer
         }
 
         MonitorState next = state.With(polled.Node, node => Apply(node, polled, state.Now));
+        next = next with { Margin = ClusterMargin.Of([.. next.Nodes.Select(node => node.Status).OfType<NodeStatus>()]) };
         next = polled.Status is { Role: "leader" } leading ? TakeMissing(next, leading) : next;
         next = TellRun(next, before, next.Find(polled.Node)!);
         next = TellIsolation(next, before, next.Find(polled.Node)!);
@@ -75,7 +77,7 @@ internal static class StatusReducer
         {
             Run = run,
             Pid = polled.Process.Pid,
-            Answers = polled.Status is not null,
+            Status = polled.Status,
             HealthReason = polled.IsUnusable ? "not ready" : HealthText.Reason(polled.Status?.Health),
         };
         bool isClockDue = now - node.ClockAt >= ClockInterval;
@@ -90,6 +92,7 @@ internal static class StatusReducer
                 CommitLatency = status.CommitLatency,
                 IsolatedFrom = string.Join(',', status.IsolatedFrom ?? []),
                 Slowdown = status.Slowdown,
+                DiskBytes = status.Storage?.DiskBytes,
                 Clock = isClockDue ? status.Clock : node.Clock,
                 ClockAt = isClockDue ? now : node.ClockAt,
                 StartedAt = Steady(node.StartedAt, status, now),

@@ -39,7 +39,7 @@ internal static class SteerReducer
         }
 
         NodeState? node = state.Find(question.Node);
-        if (node is null && question.Job is null)
+        if (node is null && question.RowEffect is null)
         {
             return state.Close().Tell(Tone.Warning, $"{question.Node} is no longer in the cluster");
         }
@@ -51,7 +51,7 @@ internal static class SteerReducer
 
         if (node is null)
         {
-            return JobReducer.Carry(state.Close(), question.Command, question.Job!);
+            return Step.Of(state.Close().Tell(question.Text), question.RowEffect!);
         }
 
         // The cluster may have changed while the prompt was open. The user has confirmed only what the prompt stated.
@@ -85,7 +85,7 @@ internal static class SteerReducer
 
         Outlook outlook = state.Without(command == MonitorCommand.SlowNode ? null : node.Id);
         return command == MonitorCommand.StopAll
-            ? new QuestionPage(question, new Outlook(0, state.Nodes.Length), command, node.Id, CommandTexts.StopAll(state.Cluster))
+            ? new QuestionPage(question, Outlook.AllDown, command, node.Id, CommandTexts.StopAll(state.Cluster))
             : new QuestionPage(question, outlook, command, node.Id, CommandTexts.Steer(state.Cluster, command, node));
     }
 

@@ -23,7 +23,7 @@ internal sealed class ClusterLine(Look look) : Panel(look)
     {
         NodeState? leader = state.Leader;
         long? term = leader?.Term ?? state.Nodes.Max(node => node.Term);
-        Outlook now = state.Without(null);
+        int up = state.Nodes.Count(node => node is { Answers: true, IsolatedFrom.Length: 0, HealthReason: null });
         return
         [
             new Cell(state.Cluster.IsReadOnly ? "READ-ONLY  " : "", Tone.Warning),
@@ -31,8 +31,8 @@ internal sealed class ClusterLine(Look look) : Panel(look)
             leader is null ? new Cell("no leader", Tone.Bad) : new Cell($"leader {leader.Id}", Tone.Good),
             new Cell($"  term {ShortText.Of(term)}  "),
             new Cell(
-                string.Create(CultureInfo.InvariantCulture, $"{now.Up}/{now.All} up"),
-                now.Up == now.All ? Tone.Good : now.IsEnough ? Tone.Warning : Tone.Bad),
+                string.Create(CultureInfo.InvariantCulture, $"{up}/{state.Nodes.Length} up"),
+                up == state.Nodes.Length ? Tone.Good : state.Margin.HasMajority ? Tone.Warning : Tone.Bad),
         ];
     }
 }

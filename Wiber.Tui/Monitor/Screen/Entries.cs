@@ -1,4 +1,3 @@
-using System.Globalization;
 using Terminal.Gui.ViewBase;
 using Terminal.Gui.Views;
 using Wiber.Tui.Formatting;
@@ -125,15 +124,10 @@ internal sealed class QuestionEntry : Entry
             return line;
         }
 
-        string left = outlook.IsEnough
-            ? string.Create(CultureInfo.InvariantCulture, $"{outlook.Up} of {outlook.All} nodes will remain up.")
-            : "No majority will remain: publishing will fail.";
         Add(
             Line(question.Question, 0, Tone.Warning),
-            question.Job is { } job
-                ? Line(ActionText.Line($"{job.State}: {job.Preview}"), 1, Tone.Plain)
-                : Line(left, 1, outlook.IsEnough ? Tone.Plain : Tone.Strong),
-            Line($"{question.Text.Shell}   {question.Text.Cmdlet}", 2, Tone.Faint),
+            Line(outlook.Text, 1, outlook.IsEnough ? Tone.Plain : Tone.Strong),
+            Line(ActionText.Line($"{question.Text.Shell}   {question.Text.Cmdlet}"), 2, Tone.Faint),
             Choice("Yes (y)", Pos.AnchorEnd(26), MonitorCommand.Accept),
             Choice("No (n)", Pos.AnchorEnd(12), MonitorCommand.Decline));
     }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Wiber.Client.Processes;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Keys;
@@ -27,7 +26,7 @@ internal sealed class EventLines(Look look) : Panel(look)
             // Who leads stays in sight while there is room for more than one line.
             bool isTop = row == 0 && bottom > 0;
             Note? leader = state.LeaderNote;
-            Note note = isTop && leader is not null && leader.Time < state.Notes[last].Time ? leader : state.Notes[last];
+            Note note = isTop && leader is not null && state.Notes.IndexOf(leader) < last ? leader : state.Notes[last];
             int column = Write(0, row, ShortText.ExactTime(note.Time) + " ", Tone.Faint);
             Write(column, row, note.Text, note.Tone);
         }
@@ -35,16 +34,15 @@ internal sealed class EventLines(Look look) : Panel(look)
 
     private static string? Advice(MonitorState state)
     {
-        Outlook now = state.Without(null);
         bool isSteered = state.Nodes.Any(node => node.Run is null || node.Activity != NodeActivity.None);
-        if (isSteered || now.IsEnough || state.Nodes.All(node => node.Run != NodeRunState.Down))
+        if (isSteered || state.Margin.HasMajority || state.Nodes.All(node => node.Run != NodeRunState.Down))
         {
             return null;
         }
 
         string problem = state.Nodes.All(node => node.Run == NodeRunState.Down)
             ? "The cluster is down."
-            : string.Create(CultureInfo.InvariantCulture, $"No majority ({now.Up} of {now.All} nodes up): publishing fails.");
+            : "No majority of the voters is up: publishing fails.";
         return state.FindRejection(MonitorCommand.StartAll) is null ? $"{problem} U starts all nodes." : problem;
     }
 }

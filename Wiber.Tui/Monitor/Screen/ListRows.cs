@@ -16,7 +16,19 @@ internal static class ListRows
     private const int ConsoleCharsMax = 22;
 
     private static readonly GridColumn[] Topics =
-        [new("TOPIC"), new("MESSAGES", true), new("PARTITIONS", true, 1), new("RETENTION", true, 2), new("ACKS", false, 2)];
+    [
+        new("TOPIC"), new("MESSAGES", true), new("DISK", true, 1), new("PARTITIONS", true, 1), new("RETENTION", true, 2),
+        new("ACKS", false, 2), new("HELD BY", Least: 12),
+    ];
+
+    private static readonly GridColumn[] Schedules =
+    [
+        new("SCHEDULE"), new("CRON", false, 1), new("ZONE", false, 3), new("TOPIC", false, 2), new("NEXT IN", true), new("LAST RUN", true),
+        new("STATE", Least: 22),
+    ];
+
+    private static readonly GridColumn[] DeadLetters =
+        [new("FROM"), new("GROUP", false, 1), new("AGE", true), new("ATTEMPTS", true, 2), new("PAYLOAD"), new("ERROR", Least: 28)];
 
     private static readonly GridColumn[] Messages =
         [new("OFFSET", true), new("TIME"), new("SENDER", false, 2), new("KEY", false, 1), new("MESSAGE")];
@@ -51,8 +63,10 @@ internal static class ListRows
         GroupsPage groups when groups.Groups.Any(group => group.Jobs is not null) =>
             Rows(GroupsAndQueues, groups.Rows, group => Group(group, Jobs(group.Jobs))),
         GroupsPage groups => Rows(Groups, groups.Rows, group => Group(group, [])),
-        GroupPage group => Rows(Partitions, group.Rows, Partition),
-        JobsPage jobs => Rows(JobColumns, jobs.Rows, job => Job(job, state.Now)),
+        GroupPage group => Rows(Partitions, group.Rows, partition => Partition(partition, group.MemberOf(partition))),
+        JobsPage jobs => Rows(JobColumns, jobs.Rows, job => Job(job, jobs.WorkerOf(job), state.Now)),
+        SchedulesPage schedules => Rows(Schedules, schedules.Rows, schedule => Schedule(schedule, state.Now)),
+        DeadLettersPage letters => Rows(DeadLetters, letters.Rows, letter => DeadLetter(letter, state.Now)),
         CommandsPage commands => Rows(Commands, commands.Commands, binding => Command(binding, state)),
         _ => Rows(Notes, ((NotesPage)list).Rows, Note),
     };
@@ -90,14 +104,37 @@ internal static class ListRows
         }
     }
 
-    private static Cell[] Job(QueueJob job, DateTimeOffset now) =>
+    private static Cell[] Schedule(Schedule schedule, DateTimeOffset now) =>
+    [
+        new Cell(TerminalText.Escape(schedule.Name)),
+        new Cell(Short(schedule.Cron)),
+        new Cell(Short(schedule.TimeZone)),
+        new Cell(Short(schedule.Topic)),
+        new Cell(ShortText.Of(schedule.NextRun - now)),
+        new Cell(schedule.LastRun is { } last ? $"{ShortText.Of(now - last)} ago" : "-"),
+        schedule.Error is { } error ? new Cell(ActionText.Line(error), Tone.Bad)
+            : schedule.Paused ? new Cell("paused", Tone.Warning)
+            : new Cell("active"),
+    ];
+
+    private static Cell[] DeadLetter(DeadLetter letter, DateTimeOffset now) =>
+    [
+        new Cell(TerminalText.Escape($"{letter.Topic}[{letter.Partition}]@{letter.Offset}")),
+        new Cell(Short(letter.Group)),
+        new Cell(ShortText.Of(now - letter.Message.Timestamp)),
+        new Cell(ShortText.Of(letter.Attempts)),
+        new Cell(Short(ListedMessage.Of(letter.Message).Preview)),
+        new Cell(ActionText.Line(letter.Reason)),
+    ];
+
+    private static Cell[] Job(QueueJob job, string? worker, DateTimeOffset now) =>
     [
         new Cell(JobsPage.NameOf(job)),
         new Cell(Short(job.State), job.State is "dead" or "expired" ? Tone.Bad : job.State == "retrying" ? Tone.Warning : Tone.Plain),
         new Cell(job.Attempts == 0 ? "-" : ShortText.Of(job.Attempts)),
         new Cell(Short(job.Key)),
         new Cell(Short(job.Id)),
-        new Cell(Short(job.Worker)),
+        new Cell(Short(worker)),
         new Cell(ShortText.Of(job.NextRetry < now ? TimeSpan.Zero : job.NextRetry - now)),
         new Cell(ActionText.Line(job.LastError ?? job.Preview ?? "-"), job.LastError is null ? Tone.Faint : Tone.Plain),
     ];
@@ -124,9 +161,11 @@ internal static class ListRows
     [
         new Cell(TerminalText.Escape(topic.Topic)),
         new Cell(ShortText.Of(topic.MessageCount)),
+        new Cell(ShortText.Bytes(topic.DiskBytes)),
         new Cell(ShortText.Of(topic.Partitions.Count)),
         new Cell(topic.RetentionMs == 0 ? "-" : Quantity.Time(topic.RetentionMs)),
         new Cell(topic.Acks),
+        new Cell(TerminalText.Escape(topic.HeldBy ?? (topic.UnclaimedCount > 0 ? $"{topic.UnclaimedCount} unclaimed" : "-"))),
     ];
 
     private static Cell[] Message(ListedMessage listed) =>
@@ -141,9 +180,7 @@ internal static class ListRows
     private static Cell[] Group(GroupDescription group, Cell[] jobs) =>
     [
         new Cell(TerminalText.Escape(group.Group)),
-        new Cell(
-            GroupPage.StateOf(group),
-            group.Jobs is { Failing: true } ? Tone.Bad : group.Paused || group.State == "rebalancing" ? Tone.Warning : Tone.Plain),
+        new Cell(group.DisplayState, group.DisplayState switch { "failing" => Tone.Bad, "stable" or "empty" => Tone.Plain, _ => Tone.Warning }),
         new Cell(ShortText.Of(group.Members.Count)),
         Lag(group.Lag),
         .. jobs,
@@ -158,14 +195,16 @@ internal static class ListRows
         new Cell(ShortText.Of(jobs?.Dead), jobs?.Dead > 0 ? Tone.Bad : Tone.Plain),
     ];
 
-    private static Cell[] Partition(GroupPartition partition) =>
+    private static Cell[] Partition(GroupPartition partition, string member) =>
     [
         new Cell(TerminalText.Escape(partition.Topic)),
         new Cell(ShortText.Of(partition.Partition)),
         new Cell(ShortText.Of(partition.Offset)),
         new Cell(ShortText.Of(partition.EndOffset)),
         Lag(partition.Lag),
-        new Cell(TerminalText.Escape(partition.Member ?? "-") + (partition.Revoking ? " (revoking)" : "")),
+        new Cell(
+            TerminalText.Escape(member) + (partition.Stuck ? " (stuck)" : partition.Revoking ? " (revoking)" : ""),
+            partition.Stuck ? Tone.Bad : Tone.Plain),
     ];
 
     private static Cell Lag(long lag) => new(ShortText.Of(lag), lag > 0 ? Tone.Warning : Tone.Plain);

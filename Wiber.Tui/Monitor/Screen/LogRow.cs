@@ -9,6 +9,8 @@ namespace Wiber.Tui.Monitor.Screen;
 /// <param name="Tone">How the rest looks.</param>
 internal readonly record struct LogRow(string Text, int TimeLength, Tone Tone)
 {
+    private const int Indent = 2;
+
     /// <summary>A line as rows of at most so many columns.</summary>
     public static IReadOnlyList<LogRow> Of(LogLine line, MonitorState state, int skippedColumns, int width)
     {
@@ -21,13 +23,14 @@ internal readonly record struct LogRow(string Text, int TimeLength, Tone Tone)
 
         // Nearly all lines are of level INF; it says nothing.
         string level = line.Level is "" or "INF" ? "" : line.Level + " ";
+        string text = (state.IsLogBrief ? line.Brief : null) ?? (level + line.Text);
         Tone tone = ToneOf(line);
         if (!state.WrapsLines)
         {
-            return [new LogRow(time + TextColumns.Skip(level + line.Text, skippedColumns), time.Length, tone)];
+            return [new LogRow(time + TextColumns.Skip(text, skippedColumns), time.Length, tone)];
         }
 
-        IReadOnlyList<string> pieces = TextColumns.Wrap(time + level + line.Text, width);
+        IReadOnlyList<string> pieces = TextColumns.Wrap(time + text, width, Indent);
         return [.. pieces.Select((piece, i) => new LogRow(piece, i == 0 ? Math.Min(time.Length, piece.Length) : 0, tone))];
     }
 

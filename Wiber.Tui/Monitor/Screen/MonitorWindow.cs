@@ -25,6 +25,7 @@ internal sealed class MonitorWindow : Runnable
     private readonly Grid _nodes;
     private readonly Chart _rate;
     private readonly Chart _latency;
+    private readonly ProblemLines _problems;
     private readonly LogPanes _logs;
     private readonly PagePanel _page;
     private readonly EventLines _events;
@@ -49,6 +50,7 @@ internal sealed class MonitorWindow : Runnable
         {
             X = Pos.Right(_rate) + 1, Y = 1, Width = Dim.Fill(), Height = Dim.Height(_nodes),
         };
+        _problems = new ProblemLines(look) { Y = Pos.Bottom(_nodes), Width = Dim.Fill() };
         _logs = new LogPanes(look) { Width = Dim.Fill() };
         _page = new PagePanel(look) { Width = Dim.Fill(), Visible = false };
         _events = new EventLines(look) { Width = Dim.Fill() };
@@ -60,7 +62,8 @@ internal sealed class MonitorWindow : Runnable
         _page.Rows.Wheeled += rows => tell(new MonitorEvent.PageScrolled(rows));
         _page.Lines.Wheeled += rows => tell(new MonitorEvent.PageScrolled(rows));
         _keys.Chosen += Run;
-        Add(_cluster, _nodes, _rate, _latency, _logs, _page, _events, _keys);
+        _problems.Chosen += () => Run(MonitorCommand.ShowProblems);
+        Add(_cluster, _nodes, _rate, _latency, _problems, _logs, _page, _events, _keys);
     }
 
     /// <summary>Adds the menus. They are many views, and nobody misses them in the first frame.</summary>
@@ -81,7 +84,8 @@ internal sealed class MonitorWindow : Runnable
     {
         MonitorState? before = _state;
         _state = state;
-        if (before is null || !ReferenceEquals(before.Pages, state.Pages) || before.Nodes.Length != state.Nodes.Length)
+        if (before is null || !ReferenceEquals(before.Pages, state.Pages) || before.Nodes.Length != state.Nodes.Length
+            || before.Problems?.Count != state.Problems?.Count)
         {
             Arrange(state);
             _menu?.Show(state);
@@ -96,6 +100,7 @@ internal sealed class MonitorWindow : Runnable
         _cluster.Show(state);
         _rate.Show(state);
         _latency.Show(state);
+        _problems.Show(state);
         _events.Show(state);
         _keys.Show(state);
         if (PagePanel.Of(state) is { } page)
@@ -181,12 +186,14 @@ internal sealed class MonitorWindow : Runnable
             _entry.Begin();
         }
 
-        _nodes.Height = Math.Clamp(Frame.Height - bottom - LogRowsMin, 2, state.Nodes.Length + 1);
+        int problemRows = ProblemLines.CountRows(state, Frame.Height);
+        _problems.Height = problemRows;
+        _nodes.Height = Math.Clamp(Frame.Height - bottom - problemRows - LogRowsMin, 2, state.Nodes.Length + 1);
         _events.Y = Pos.AnchorEnd(1 + eventRows);
         _events.Height = eventRows;
         _page.Visible = PagePanel.Of(state) is not null;
         _logs.Visible = !_page.Visible;
-        _logs.Y = _page.Y = Pos.Bottom(_nodes);
+        _logs.Y = _page.Y = Pos.Bottom(_problems);
         _logs.Height = _page.Height = Dim.Fill(bottom);
     }
 

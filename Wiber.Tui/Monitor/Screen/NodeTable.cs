@@ -38,7 +38,7 @@ internal static class NodeTable
             Known(ShortText.Of(node.CommitIndex)),
             Known(ShortText.Of(node.AppliedIndex)),
             isKnown && node.Answers && lag > 0 ? new Cell(ShortText.Of(lag), Tone.Warning) : Known(ShortText.Of(lag)),
-            new Cell(ShortText.Bytes(node.DiskBytes)),
+            Known(ShortText.Bytes(node.DiskBytes)),
             isKnown ? Clock(node.Clock, tone, look) : new Cell("-", Tone.Faint),
             node.StartedAt is { } started ? new Cell(ShortText.Of(state.Now - started), tone) : new Cell("-", Tone.Faint),
             new Cell(ShortText.Of(node.Pid)),
@@ -67,7 +67,7 @@ internal static class NodeTable
         { BoundUs: { } boundUs } => new Cell(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{-clock.OffsetUs / 1000.0:+0.00;-0.00;0.00}{look.PlusMinus}{boundUs / 1000.0:0.00}"),
+                $"{clock.WallAheadUs / 1000.0:+0.00;-0.00;0.00}{look.PlusMinus}{boundUs / 1000.0:0.00}"),
             clock.InBound is false ? Tone.Bad : clock.State == "holdover" ? Tone.Warning : tone),
     };
 }

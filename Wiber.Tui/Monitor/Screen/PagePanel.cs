@@ -116,11 +116,11 @@ internal sealed class PageText(Look look) : Panel(look)
                 Write(1, 0, text, list.Problem is null ? Tone.Faint : Tone.Bad);
                 break;
             case TextPage page:
-                IReadOnlyList<string> lines = page.Lines(Viewport.Width);
+                IReadOnlyList<Cell> lines = page.Cells(Viewport.Width);
                 for (int i = 0; i < Viewport.Height && page.Top + i < lines.Count; i++)
                 {
-                    string line = lines[page.Top + i];
-                    Write(0, i, line, page is HelpPage && !line.StartsWith(' ') ? Tone.Accent : Tone.Plain);
+                    Cell line = lines[page.Top + i];
+                    Write(0, i, line.Text, line.Tone);
                 }
 
                 break;

@@ -10,22 +10,24 @@ internal static class TextColumns
     public static int Width(string text) => Ascii.IsValid(text) ? text.Length : text.GetColumns();
 
     /// <summary>The text cut into pieces that fit, at blanks where there are some near the end; at least one piece.</summary>
-    public static IReadOnlyList<string> Wrap(string text, int width)
+    /// <remarks>With an indent for the later pieces, only a word that is longer than a row is split.</remarks>
+    public static IReadOnlyList<string> Wrap(string text, int width, int indent = 0)
     {
         var pieces = new List<string>();
         int start = 0;
         while (true)
         {
-            int end = End(text, start, width);
+            string margin = new(' ', start == 0 ? 0 : indent);
+            int end = End(text, start, width - margin.Length);
             if (end == text.Length)
             {
-                pieces.Add(text[start..]);
+                pieces.Add(margin + text[start..]);
                 return pieces;
             }
 
             int blank = text.LastIndexOf(' ', end, end - start);
-            int cut = blank > start + ((end - start) / 2) ? blank : end;
-            pieces.Add(text[start..cut]);
+            int cut = blank > start + (indent > 0 ? 0 : (end - start) / 2) ? blank : end;
+            pieces.Add(margin + text[start..cut]);
             start = text[cut] == ' ' ? cut + 1 : cut;
         }
     }

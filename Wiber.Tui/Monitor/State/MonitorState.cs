@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Wiber.Client.Processes;
+using Wiber.Client.Diagnostics;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Keys;
@@ -32,6 +32,12 @@ internal sealed record MonitorState
     public DateTimeOffset StartedAt { get; init; }
 
     public LeaderWatch Leadership { get; init; } = LeaderWatch.Unknown;
+
+    /// <summary>Follows each poll of a node, so that a prompt is more current than <see cref="Problems"/>.</summary>
+    public ClusterMargin Margin { get; init; } = ClusterMargin.Of([]);
+
+    /// <summary>Null until the first check.</summary>
+    public IReadOnlyList<ClusterProblem>? Problems { get; init; }
 
     public MessageRate Rate { get; init; } = MessageRate.Unknown;
 
@@ -78,6 +84,9 @@ internal sealed record MonitorState
 
     public KeyScope Scope => Top?.Scope ?? KeyScope.Logs;
 
+    /// <summary>Whether log lines are shortened and repeats hidden. A filter or a search must show the text that it matched.</summary>
+    public bool IsLogBrief => !IsZoomed && LogFilter is null && LogSearch is null;
+
     public NodeState Focused => Nodes[Focus];
 
     /// <summary>True in the log view and in what was opened over it. Other pages have their own selection, and no node is marked.</summary>
@@ -107,16 +116,13 @@ internal sealed record MonitorState
 
     /// <summary>What the cluster can do, with or without a node.</summary>
     /// <param name="gone">A node that is taken away; null for none.</param>
-    public Outlook Without(string? gone) => new(
-        Nodes.Count(node => node is { Answers: true, Run: NodeRunState.Up, IsolatedFrom.Length: 0, HealthReason: null }
-            && node.Id != gone),
-        Nodes.Length);
+    public Outlook Without(string? gone) => new(Margin.DescribeWithout(gone), !Margin.LacksMajorityWithout(gone));
 
     /// <summary>Why a command cannot run now, whether by key, menu, name or click; null if it can.</summary>
     public string? FindRejection(MonitorCommand command) =>
         !command.ChangesCluster() ? null
         : Cluster.IsReadOnly ? "this command is disabled by --read-only"
-        : command is MonitorCommand.Publish or MonitorCommand.CancelJob or MonitorCommand.RetryJob || Scope == KeyScope.Logs ? null
+        : command >= MonitorCommand.Publish || Scope == KeyScope.Logs ? null
         : "this command works only in the log view";
 
     public NodeState? Find(string id) => Nodes.FirstOrDefault(node => node.Id == id);
@@ -155,7 +161,7 @@ internal sealed record MonitorState
 
     /// <summary>Tells what is done from here, as the lines that do the same from a shell.</summary>
     public MonitorState Tell(CommandText text) =>
-        (this with { LastCommand = text }).Tell(Tone.Accent, $"{text.Shell}   {text.Cmdlet}");
+        (this with { LastCommand = text }).Tell(Tone.Accent, ActionText.Line($"{text.Shell}   {text.Cmdlet}"));
 
     /// <summary>Tells of a new leader, if there is one.</summary>
     public MonitorState TellLeader(Note? news) => news is null ? this : Tell(news) with { LeaderNote = news };
@@ -179,11 +185,10 @@ internal readonly record struct Room(int Width, int Height)
     public int PageRows => Math.Max(1, Height - 1);
 }
 
-/// <summary>How many nodes are there, of how many.</summary>
-internal readonly record struct Outlook(int Up, int All)
+/// <summary>The second line of a prompt, and whether a majority will remain.</summary>
+internal readonly record struct Outlook(string Text, bool IsEnough = true)
 {
-    /// <summary>Whether a majority is there: without one nothing can be published.</summary>
-    public bool IsEnough => Up > All / 2;
+    public static Outlook AllDown => new("No node will remain up.", IsEnough: false);
 }
 
 /// <summary>What does not change while the monitor runs.</summary>

@@ -20,7 +20,10 @@ internal sealed record NodeState
     public int? Pid { get; init; }
 
     /// <summary>True if <see cref="Role"/> and what follows is of now; else it is what the node said last.</summary>
-    public bool Answers { get; init; }
+    public bool Answers => Status is not null;
+
+    /// <summary>The response to the last poll, or null.</summary>
+    public NodeStatus? Status { get; init; }
 
     public string? Role { get; init; }
 
@@ -52,7 +55,7 @@ internal sealed record NodeState
     /// <summary>When its process began, to the second.</summary>
     public DateTimeOffset? StartedAt { get; init; }
 
-    /// <summary>What its folder takes; null if that is not on this machine.</summary>
+    /// <summary>The disk space of its messages, as in <c>wiber status</c>.</summary>
     public long? DiskBytes { get; init; }
 
     public NodeActivity Activity { get; init; }

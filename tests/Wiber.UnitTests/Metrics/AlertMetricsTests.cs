@@ -29,9 +29,11 @@ public sealed partial class AlertMetricsTests(SingleNode node) : IClassFixture<S
         long before = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
 
         await node.Http.GetByteArrayAsync("/v1/backup");
+        using HttpResponseMessage reported = await node.Http.PutAsync("/v1/backup/schedule?state=failed", null);
         await node.RestartAsync(keepsData: true);
 
         Assert.InRange((await ReadPageAsync())[Series], before, DateTimeOffset.UtcNow.ToUnixTimeSeconds());
+        Assert.True((await ReadPageAsync())["wiber_backup_schedule_timestamp_seconds{state=\"failed\"}"] >= before);
     }
 
     [Fact]

@@ -344,6 +344,34 @@ public sealed class ClusterCheckTests
         Assert.StartsWith("cluster time is 1h ahead of most wall clocks", finding.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(0, 3_600, 3_600, "test n1", "1h ahead of most wall clocks")]
+    [InlineData(3_600, 3_600, -3_600, "test n3", "2h ahead of most wall clocks")]
+    [InlineData(0, 60, 3_600, "n2 n3", "1h behind cluster time")]
+    public void The_clocks_that_differ_from_the_majority_are_named(long first, long second, long third, string targets, string last)
+    {
+        WiberFinding[] bad = Bad([.. Three().Zip([first, second, third], (node, seconds) => node with { ClockOffsetUs = seconds * 1_000_000 })]);
+
+        Assert.Equal(targets.Split(' '), bad.Select(finding => finding.Target));
+        Assert.Equal($"the wall clock is {last}", bad[^1].Message);
+    }
+
+    [Theory]
+    [InlineData("ok", 25, null)]
+    [InlineData("ok", 27, " old")]
+    [InlineData("failed", 1, " failed")]
+    [InlineData("removed", 27, null)]
+    public void The_newest_report_of_the_backup_schedule_counts(string state, long hours, string? ending)
+    {
+        var stale = new NodeStatus { Node = "n1", Role = "leader", Term = 1, BackupSchedule = "failed", BackupScheduleAgeMs = long.MaxValue };
+        NodeStatus newest = stale with { Node = "n2", Role = "follower", BackupSchedule = state, BackupScheduleAgeMs = hours * 3_600_000 };
+
+        string? message = new ClusterCheck(new ClusterStatus { Nodes = [] }, [stale, newest], new ConsoleAdvice()).FindProblems()
+            .SingleOrDefault(problem => problem.Finding.Check == "Backup")?.Finding.Message;
+
+        Assert.Equal(ending, message?[message.LastIndexOf(' ')..]);
+    }
+
     [Fact]
     public void Timestamps_that_are_ahead_of_the_clock_are_told_of()
     {

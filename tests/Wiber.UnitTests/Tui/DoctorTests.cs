@@ -7,7 +7,6 @@ using Wiber.Client.Diagnostics;
 using Wiber.Client.Processes;
 using Wiber.Node.Api;
 using Wiber.Tui.CommandLine;
-using Wiber.Tui.Doctor;
 
 namespace Wiber.UnitTests.Tui;
 

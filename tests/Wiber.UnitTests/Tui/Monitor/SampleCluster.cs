@@ -96,6 +96,12 @@ internal sealed class SampleCluster
                 : new CommitLatency { P50Ms = 0.914, P99Ms = 12.34, Count = 420, WindowMs = 10_000 },
             IsolatedFrom = isolatedFrom ?? [],
             Health = health,
+            Storage = new StorageStatus { DiskBytes = 70_254_592 },
+            Members =
+            [
+                .. State.Nodes.Select((each, i) =>
+                    new ClusterMember { Id = each.Id, Role = i < 3 ? "voter" : "learner", Host = each.Url.Host, Port = each.Url.Port, PeerPort = 1 }),
+            ],
             Slowdown = slowdown,
             Peers = matches is null ? null : System.Text.Json.JsonSerializer.SerializeToElement(
                 matches.Select(match => new { id = match.Key, matchIndex = match.Value })),
@@ -119,10 +125,9 @@ internal sealed class SampleCluster
     public static SampleCluster Running(bool asksFirst = true, bool isReadOnly = false)
     {
         var cluster = new SampleCluster(3, asksFirst, isReadOnly);
-        cluster.Up("n1", "leader", 1).Up("n2", "follower", 1).Up("n3", "follower", 1, applied: 4_709);
+        cluster.Up("n1", "leader", 1).Up("n2", "follower", 1).Up("n3", "follower", 1, applied: 4_709).Happen(new MonitorEvent.ProblemsFound([]));
         foreach (string node in new[] { "n1", "n2", "n3" })
         {
-            cluster.Happen(new MonitorEvent.DiskMeasured(node, 70_254_592));
             cluster.Log(node, "API 127.0.0.1:910" + node[1] + " | RPC 127.0.0.1:1010" + node[1] + " | lines off | pid 4711");
             cluster.Log(node, "log recovered: last index 4710, term 1, applied 4710, 0 torn bytes cut");
         }

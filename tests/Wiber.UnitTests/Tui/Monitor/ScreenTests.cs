@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Terminal.Gui.Input;
 using Wiber.Client.Api;
+using Wiber.Client.Diagnostics;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.UnitTests.Raft.Transcripts.Runner;
@@ -55,6 +56,19 @@ public sealed class ScreenTests
         ["jobs"] = cluster => JobListTests.Open(cluster),
         ["job"] = cluster => JobListTests.Open(cluster).Press(KeyCode.Enter),
         ["job-cancel"] = cluster => JobListTests.Open(cluster).Press('x'),
+        ["problem-lines"] = cluster => Problems(cluster),
+        ["problems"] = cluster => Problems(cluster).Press('!'),
+        ["schedules"] = cluster => RowActionTests.Open(cluster, 'a'),
+        ["dead-letters"] = cluster => RowActionTests.Open(cluster, 'l'),
+        ["repeats"] = cluster => cluster.Log(
+                "n1",
+                "no connection to peer n2 at http://127.0.0.1:10102/: The response ended prematurely. (ResponseEnded)",
+                "STATE -> FOLLOWER (term 2): n3 is in term 2",
+                "no connection to peer n2 at http://127.0.0.1:10102/: Connection refused",
+                "connected to peer n2 at http://127.0.0.1:10102/",
+                "no connection to peer n2 at http://127.0.0.1:10102/: Connection refused")
+            .After(50).Happen(new MonitorEvent.Told("an event that overtook the log"))
+            .After(-20).Log("n3", "STATE -> LEADER (term 2): won the election with 2 of 3 votes"),
         ["events"] = cluster => cluster.Press('e'),
         ["zoomed-and-filtered"] = cluster => cluster.Press('3', KeyCode.Enter, 'f').Write("leader").Press('T', '/').Write("n1"),
         ["cut-lines"] = cluster => cluster
@@ -127,11 +141,18 @@ public sealed class ScreenTests
                 + $"tests/Wiber.UnitTests -c Release --filter {nameof(ScreenTests)}\n{LineDiff.Between(expected, actual)}");
     }
 
+    private static SampleCluster Problems(SampleCluster cluster) => cluster.Happen(new MonitorEvent.ProblemsFound(
+    [
+        new(ClusterFinding.Error("Node", "n2", "the node is unhealthy: disk stalled", "Check or replace the disk."), ProblemSubject.Node),
+        .. ((string[])["render", "mail", "\e[2J"]).Select(queue =>
+            new ClusterProblem(ClusterFinding.Warning("Queue", queue, "the queue has no worker", "Start a worker."), ProblemSubject.Queue)),
+    ]));
+
     private static SampleCluster Queues(SampleCluster cluster) => cluster.Press('g').Happen(new MonitorEvent.GroupsLoaded(
         cluster.State.LatestRequest, [SampleCluster.Queue("render"), SampleCluster.Group("shipping", 3)]));
 
     private static SampleCluster Topics(SampleCluster cluster) => cluster.Press('t').Happen(new MonitorEvent.TopicsLoaded(
-        cluster.State.LatestRequest, [SampleCluster.Topic("chat", 3), SampleCluster.Topic("orders", 1_200_000, 6)]));
+        cluster.State.LatestRequest, [SampleCluster.Topic("chat", 3), SampleCluster.Topic("orders", 1_200_000, 6) with { HeldBy = "billing" }]));
 
     private static SampleCluster Topic(SampleCluster cluster)
     {

@@ -32,7 +32,7 @@ public sealed class SteeringTests
     public void It_is_said_what_will_be_left()
     {
         SampleCluster cluster = SampleCluster.Running().Press('2', 'K');
-        Assert.Equal(new Outlook(2, 3), Assert.IsType<QuestionPage>(cluster.State.Top).Outlook);
+        Assert.Equal(new Outlook("2 of 3 voters will remain up."), Assert.IsType<QuestionPage>(cluster.State.Top).Outlook);
 
         cluster.Press('n').Down("n2").Press('3', 'S');
         Assert.False(Assert.IsType<QuestionPage>(cluster.State.Top).Outlook.IsEnough);
@@ -185,11 +185,20 @@ public sealed class SteeringTests
     public void Slowing_a_node_needs_confirmation_and_does_not_count_as_losing_it()
     {
         SampleCluster cluster = SampleCluster.Running().Press('2', 'd');
-        Assert.Equal(3, Assert.IsType<QuestionPage>(cluster.State.Top).Outlook.Up);
+        Assert.Equal("3 of 3 voters will remain up.", Assert.IsType<QuestionPage>(cluster.State.Top).Outlook.Text);
 
         cluster.Read().Press('y');
         Assert.Contains(new Effect.SteerNode(MonitorCommand.SlowNode, "n2"), cluster.Effects);
         Assert.Equal(("wiber slow n2 --delay 100ms --rate 10mbit", "Limit-WiberNode n2 -Delay 100ms -Rate 10mbit"), Texts(cluster));
+    }
+
+    [Fact]
+    public void Learners_do_not_count_toward_the_majority()
+    {
+        SampleCluster cluster = new SampleCluster(5).Up("n1", "leader", 1).Up("n2", "follower", 1).Up("n4", "learner", 1).Up("n5", "learner", 1);
+
+        Assert.False(cluster.State.Without("n2").IsEnough);
+        Assert.True(cluster.Down("n5").State.Without("n4").IsEnough);
     }
 
     [Fact]
@@ -198,7 +207,7 @@ public sealed class SteeringTests
         SampleCluster cluster = SampleCluster.Running().Up("n2", "follower", 1, health: "disk_stalled").Up("n3", "follower", 1, health: "ok");
 
         Assert.Equal("disk stalled", cluster.State.Find("n2")!.HealthReason);
-        Assert.Equal(1, cluster.State.Without("n1").Up);
+        Assert.False(cluster.State.Without("n1").IsEnough);
     }
 
     [Fact]
@@ -208,7 +217,7 @@ public sealed class SteeringTests
             .Happen(new MonitorEvent.NodePolled("n2", new(NodeRunState.Down, null), null, IsUnusable: true));
 
         Assert.True(cluster.State.Find("n2") is { Run: NodeRunState.Up, HealthReason: "not ready" });
-        Assert.Equal(1, cluster.State.Without("n1").Up);
+        Assert.False(cluster.State.Without("n1").IsEnough);
     }
 
     [Fact]

@@ -19,7 +19,7 @@ public sealed class WindowTests
         using var screen = new MonitorScreen();
         screen.Type("2K");
         Assert.Contains("Kill n2?", screen.Text, StringComparison.Ordinal);
-        Assert.Contains("2 of 3 nodes will remain up.", screen.Text, StringComparison.Ordinal);
+        Assert.Contains("2 of 3 voters will remain up.", screen.Text, StringComparison.Ordinal);
         Assert.Contains("wiber kill n2   Stop-WiberNode n2 -Force", screen.Text, StringComparison.Ordinal);
 
         // Enter answers nothing.
@@ -44,7 +44,7 @@ public sealed class WindowTests
     [Fact]
     public void Clicks_choose_a_node_answer_a_question_and_press_a_key()
     {
-        using var screen = new MonitorScreen();
+        using var screen = new MonitorScreen(140, 24);
         screen.Click("3 n3");
         Assert.Equal("n3", screen.Cluster.State.Focused.Id);
 

@@ -1,0 +1,76 @@
+using Wiber.Client.Api;
+using Wiber.Client.Text;
+
+namespace Wiber.Client.Diagnostics;
+
+/// <summary>Checks the users' work: queues, groups, schedules, retention and scheduled backups.</summary>
+internal sealed class WorkCheck(ClusterSurvey cluster)
+{
+    /// <summary>A day, plus a change to winter time and an hour for the run.</summary>
+    private const long BackupAgeMsMax = 26 * 3_600_000;
+
+    public IEnumerable<ClusterFinding> Run() => [.. CheckRetention(), .. CheckSchedules(), .. CheckConsumers(), .. CheckBackup()];
+
+    private ClusterFinding[] CheckRetention() =>
+    [
+        .. cluster.Responses.SelectMany(node => node.OvertakenGroups ?? []).Distinct().Select(group => ClusterFinding.Warning(
+            "Retention",
+            group,
+            "in the last 24 hours, messages expired before this group or queue finished them",
+            "Add consumers, raise the topic's retention, or let it delete only finished messages. Delete the group if it is unused.")),
+        .. cluster.Responses.SelectMany(node => node.UnclaimedTopics ?? []).Distinct().Select(topic => ClusterFinding.Warning(
+            "Retention",
+            topic,
+            "this topic keeps its finished messages, because no group is known to have received an earlier message",
+            "Consume it from the earliest offset in a new group or queue. To discard the earlier messages, reset a group past them.")),
+    ];
+
+    private IEnumerable<ClusterFinding> CheckSchedules() =>
+        from node in cluster.Responses
+        from name in node.BlockedSchedules ?? []
+        select ClusterFinding.Warning(
+            "Schedule",
+            name,
+            $"the schedule is blocked: {node.ScheduleErrors?.GetValueOrDefault(name) ?? "it is late, or the cluster has paused it"}",
+            "Fix the cause, and resume the schedule if it is paused. Remove it if it is unused.");
+
+    /// <summary>Each node scans its groups at its own time, so using the leader's lists keeps an entry from flapping.</summary>
+    private ClusterFinding[] CheckConsumers() =>
+    [
+        .. (cluster.Responses.MaxBy(node => node.AppliedIndex)?.FailingQueues ?? []).Select(queue => ClusterFinding.Warning(
+            "Queue",
+            queue,
+            "the queue is failing: none of its recent attempts succeeded",
+            "List its retrying and dead jobs to see their errors. Fix the cause, then retry or cancel them.")),
+        .. (cluster.Links.Center?.UnattendedQueues ?? []).Select(queue => ClusterFinding.Warning(
+            "Queue",
+            queue,
+            "jobs are waiting, but the queue has no worker",
+            "Start a worker. Pause the queue if the jobs should wait, or delete it if it is unused.")),
+        .. (cluster.Links.Center?.StuckGroups ?? []).Select(group => ClusterFinding.Warning(
+            "Group",
+            group,
+            "a message keeps failing and blocks its partition",
+            "The group's description names the message, and the consumer logs the error. "
+                + "Fix the handler, or limit its attempts so that the message is dead-lettered.")),
+    ];
+
+    /// <summary>A node that was down has missed reports, so the newest one counts.</summary>
+    private IEnumerable<ClusterFinding> CheckBackup()
+    {
+        const string Remedy = "Read the log of the wiber-backup timer or task, and fix the cause. Then repeat wiber backup schedule, "
+            + "which takes a backup, or run it with --remove if the schedule is no longer needed.";
+        NodeStatus? newest = cluster.Responses.Where(node => node.BackupSchedule is not null).MinBy(node => node.BackupScheduleAgeMs);
+        if (newest is { BackupSchedule: "failed" })
+        {
+            yield return ClusterFinding.Warning("Backup", cluster.Name, "the last scheduled backup failed", Remedy);
+        }
+        else if (newest is { BackupSchedule: "ok", BackupScheduleAgeMs: { } ageMs })
+        {
+            string message = $"the last scheduled backup is {Quantity.RoughTime(ageMs)} old";
+            yield return ageMs > BackupAgeMsMax
+                ? ClusterFinding.Warning("Backup", cluster.Name, message, Remedy)
+                : ClusterFinding.Ok("Backup", cluster.Name, message);
+        }
+    }
+}

@@ -1,0 +1,38 @@
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Jobs;
+
+namespace Wiber.Node.Api.Cluster;
+
+/// <summary><c>PUT /v1/backup/schedule</c>: records the outcome of a scheduled backup on this node.</summary>
+internal sealed class BackupReportEndpoint(NodeContext node)
+{
+    public async Task HandleAsync(HttpContext context)
+    {
+        Query.AllowOnly(context.Request, "state");
+        string state = Query.Choice(context.Request, "state", "ok", "failed", "removed");
+        if (!await Task.Run(() => TryRecord(state), context.RequestAborted))
+        {
+            throw new ProblemException(Problem.NotReady("this node cannot write to its data folder; check its disk"));
+        }
+
+        context.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
+
+    private bool TryRecord(string state)
+    {
+        if (!node.Folder.TryVerify())
+        {
+            return false;
+        }
+
+        try
+        {
+            node.BackupReports.Record(new BackupReport(state, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
+            return true;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+}

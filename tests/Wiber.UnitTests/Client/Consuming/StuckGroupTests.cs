@@ -1,0 +1,55 @@
+using System.Text.Json;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
+using Wiber.Client.Hosting;
+using Wiber.Testing;
+using Wiber.UnitTests.Api.OpenApi;
+
+namespace Wiber.UnitTests.Client.Consuming;
+
+/// <summary>A message that blocks its partition is reported until it succeeds, with or without an attempt limit.</summary>
+public sealed class StuckGroupTests(SingleNode node) : IClassFixture<SingleNode>
+{
+    private volatile bool _isFixed;
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(1_000)]
+    public async Task The_list_the_metrics_and_the_health_check_report_it(int? attempts)
+    {
+        string name = $"stuck{attempts}";
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
+        await client.PublishAsync(name, OutgoingMessage.Text("bad"));
+        var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        builder.Configuration["ConnectionStrings:wiber"] = node.Http.BaseAddress!.ToString();
+        builder.AddWiber(configure: _ => LongTimeouts.Client).UseJson(JsonSerializerOptions.Web);
+        var retry = new RetryOptions { Attempts = attempts, FirstPause = TimeSpan.FromMilliseconds(5), LongestPause = TimeSpan.FromMilliseconds(200) };
+        builder.Services.AddWiberConsumer<string>(
+            name, name, (_, _, _) => _isFixed ? Task.CompletedTask : throw new FormatException(), new() { Retry = retry });
+        using IHost host = builder.Build();
+        await host.StartAsync();
+
+        await WaitForHealthAsync(HealthStatus.Degraded, $"Group {name}: a message keeps failing");
+        GroupSummary group = Assert.Single(await client.GetGroupsAsync(), each => each.Group == name);
+        Assert.True(group is { Failing: true, Lag: 1 });
+        Assert.Equal("failing", (await client.GetGroupAsync(name)).DisplayState);
+        Assert.Contains($"wiber_group_stuck{{group=\"{name}\"}} 1", await node.Http.GetStringAsync("/metrics"), StringComparison.Ordinal);
+
+        // Counted attempts would make a later consumer with a limit dead-letter the message untried.
+        Assert.Equal(attempts is null, node.Context.Broker.Groups.FindOffsets(name)!.Values.Single().Attempts == 0);
+
+        _isFixed = true;
+        await WaitForHealthAsync(HealthStatus.Healthy, "is the leader");
+        await host.StopAsync();
+
+        Task WaitForHealthAsync(HealthStatus status, string text) => TestCluster.WaitUntilAsync(
+            async () => (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries.Values
+                .Any(entry => entry.Status == status && entry.Description!.Contains(text, StringComparison.Ordinal)),
+            text);
+    }
+}
