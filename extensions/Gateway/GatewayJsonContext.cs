@@ -32,6 +32,7 @@ namespace Wiber.Gateway;
 [JsonSerializable(typeof(LagAnswer))]
 [JsonSerializable(typeof(JobPoint[]))]
 [JsonSerializable(typeof(JobViewPage))]
+[JsonSerializable(typeof(OutputView))]
 [JsonSerializable(typeof(ProblemsFrame))]
 [JsonSerializable(typeof(OldestJobResponse))]
 [JsonSerializable(typeof(ClientsFrame))]

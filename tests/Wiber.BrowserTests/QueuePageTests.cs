@@ -32,11 +32,13 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
             PauseMsMax = 600_000,
         };
         request = request with { After = (await client.LeaseAsync(Queue, "w1", request with { Max = 7 })).Lease };
+        var done = new JobRange { Topic = Topic, Partition = 0, Offset = 6 };
+        await client.LeaseAsync(Queue, "w1", request with { Output = new JobOutput { Job = done, Payload = "<b>rendered</b>"u8.ToArray() } });
         await client.LeaseAsync(Queue, "w1", request with { Attempts = 1, Failed = [Failure(0)] });
         await client.LeaseAsync(Queue, "w1", request with
         {
             Failed = [Failure(1), Failure(2)],
-            Acknowledged = [new JobRange { Topic = Topic, Partition = 0, Offset = 6 }],
+            Acknowledged = [done],
         });
 
         // A released address, which now leads to the Queues section.
@@ -63,6 +65,11 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await queue.GetByRole(AriaRole.Button, new() { Name = "Resume" }).ClickAsync();
         await queue.GetByText("active", new() { Exact = true }).WaitForAsync();
         Assert.False((await client.GetGroupAsync(Queue)).Paused);
+
+        await queue.GetByRole(AriaRole.Link, new() { Name = "1 Done" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "frames/0 @ 6" }).ClickAsync();
+        await Expect(page.GetByLabel("Output")).ToHaveTextAsync("<b>rendered</b>");
+        await page.Keyboard.PressAsync("Escape");
 
         await queue.Locator(".about").GetByRole(AriaRole.Link, new() { Name = "frames/0 @ 1" }).ClickAsync();
         await page.GetByRole(AriaRole.Dialog).GetByText("frame 1").WaitForAsync();

@@ -53,9 +53,8 @@ public sealed class SecurePageTests(DashboardFixture fixture, SecurePageTests.Fi
             .ToHaveTextAsync(["admin", "monitor", "read", "write"]);
         await Expect(gateway).ToHaveCountAsync(1);
 
-        await secure.Cluster.Client.PublishAsync("counted", OutgoingMessage.Text("x"));
-        await _browser.GoAsync(page, "quotas?filter=topics");
-        await Expect(page.Locator("#section-quotas tbody")).ToContainTextAsync("10,000");
+        await _browser.GoAsync(page, "quotas?filter=admin+connections");
+        await Expect(page.Locator("#section-quotas [data-title=Quota]")).ToHaveTextAsync(["none"]);
         Assert.Empty(_browser.Complaints);
     }
 

@@ -34,6 +34,7 @@ internal sealed class GatewayRoutes(WebApplication app, GatewayScope admins, ILo
         Get("/live", scope => scope.Live.HandleAsync);
         Get("/live/job-history", scope => scope.Hub.Groups.Jobs.HandleAsync);
         Get("/live/groups/{group}/jobs", scope => new JobsEndpoint(scope.Gateway).HandleListAsync);
+        Post("/live/job-output", scope => new JobsEndpoint(scope.Gateway).HandleOutputAsync);
 
         Get("/cluster/problems", scope => scope.Hub.Problems.HandleAsync);
         Get("/cluster/topics", scope => scope.Hub.Topics.HandleSearchAsync);

@@ -8,11 +8,12 @@ namespace Wiber.Gateway.Live;
 internal sealed class JobsEndpoint(GatewayContext gateway)
 {
     private const int PageSize = 50;
+    private const int JobBytesMax = 16 * 1024;
 
     /// <summary><c>GET /live/groups/{group}/jobs</c>, with the filters of the node's route.</summary>
     public async Task HandleListAsync(HttpContext context)
     {
-        string queue = QueueOf(context);
+        string queue = GroupSegment.Decode((string)context.Request.RouteValues["group"]!);
         IQueryCollection query = context.Request.Query;
         JobPage page = await gateway.Client.GetJobsAsync(
             queue, query["state"], query["key"], query["id"], query["after"], PageSize, context.RequestAborted);
@@ -23,8 +24,18 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
         await JsonAnswer.WriteAsync(context, new JobViewPage(jobs, page.Next), GatewayJsonContext.Default.JobViewPage);
     }
 
-    private static string QueueOf(HttpContext context) => GroupSegment.Decode((string)context.Request.RouteValues["group"]!);
+    /// <summary><c>POST /live/job-output</c>: reads the output of the job in the body.</summary>
+    public async Task HandleOutputAsync(HttpContext context)
+    {
+        QueueJob job = await JsonAnswer.ReadAsync(context, GatewayJsonContext.Default.QueueJob, JobBytesMax);
+        JobOutput? output = await gateway.Client.GetJobOutputAsync(job, context.RequestAborted);
+        await JsonAnswer.WriteAsync(
+            context, new OutputView(output?.GetText(), output?.Truncated ?? false), GatewayJsonContext.Default.OutputView);
+    }
 }
+
+/// <summary>The text is null if the job has no output.</summary>
+internal sealed record OutputView(string? Text, bool Truncated);
 
 /// <inheritdoc cref="JobPage"/>
 internal sealed record JobViewPage(IReadOnlyList<JobView> Jobs, string? Next);

@@ -1,6 +1,7 @@
 // One job: its row in the list, and its details.
 
 import { addressOf } from '../core/address.js';
+import { post } from '../core/api.js';
 import { button } from '../core/controls.js';
 import { openDialog } from '../core/dialog.js';
 import { h, setAvailable, setClass, setText } from '../core/dom.js';
@@ -82,10 +83,27 @@ function showDetails(job, act) {
   /** @type {HTMLDialogElement} */
   const dialog = openDialog(`Job ${nameOf(job)}`, [
     textBlock('Payload (first 200 bytes)', job.preview ?? 'The message was removed.'),
+    job.state === 'done' ? outputBlock(job) : null,
     job.lastError ? textBlock('Last error', job.lastError) : null,
     h('dl', { class: 'detail' }, facts.filter(([, value]) => value).flatMap(([name, text]) => [h('dt', { text: name }), h('dd', { text })])),
   ], [h('a', { class: 'button', text: 'Open message', href, on: { click: close } }), retry, cancel, button('Close', 'plain', close)]);
   dialog.classList.add('wide-dialog');
+}
+
+/** @param {Job} job */
+function outputBlock({ queue, topic, topicNumber, partition, offset, state }) {
+  const status = h('p', { class: 'hint', role: 'status', text: 'Loading the output …' });
+  post('/live/job-output', { queue, topic, topicNumber, partition, offset, state }).then(({ text, truncated }) => {
+    if (text === null) {
+      setText(status, 'No output is stored. Workers keep it with wiber run --keep-output or Register-WiberHandler -KeepOutput.');
+    } else {
+      status.replaceWith(textBlock(truncated ? 'Output (truncated)' : 'Output', text));
+    }
+  }, error => {
+    setClass(status, 'bad');
+    setText(status, `Cannot read the output: ${error.message}`);
+  });
+  return status;
 }
 
 /**

@@ -1,22 +1,19 @@
-// What each token uses, against its quotas and the cluster's limits.
+// What each token uses, against its quotas.
 
 import { bytes, count } from '../core/format.js';
 import { polledList } from '../core/polledlist.js';
 
-/** @typedef {{ owner?: string | null, resource: string, used: number, max?: number | null }} Usage */
-
-/** @param {Usage} usage */
-const ownerOf = ({ owner }) => owner ?? '(cluster)';
+/** @typedef {{ owner: string, resource: string, used: number, max?: number | null }} Usage */
 
 /** @param {Usage} usage */
 const percentOf = ({ used, max }) => max ? Math.floor(100 * used / max) : null;
 
 /** @type {import('../core/table.js').Column<Usage>[]} */
 const columns = [
-  { title: 'Token', value: ownerOf, className: 'name' },
+  { title: 'Token', value: each => each.owner, className: 'name' },
   { title: 'Resource', value: each => each.resource },
   { title: 'Used', value: each => each.used, text: each => amountText(each, each.used), className: 'number' },
-  { title: 'Limit', value: each => each.max ?? null, text: each => amountText(each, each.max ?? null), className: 'number' },
+  { title: 'Quota', value: each => each.max ?? null, text: each => amountText(each, each.max ?? null), className: 'number' },
   { title: 'Share', value: percentOf, text: each => each.max ? `${percentOf(each)}%` : '–', className: 'number' },
 ];
 
@@ -28,7 +25,7 @@ export function quotasSection() {
     route: '/v1/quotas',
     commands: { console: 'wiber quotas', powerShell: 'Get-WiberQuota' },
     itemsOf: response => response.usage,
-    keyOf: each => `${ownerOf(each)} ${each.resource}`,
+    keyOf: each => `${each.owner} ${each.resource}`,
     columns,
   });
 }
