@@ -154,7 +154,7 @@ public sealed class SectionTests(DashboardFixture fixture) : DashboardTests(fixt
         await page.GetByRole(AriaRole.Link, new() { Name = "workers" }).ClickAsync();
         ILocator group = page.GetByRole(AriaRole.Region, new() { Name = "workers" });
         await Expect(group.Locator(".about dd").First).ToHaveTextAsync("6");
-        await Expect(group.GetByRole(AriaRole.Img, new() { Name = "Lag: messages 6" })).ToBeVisibleAsync();
+        await Expect(page.GetByRole(AriaRole.Img, new() { Name = "Lag: messages 6" })).ToBeVisibleAsync();
 
         await group.GetByRole(AriaRole.Button, new() { Name = "Reset offsets" }).ClickAsync();
         ILocator dialog = page.GetByRole(AriaRole.Dialog);

@@ -21,7 +21,7 @@ internal static class Pictures
         await Task.Delay(Past);
         await TakeAsync("gateway-cluster.png", "cluster", new() { ViewportSize = Desk });
         await TakeAsync("gateway-messages.png", $"messages/{EverydayCluster.Orders}", new() { ViewportSize = new() { Width = 1280, Height = 720 } });
-        await TakeAsync("gateway-dark.png", "topics?sort=-messages", new() { ViewportSize = Desk, ColorScheme = ColorScheme.Dark });
+        await TakeAsync("gateway-dark.png", "overview", new() { ViewportSize = Desk, ColorScheme = ColorScheme.Dark });
         if ((await cluster.Client.GetGroupsAsync()).All(group => group.Group != "import"))
         {
             await FailingQueue.CreateAsync(cluster.Client, "import", "rows");
