@@ -24,6 +24,8 @@ internal abstract record Effect
 
     public sealed record LoadJobs(int Request, string Queue, string? State, string? Key, string? Id, string? After) : Effect;
 
+    public sealed record LoadOutput(QueueJob Job) : Effect;
+
     public sealed record LoadTopics(int Request) : Effect;
 
     public sealed record LoadSchedules(int Request) : Effect;

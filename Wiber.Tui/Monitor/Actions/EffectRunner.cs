@@ -58,6 +58,9 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
             case Effect.LoadJobs load:
                 Start(token => LoadAsync(load.Request, () => JobEffects.LoadAsync(client, load, token), token));
                 break;
+            case Effect.LoadOutput load:
+                Start(async token => await queue.PostAsync(await JobEffects.LoadOutputAsync(client, load.Job, token), token));
+                break;
             case Effect.PauseGroup pause:
                 Start(token => ActAsync(null, () => RowEffects.PauseAsync(client, pause, token), token));
                 break;

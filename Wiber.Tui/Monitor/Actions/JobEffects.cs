@@ -5,6 +5,7 @@ using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
+using Wiber.Tui.Verbs;
 
 namespace Wiber.Tui.Monitor.Actions;
 
@@ -13,6 +14,9 @@ internal static class JobEffects
 {
     /// <summary>A node limits its work per request, so a search can return empty pages.</summary>
     private const int RequestsMax = 10;
+
+    /// <summary>A page wraps its whole text for every key.</summary>
+    private const int OutputCharsMax = 64 * 1024;
 
     public static async Task<MonitorEvent> LoadAsync(WiberClient client, Effect.LoadJobs load, CancellationToken cancellationToken)
     {
@@ -24,6 +28,14 @@ internal static class JobEffects
         }
         while (page is { Jobs.Count: 0, Next: not null } && ++requests < RequestsMax);
         return new MonitorEvent.JobsLoaded(load.Request, await client.GetGroupAsync(load.Queue, cancellationToken), page);
+    }
+
+    public static async Task<MonitorEvent> LoadOutputAsync(WiberClient client, QueueJob job, CancellationToken cancellationToken)
+    {
+        string[] lines = await JobOutputPrinter.DescribeAsync(client, job, cancellationToken);
+        string text = string.Join('\n', lines);
+        return new MonitorEvent.OutputLoaded(
+            job, text.Length <= OutputCharsMax ? lines : [.. text[..OutputCharsMax].Split('\n'), "(wiber jobs show prints the rest)"]);
     }
 
     /// <summary>Reports the resulting state, and the new position of a dead job.</summary>

@@ -78,6 +78,8 @@ internal abstract record MonitorEvent
 
     public sealed record JobsLoaded(int Request, GroupDescription Queue, JobPage Jobs) : MonitorEvent;
 
+    public sealed record OutputLoaded(QueueJob Job, IReadOnlyList<string> Lines) : MonitorEvent;
+
     public sealed record SchedulesLoaded(int Request, IReadOnlyList<Schedule> Schedules) : MonitorEvent;
 
     public sealed record DeadLettersLoaded(int Request, IReadOnlyList<DeadLetter> Letters) : MonitorEvent;

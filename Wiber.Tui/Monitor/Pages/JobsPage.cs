@@ -51,9 +51,11 @@ internal sealed record JobsPage(GroupDescription Queue) : FilterablePage(KeyScop
     }
 }
 
-/// <summary>A job with its complete last error.</summary>
+/// <summary>A job with its complete last error, and its output.</summary>
 internal sealed record JobDetailPage(QueueJob Job, string? Worker, int Top = 0) : TextPage(Top)
 {
+    public IReadOnlyList<string> Output { get; init; } = [];
+
     public override string Title => $"Job {JobsPage.NameOf(Job)}";
 
     public override IReadOnlyList<string> Lines(int width)
@@ -65,9 +67,10 @@ internal sealed record JobDetailPage(QueueJob Job, string? Worker, int Top = 0) 
             ("next retry", Job.NextRetry?.ToString("u", CultureInfo.InvariantCulture)), ("payload", Job.Preview),
         ];
         string[] error = Job.LastError is { } text ? ["", "last error:", .. text.ReplaceLineEndings("\n").Split('\n')] : [];
+        string[] output = Output.Count > 0 ? ["", "output:", .. Output] : [];
         return
         [
-            .. fields.Where(each => each.Value is not null).Select(each => $"{each.Label,-11} {each.Value}").Concat(error)
+            .. fields.Where(each => each.Value is not null).Select(each => $"{each.Label,-11} {each.Value}").Concat(error).Concat(output)
                 .SelectMany(line => TextColumns.Wrap(TerminalText.Escape(line), width)),
         ];
     }

@@ -47,7 +47,7 @@ internal static class BrowseReducer
             case GroupPage { Count: > 0 } opened:
                 return OpenTopic(state, opened.Rows[opened.Place].Topic, "");
             case JobsPage { Chosen: { } job } jobs:
-                return state.Open(new JobDetailPage(job, jobs.WorkerOf(job)));
+                return Step.Of(state.Open(new JobDetailPage(job, jobs.WorkerOf(job))), new Effect.LoadOutput(job));
             case SchedulesPage { Chosen: { } schedule }:
                 return OpenTopic(state, schedule.Topic, "");
             case DeadLettersPage { Chosen.Message: { } letter }:

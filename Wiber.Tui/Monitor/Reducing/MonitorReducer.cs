@@ -35,6 +35,8 @@ internal static class MonitorReducer
         MonitorEvent.TopicsLoaded or MonitorEvent.GroupsLoaded or MonitorEvent.MessagesLoaded or MonitorEvent.MessageArrived
             or MonitorEvent.JobsLoaded or MonitorEvent.SchedulesLoaded or MonitorEvent.DeadLettersLoaded
             or MonitorEvent.LoadFailed => BrowseReducer.Take(state, happened),
+        MonitorEvent.OutputLoaded loaded =>
+            state.Update<JobDetailPage>(page => page.Job == loaded.Job ? page with { Output = loaded.Lines } : page),
         MonitorEvent.Told told => state.Tell(told.Tone, told.Text),
         _ => state,
     };

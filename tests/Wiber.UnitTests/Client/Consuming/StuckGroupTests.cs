@@ -5,7 +5,6 @@ using Microsoft.Extensions.Hosting;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Consuming;
 using Wiber.Client.Hosting;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
@@ -18,9 +17,9 @@ public sealed class StuckGroupTests(SingleNode node) : IClassFixture<SingleNode>
     private volatile bool _isFixed;
 
     [Theory]
-    [InlineData(null)]
+    [InlineData(0)]
     [InlineData(1_000)]
-    public async Task The_list_the_metrics_and_the_health_check_report_it(int? attempts)
+    public async Task The_list_the_metrics_and_the_health_check_report_it(int attempts)
     {
         string name = $"stuck{attempts}";
         using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
@@ -28,9 +27,11 @@ public sealed class StuckGroupTests(SingleNode node) : IClassFixture<SingleNode>
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Configuration["ConnectionStrings:wiber"] = node.Http.BaseAddress!.ToString();
         builder.AddWiber(configure: _ => LongTimeouts.Client).UseJson(JsonSerializerOptions.Web);
-        var retry = new RetryOptions { Attempts = attempts, FirstPause = TimeSpan.FromMilliseconds(5), LongestPause = TimeSpan.FromMilliseconds(200) };
         builder.Services.AddWiberConsumer<string>(
-            name, name, (_, _, _) => _isFixed ? Task.CompletedTask : throw new FormatException(), new() { Retry = retry });
+            name,
+            name,
+            (_, _, _) => _isFixed ? Task.CompletedTask : throw new FormatException(),
+            new() { Attempts = attempts, FirstPause = TimeSpan.FromMilliseconds(5), LongestPause = TimeSpan.FromMilliseconds(200) });
         using IHost host = builder.Build();
         await host.StartAsync();
 
@@ -41,7 +42,7 @@ public sealed class StuckGroupTests(SingleNode node) : IClassFixture<SingleNode>
         Assert.Contains($"wiber_group_stuck{{group=\"{name}\"}} 1", await node.Http.GetStringAsync("/metrics"), StringComparison.Ordinal);
 
         // Counted attempts would make a later consumer with a limit dead-letter the message untried.
-        Assert.Equal(attempts is null, node.Context.Broker.Groups.FindOffsets(name)!.Values.Single().Attempts == 0);
+        Assert.Equal(attempts == 0, node.Context.Broker.Groups.FindOffsets(name)!.Values.Single().Attempts == 0);
 
         _isFixed = true;
         await WaitForHealthAsync(HealthStatus.Healthy, "is the leader");

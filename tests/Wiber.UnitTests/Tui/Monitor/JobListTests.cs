@@ -49,6 +49,18 @@ public sealed class JobListTests
             cluster.Effects.OfType<Effect.LoadJobs>().Select(load => $"{load.State}|{load.Key}|{load.After}"));
     }
 
+    [Fact]
+    public void The_details_show_only_the_output_of_their_own_job()
+    {
+        SampleCluster cluster = Open(SampleCluster.Running()).Press(KeyCode.Enter, 'q', 'j', KeyCode.Enter);
+        foreach (Effect.LoadOutput load in cluster.Effects.OfType<Effect.LoadOutput>().Reverse().ToArray())
+        {
+            cluster.Happen(new MonitorEvent.OutputLoaded(load.Job, [load.Job.Preview!]));
+        }
+
+        Assert.Equal(["output:", "clip-1.mp4"], Assert.IsType<JobDetailPage>(cluster.State.Top).Lines(80).TakeLast(2));
+    }
+
     internal static SampleCluster Open(SampleCluster cluster) => Load(
         cluster.Press('g').Happen(new MonitorEvent.GroupsLoaded(cluster.State.LatestRequest, [Queue])).Press('J'), "retrying", "running", "waiting");
 
