@@ -112,7 +112,7 @@ public sealed class MonitorTests : IAsyncLifetime
             wiber, ["node", "add", "n4", "--config", _config.FilePath], null, StepTimeout);
         Assert.True(added.ExitCode == 0, added.Errors);
         await ShowsAsync("4/4 up");
-        await TypeAsync("4", "Enter");
+        await TypeAsync("4", "Enter", "f", "recovered", "Enter");
         await ShowsAsync("log recovered: last index 0");
 
         ProgramRun removed = await ProgramRun.OfAsync(

@@ -124,7 +124,7 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
             $clock.ElapsedMilliseconds | Should -BeLessThan 15000
         }
 
-        Wait-Until { (Get-WiberLog $sick).Message -match 'HEALTH -> disk_stalled' } 'the log line'
+        Wait-Until { (Get-WiberLog $sick -Tail 1000).Text -match 'HEALTH -> disk_stalled' } 'the log line'
         $backupText = 'Backup *: the last scheduled backup failed. Read the log*'
         @(Invoke-Recipe) -like $backupText | Should -HaveCount 1
         @(Invoke-Recipe) -like $backupText | Should -BeNullOrEmpty

@@ -139,7 +139,7 @@ public sealed class LiveTests
     public void The_margin_counts_neither_learners_nor_a_silent_voter()
     {
         ClusterMember[] members =
-            [.. Enumerable.Range(1, 5).Select(i => new ClusterMember { Id = $"n{i}", Role = i > 3 ? "learner" : "voter", Host = "h", Port = i })];
+            [.. Enumerable.Range(1, 5).Select(i => new ClusterMember { Id = $"n{i}", Role = i > 3 ? "learner" : "voter", Host = "h", Port = i, PeerPort = i })];
         NodeView[] nodes = [.. members.Select(member => Node(member.Id, "up", member.Id == "n1" ? "leader" : "follower", 1, 1))
             .Select(node => node with { Status = node.Status! with { Members = members }, SilentMs = node.Id == "n3" ? 5_000 : 0 })];
 
