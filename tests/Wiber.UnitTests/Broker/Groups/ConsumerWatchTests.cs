@@ -18,7 +18,7 @@ public sealed class ConsumerWatchTests
         {
             bench.Apply(new JoinGroup("q", "m", "", 1_000, ["t"]) { IsQueue = true });
             Assert.Empty(Scan(startMs));
-            bench.Apply(new LeaveGroup("q", "m", LogIndex.Zero, default));
+            bench.Apply(new LeaveGroup("q", "m", LogIndex.Zero, LeaveReason.Left));
             Assert.Empty(Scan(startMs));
             Assert.Empty(Scan(startMs + Grace - 1));
             Assert.Equal(["q"], Scan(startMs + Grace));

@@ -23,7 +23,7 @@ public sealed class StuckGroupTests(SingleNode node) : IClassFixture<SingleNode>
     {
         string name = $"stuck{attempts}";
         using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
-        await client.PublishAsync(name, OutgoingMessage.Text("bad"));
+        await client.PublishAsync(name, OutgoingMessage.Text("\"bad\""));
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Configuration["ConnectionStrings:wiber"] = node.Http.BaseAddress!.ToString();
         builder.AddWiber(configure: _ => LongTimeouts.Client).UseJson(JsonSerializerOptions.Web);
