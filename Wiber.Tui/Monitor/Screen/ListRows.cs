@@ -159,7 +159,7 @@ internal static class ListRows
 
     private static Cell[] Topic(TopicDescription topic) =>
     [
-        new Cell(TerminalText.Escape(topic.Topic)),
+        new Cell(topic.Topic),
         new Cell(ShortText.Of(topic.MessageCount)),
         new Cell(ShortText.Bytes(topic.DiskBytes)),
         new Cell(ShortText.Of(topic.Partitions.Count)),
@@ -179,12 +179,12 @@ internal static class ListRows
 
     private static Cell[] Group(GroupDescription group, Cell[] jobs) =>
     [
-        new Cell(TerminalText.Escape(group.Group)),
+        new Cell(group.Group),
         new Cell(group.DisplayState, group.DisplayState switch { "failing" => Tone.Bad, "stable" or "empty" => Tone.Plain, _ => Tone.Warning }),
         new Cell(ShortText.Of(group.Members.Count)),
         Lag(group.Lag),
         .. jobs,
-        new Cell(TerminalText.Escape(string.Join(", ", group.Partitions.Select(partition => partition.Topic).Distinct()))),
+        new Cell(string.Join(", ", group.Partitions.Select(partition => partition.Topic).Distinct())),
     ];
 
     private static Cell[] Jobs(QueueJobs? jobs) =>
@@ -197,13 +197,13 @@ internal static class ListRows
 
     private static Cell[] Partition(GroupPartition partition, string member) =>
     [
-        new Cell(TerminalText.Escape(partition.Topic)),
+        new Cell(partition.Topic),
         new Cell(ShortText.Of(partition.Partition)),
         new Cell(ShortText.Of(partition.Offset)),
         new Cell(ShortText.Of(partition.EndOffset)),
         Lag(partition.Lag),
         new Cell(
-            TerminalText.Escape(member) + (partition.Stuck ? " (stuck)" : partition.Revoking ? " (revoking)" : ""),
+            member + (partition.Stuck ? " (stuck)" : partition.Revoking ? " (revoking)" : ""),
             partition.Stuck ? Tone.Bad : Tone.Plain),
     ];
 
