@@ -150,7 +150,8 @@ internal sealed class AttemptCounter(
     {
         if (_retry.Attempts is null)
         {
-            if (attempt >= StuckAttemptsMin)
+            // The mark commits the earlier messages, which a caller that commits manually may still be buffering.
+            if (attempt >= StuckAttemptsMin && options.CommitInterval is not null)
             {
                 await MarkStuckAsync(failed, error.Reason, cancellationToken).ConfigureAwait(false);
             }
@@ -238,6 +239,11 @@ internal sealed class AttemptCounter(
                         return answer;
                     },
                     cancellationToken).ConfigureAwait(false);
+            }
+            catch (WiberApiException error) when (error.IsTransient && !IsCounting)
+            {
+                // A stuck mark must not wait for a leader. The next failure repeats it.
+                return null;
             }
             catch (WiberApiException error) when (error.IsTransient)
             {

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
 using Wiber.Client.Hosting;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
@@ -52,5 +53,26 @@ public sealed class StuckGroupTests(SingleNode node) : IClassFixture<SingleNode>
             async () => (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries.Values
                 .Any(entry => entry.Status == status && entry.Description!.Contains(text, StringComparison.Ordinal)),
             text);
+    }
+
+    [Fact]
+    public async Task Failures_commit_nothing_if_commits_are_manual()
+    {
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
+        await client.PublishAsync("manual", OutgoingMessage.Text("buffered"), partition: 0);
+        await client.PublishAsync("manual", OutgoingMessage.Text("bad"), partition: 0);
+        var retry = new RetryOptions { Attempts = null, FirstPause = TimeSpan.FromMilliseconds(5) };
+        await using GroupConsumer consumer = await GroupConsumer.JoinAsync(
+            client, "manual", new() { Topics = ["manual"], CommitInterval = null, Retry = retry });
+
+        await foreach (Message message in consumer.ReceiveAsync())
+        {
+            if (message.GetText() == "bad" && (await consumer.FailAsync("invalid")).Attempt >= 5)
+            {
+                break;
+            }
+        }
+
+        Assert.DoesNotContain((await client.GetGroupAsync("manual")).Partitions, partition => partition.Offset > 0);
     }
 }
