@@ -72,7 +72,11 @@ public sealed partial class WiberClient
     /// processes. A member that this client cannot reach is queried through another node.
     /// </summary>
     /// <returns>The cluster status. A node that does not respond in time is included with the information available.</returns>
-    public async Task<ClusterStatus> GetClusterStatusAsync(CancellationToken cancellationToken = default)
+    public async Task<ClusterStatus> GetClusterStatusAsync(CancellationToken cancellationToken = default) =>
+        (await SurveyAsync(cancellationToken).ConfigureAwait(false)).Status;
+
+    /// <summary>Returns the result of <see cref="GetClusterStatusAsync"/>, and the response of each node.</summary>
+    internal async Task<(ClusterStatus Status, NodeStatus[] Responses)> SurveyAsync(CancellationToken cancellationToken)
     {
         var refusals = new ConcurrentDictionary<Uri, WiberApiException>();
         bool isFirst = View is null;
@@ -93,7 +97,7 @@ public sealed partial class WiberClient
         (ClusterMember Member, NodeStatus? Answer)[] elsewhere = [.. others.Zip(otherAnswers)];
         NodeStatus[] all = answers.Concat(otherAnswers).OfType<NodeStatus>().ToArray();
         NodeStatus? leader = all.Where(answer => answer.Role == "leader").MaxBy(answer => answer.Term);
-        return new ClusterStatus
+        var status = new ClusterStatus
         {
             Cluster = _config?.Name ?? all.FirstOrDefault()?.Cluster,
             Leader = leader?.Node ?? FindReportedLeader(all),
@@ -113,6 +117,7 @@ public sealed partial class WiberClient
                 })
                 .ToArray(),
         };
+        return (status, all.GroupBy(answer => answer.Node).Select(same => same.Last()).ToArray());
     }
 
     /// <summary>

@@ -19,7 +19,7 @@ internal sealed class ClusterSurvey
 
     public ClusterStatus Status { get; }
 
-    /// <summary>The status of each node that responded. These are newer than <see cref="Status"/>.</summary>
+    /// <summary>The status of each node that responded. These may be newer than <see cref="Status"/>.</summary>
     public IReadOnlyList<NodeStatus> Responses { get; }
 
     /// <summary>The membership, as the node with the highest commit index knows it.</summary>

@@ -59,7 +59,8 @@ internal sealed class WorkCheck(ClusterSurvey cluster)
     private IEnumerable<ClusterFinding> CheckBackup()
     {
         const string Remedy = "Read the log of the wiber-backup timer or task, and fix the cause. Then repeat wiber backup schedule, "
-            + "which takes a backup, or run it with --remove if the schedule is no longer needed.";
+            + "which takes a backup, or run it with --remove if the schedule is no longer needed. "
+            + "If the schedule is already gone, send PUT /v1/backup/schedule?state=removed to every node.";
         NodeStatus? newest = cluster.Responses.Where(node => node.BackupSchedule is not null).MinBy(node => node.BackupScheduleAgeMs);
         if (newest is { BackupSchedule: "failed" })
         {

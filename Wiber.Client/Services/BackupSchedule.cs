@@ -76,8 +76,13 @@ internal sealed class BackupSchedule(ServiceManager services)
             File.Delete(TokenPath);
         }
 
-        using var client = new WiberClient(services.Config, options);
-        await client.ReportBackupScheduleAsync("removed", cancellationToken).ConfigureAwait(false);
+        // Otherwise the schedule may be on another host, and its warning must stay.
+        if (existed)
+        {
+            using var client = new WiberClient(services.Config, options);
+            await client.ReportBackupScheduleAsync("removed", cancellationToken).ConfigureAwait(false);
+        }
+
         return existed;
     }
 

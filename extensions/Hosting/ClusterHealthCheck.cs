@@ -10,10 +10,11 @@ internal sealed class ClusterHealthCheck(WiberClient client, ConsumerStates cons
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        ClusterCheck check = await ClusterCheck.ReadAsync(client, new ConsoleAdvice(), cancellationToken).ConfigureAwait(false);
+        // A probe has a short timeout, so a silent node gets no second request.
+        (ClusterStatus status, NodeStatus[] responses) = await client.SurveyAsync(cancellationToken).ConfigureAwait(false);
+        var check = new ClusterCheck(status, responses, new ConsoleAdvice());
         ClusterProblem[] problems = check.FindProblems();
         var data = new Dictionary<string, object> { ["problems"] = Array.ConvertAll(problems, problem => problem.ToString()) };
-        ClusterStatus status = check.Status;
         string[] failures = status.Leader is not null
             ? consumers.FindStalled()
             : [status.Term is null ? "no node of the cluster responds" : "the cluster has no leader"];

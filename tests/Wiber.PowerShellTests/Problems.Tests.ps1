@@ -33,14 +33,14 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
             }
         }
 
-        # A busy machine can add a real problem, such as a slow disk, so only an empty list must match exactly.
+        # A busy machine can add a real problem, such as a slow disk, so only an idle one must have a completely empty list.
         function Wait-Problem {
             param([string[]] $Expected)
             foreach ($frontEnd in 'module', 'doctor', 'dashboard', 'monitor') {
                 try {
                     Wait-Until -For "the list of the $frontEnd" {
                         Start-Sleep -Milliseconds 200
-                        $shown = @(Get-Problem $frontEnd)
+                        $shown = @(Get-Problem $frontEnd | Where-Object { $env:WIBER_TIME_LIMITS -or $_ -notmatch '^(Disk|Lag) ' })
                         $Expected ? -not $Expected.Where({ $_ -notin $shown }) : -not $shown
                     }
                 }
@@ -56,16 +56,20 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
             $recipe = [regex]::Match($manual, '(?s)## Webhook.*?```powershell\r?\n(.*?)\r?\n```').Groups[1].Value
             ($recipe -split "`n").Count | Should -BeLessOrEqual 15
             $run = Start-Pipeline $cluster.Config "& { $recipe } $webhook '$TestDrive/known.txt'"
-            while (-not $run.Running.IsCompleted) {
+            $posted = [Collections.Generic.List[string]]::new()
+            Wait-Until -For 'the webhook script' {
                 if ($script:request.Wait(50)) {
-                    ([IO.StreamReader]::new($script:request.Result.Request.InputStream).ReadToEnd() | ConvertFrom-Json).text
+                    $posted.Add(([IO.StreamReader]::new($script:request.Result.Request.InputStream).ReadToEnd() | ConvertFrom-Json).text)
                     $script:request.Result.Response.Close()
                     $script:request = $listener.GetContextAsync()
                 }
+
+                $run.Running.IsCompleted
             }
 
             $null = $run.Shell.EndInvoke($run.Running)
             $run.Shell.Dispose()
+            $posted
         }
     }
 

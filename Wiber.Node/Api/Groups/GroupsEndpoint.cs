@@ -37,7 +37,9 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
         IEnumerable<string> names = (limit is null ? broker.Groups.ListNames() : broker.Groups.ListByActivity())
             .Where(name => name.Contains(text, StringComparison.OrdinalIgnoreCase) && caller.May(ClientAction.DescribeGroup, name))
             .Take(limit ?? int.MaxValue);
-        long? FindLag(string name) => broker.Groups.DescribeGroup(name) is { } group
+
+        // Views poll with a limit, and describe the listed groups themselves.
+        long? FindLag(string name) => limit is null && broker.Groups.DescribeGroup(name) is { } group
             ? GroupDocuments.VisibleTo(caller, group).Partitions.Sum(partition => partition.Lag)
             : null;
         var list = new GroupList

@@ -2,6 +2,7 @@ using System.Net;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Diagnostics;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Measuring;
 using Wiber.Client.Processes;
@@ -21,6 +22,8 @@ internal sealed class GatewayContext : IAsyncDisposable
     private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly CancellationTokenSource _ending;
+    private readonly WiberClientOptions _pollOptions;
+    private readonly string? _loginToken;
 
     public GatewayContext(GatewayOptions options, GatewaySecurity security)
     {
@@ -30,8 +33,8 @@ internal sealed class GatewayContext : IAsyncDisposable
         Security = security;
         Cluster = options.Cluster;
         Client = new WiberClient(options.Cluster, options.Client);
-        Poller = new WiberClient(
-            options.Cluster, options.Client.WithIdleTimeout(PollTimeout) with { AttemptTimeout = PollTimeout / 2 });
+        _pollOptions = options.Client.WithIdleTimeout(PollTimeout) with { AttemptTimeout = PollTimeout / 2 };
+        Poller = new WiberClient(options.Cluster, _pollOptions);
         Follower = new WiberClient(options.Cluster, options.Client with { ReceiveInterval = FollowInterval });
     }
 
@@ -41,6 +44,7 @@ internal sealed class GatewayContext : IAsyncDisposable
         _ending = CancellationTokenSource.CreateLinkedTokenSource(gateway.Ending, loginEnded);
         Ending = _ending.Token;
         (Security, Cluster, RequestBytes, LimitedToken) = (gateway.Security, gateway.Cluster, gateway.RequestBytes, tokenName);
+        (_pollOptions, _loginToken) = (gateway._pollOptions, token);
         (Client, Poller, Follower) = (gateway.Client.WithToken(token), gateway.Poller.WithToken(token), gateway.Follower.WithToken(token));
     }
 
@@ -84,6 +88,20 @@ internal sealed class GatewayContext : IAsyncDisposable
     /// <inheritdoc cref="FindNode"/>
     public NodeControl FindControl(string id) => new(Cluster, FindNode(id), () => Client);
 
+    /// <summary>The checks compare the membership with the client's configuration, so they need the file's current nodes.</summary>
+    public async Task<ClusterCheck> CheckClusterAsync(CancellationToken cancellationToken)
+    {
+        ClusterConfig current = ReloadCluster();
+        if (current.Nodes.SequenceEqual(Cluster.Nodes))
+        {
+            return await ClusterCheck.ReadAsync(Poller, new ConsoleAdvice(), cancellationToken);
+        }
+
+        using var client = new WiberClient(current, _pollOptions);
+        using WiberClient? limited = _loginToken is null ? null : client.WithToken(_loginToken);
+        return await ClusterCheck.ReadAsync(limited ?? client, new ConsoleAdvice(), cancellationToken);
+    }
+
     public Task EndAsync() => _ending.CancelAsync();
 
     public async ValueTask DisposeAsync()
@@ -95,6 +113,19 @@ internal sealed class GatewayContext : IAsyncDisposable
         if (LimitedToken is null)
         {
             await Security.DisposeAsync();
+        }
+    }
+
+    private ClusterConfig ReloadCluster()
+    {
+        try
+        {
+            return Cluster.Addresses is null ? Cluster.Reload() : Cluster;
+        }
+        catch (ClusterConfigException)
+        {
+            // The file may be partly written. The next check reads it again.
+            return Cluster;
         }
     }
 }

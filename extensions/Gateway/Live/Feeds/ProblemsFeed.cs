@@ -23,7 +23,7 @@ internal sealed class ProblemsFeed(GatewayContext gateway) : ILiveFeed
 
     private async Task<ProblemsFrame> FindAsync(CancellationToken cancellationToken)
     {
-        ClusterCheck check = await ClusterCheck.ReadAsync(gateway.Poller, new ConsoleAdvice(), cancellationToken);
+        ClusterCheck check = await gateway.CheckClusterAsync(cancellationToken);
         return new ProblemsFrame([.. check.FindProblems().Select(problem => new ProblemView(
             problem.Finding.Severity == FindingSeverity.Error ? "fail" : "warn",
             problem.Finding.Check,

@@ -2,12 +2,11 @@
 
 import { schedule } from './frame.js';
 
-const pauseMs = 2_000;
-
 export class Poll {
   #ask;
   #draw;
   #fail;
+  #pauseMs;
   #asking = null;
   #timer = 0;
 
@@ -15,11 +14,13 @@ export class Poll {
    * @param {(signal: AbortSignal) => Promise<any>} ask
    * @param {(answer: any) => void} draw called in a frame
    * @param {(error: Error) => void} fail why there is nothing new; it is asked again all the same
+   * @param {number} [pauseMs] the time between a response and the next request
    */
-  constructor(ask, draw, fail) {
+  constructor(ask, draw, fail, pauseMs = 2_000) {
     this.#ask = ask;
     this.#draw = draw;
     this.#fail = fail;
+    this.#pauseMs = pauseMs;
   }
 
   get isRunning() {
@@ -51,7 +52,7 @@ export class Poll {
     }
 
     if (this.#asking === asking) {
-      this.#timer = setTimeout(() => this.#look(), pauseMs);
+      this.#timer = setTimeout(() => this.#look(), this.#pauseMs);
     }
   }
 }

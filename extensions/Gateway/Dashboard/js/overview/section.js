@@ -16,6 +16,9 @@ import { spanChoice } from '../core/timeaxis.js';
 import { outcomesChart, readJobHistory } from '../queues/history.js';
 import { countTone, mainStates, titleOf } from '../queues/states.js';
 
+// Counting the schedules downloads all of them, with their messages.
+const schedulesPauseMs = 60_000;
+
 /** @param {any} app */
 export function overviewSection(app) {
   const problems = problemsPanel(app);
@@ -78,7 +81,11 @@ function totalsPanel(app) {
 
   return {
     element: h('div', { class: 'pair' }, ...frames.map(frame => frame.element)),
-    poll: new Poll(signal => get('/v1/schedules', signal), list => { schedules = shortCount(list.schedules.length); }, () => { schedules = '–'; }),
+    poll: new Poll(
+      signal => get('/v1/schedules', signal),
+      list => { schedules = shortCount(list.schedules.length); },
+      () => { schedules = '–'; },
+      schedulesPauseMs),
     update() {
       const groups = feed?.groups ?? [];
       const queues = groups.flatMap(group => group.jobs ? [group.jobs] : []);
