@@ -103,7 +103,7 @@ internal static class GroupsText
         foreach (GroupSummary group in groups)
         {
             table.Add(
-                new Cell(TerminalText.Escape(group.Group)),
+                new Cell(group.Group),
                 State(GroupDescription.DescribeState(group.State, group.Paused, group.Failing, group is { Kind: "queue", Lag: > 0 })),
                 Cell.Of(group.MemberCount),
                 Cell.Of(group.OffsetCount),

@@ -106,7 +106,7 @@ internal static class ListRows
 
     private static Cell[] Schedule(Schedule schedule, DateTimeOffset now) =>
     [
-        new Cell(TerminalText.Escape(schedule.Name)),
+        new Cell(schedule.Name),
         new Cell(Short(schedule.Cron)),
         new Cell(Short(schedule.TimeZone)),
         new Cell(Short(schedule.Topic)),
@@ -119,7 +119,7 @@ internal static class ListRows
 
     private static Cell[] DeadLetter(DeadLetter letter, DateTimeOffset now) =>
     [
-        new Cell(TerminalText.Escape($"{letter.Topic}[{letter.Partition}]@{letter.Offset}")),
+        new Cell($"{letter.Topic}[{letter.Partition}]@{letter.Offset}"),
         new Cell(Short(letter.Group)),
         new Cell(ShortText.Of(now - letter.Message.Timestamp)),
         new Cell(ShortText.Of(letter.Attempts)),
@@ -159,13 +159,13 @@ internal static class ListRows
 
     private static Cell[] Topic(TopicDescription topic) =>
     [
-        new Cell(TerminalText.Escape(topic.Topic)),
+        new Cell(topic.Topic),
         new Cell(ShortText.Of(topic.MessageCount)),
         new Cell(ShortText.Bytes(topic.DiskBytes)),
         new Cell(ShortText.Of(topic.Partitions.Count)),
         new Cell(topic.RetentionMs == 0 ? "-" : Quantity.Time(topic.RetentionMs)),
         new Cell(topic.Acks),
-        new Cell(TerminalText.Escape(topic.HeldBy ?? (topic.UnclaimedCount > 0 ? $"{topic.UnclaimedCount} unclaimed" : "-"))),
+        new Cell(topic.HeldBy ?? (topic.UnclaimedCount > 0 ? $"{topic.UnclaimedCount} unclaimed" : "-")),
     ];
 
     private static Cell[] Message(ListedMessage listed) =>
@@ -179,12 +179,12 @@ internal static class ListRows
 
     private static Cell[] Group(GroupDescription group, Cell[] jobs) =>
     [
-        new Cell(TerminalText.Escape(group.Group)),
+        new Cell(group.Group),
         new Cell(group.DisplayState, group.DisplayState switch { "failing" => Tone.Bad, "stable" or "empty" => Tone.Plain, _ => Tone.Warning }),
         new Cell(ShortText.Of(group.Members.Count)),
         Lag(group.Lag),
         .. jobs,
-        new Cell(TerminalText.Escape(string.Join(", ", group.Partitions.Select(partition => partition.Topic).Distinct()))),
+        new Cell(string.Join(", ", group.Partitions.Select(partition => partition.Topic).Distinct())),
     ];
 
     private static Cell[] Jobs(QueueJobs? jobs) =>
@@ -197,13 +197,13 @@ internal static class ListRows
 
     private static Cell[] Partition(GroupPartition partition, string member) =>
     [
-        new Cell(TerminalText.Escape(partition.Topic)),
+        new Cell(partition.Topic),
         new Cell(ShortText.Of(partition.Partition)),
         new Cell(ShortText.Of(partition.Offset)),
         new Cell(ShortText.Of(partition.EndOffset)),
         Lag(partition.Lag),
         new Cell(
-            TerminalText.Escape(member) + (partition.Stuck ? " (stuck)" : partition.Revoking ? " (revoking)" : ""),
+            member + (partition.Stuck ? " (stuck)" : partition.Revoking ? " (revoking)" : ""),
             partition.Stuck ? Tone.Bad : Tone.Plain),
     ];
 
