@@ -106,7 +106,7 @@ internal static class ListRows
 
     private static Cell[] Schedule(Schedule schedule, DateTimeOffset now) =>
     [
-        new Cell(TerminalText.Escape(schedule.Name)),
+        new Cell(schedule.Name),
         new Cell(Short(schedule.Cron)),
         new Cell(Short(schedule.TimeZone)),
         new Cell(Short(schedule.Topic)),
@@ -119,7 +119,7 @@ internal static class ListRows
 
     private static Cell[] DeadLetter(DeadLetter letter, DateTimeOffset now) =>
     [
-        new Cell(TerminalText.Escape($"{letter.Topic}[{letter.Partition}]@{letter.Offset}")),
+        new Cell($"{letter.Topic}[{letter.Partition}]@{letter.Offset}"),
         new Cell(Short(letter.Group)),
         new Cell(ShortText.Of(now - letter.Message.Timestamp)),
         new Cell(ShortText.Of(letter.Attempts)),
@@ -165,7 +165,7 @@ internal static class ListRows
         new Cell(ShortText.Of(topic.Partitions.Count)),
         new Cell(topic.RetentionMs == 0 ? "-" : Quantity.Time(topic.RetentionMs)),
         new Cell(topic.Acks),
-        new Cell(TerminalText.Escape(topic.HeldBy ?? (topic.UnclaimedCount > 0 ? $"{topic.UnclaimedCount} unclaimed" : "-"))),
+        new Cell(topic.HeldBy ?? (topic.UnclaimedCount > 0 ? $"{topic.UnclaimedCount} unclaimed" : "-")),
     ];
 
     private static Cell[] Message(ListedMessage listed) =>
