@@ -13,6 +13,9 @@ namespace Wiber.Client;
 
 public sealed partial class WiberClient
 {
+    /// <summary>Starts a <see cref="ClusterNodeStatus.Problem"/> whose rest is only for local users.</summary>
+    internal const string AddressTaken = "another cluster is using the address";
+
     /// <summary>How long the first status waits to learn which members are reachable directly.</summary>
     private const int FirstVerificationMs = 250;
 
@@ -69,7 +72,11 @@ public sealed partial class WiberClient
     /// processes. A member that this client cannot reach is queried through another node.
     /// </summary>
     /// <returns>The cluster status. A node that does not respond in time is included with the information available.</returns>
-    public async Task<ClusterStatus> GetClusterStatusAsync(CancellationToken cancellationToken = default)
+    public async Task<ClusterStatus> GetClusterStatusAsync(CancellationToken cancellationToken = default) =>
+        (await SurveyAsync(cancellationToken).ConfigureAwait(false)).Status;
+
+    /// <summary>Returns the result of <see cref="GetClusterStatusAsync"/>, and the response of each node.</summary>
+    internal async Task<(ClusterStatus Status, NodeStatus[] Responses)> SurveyAsync(CancellationToken cancellationToken)
     {
         var refusals = new ConcurrentDictionary<Uri, WiberApiException>();
         bool isFirst = View is null;
@@ -90,7 +97,7 @@ public sealed partial class WiberClient
         (ClusterMember Member, NodeStatus? Answer)[] elsewhere = [.. others.Zip(otherAnswers)];
         NodeStatus[] all = answers.Concat(otherAnswers).OfType<NodeStatus>().ToArray();
         NodeStatus? leader = all.Where(answer => answer.Role == "leader").MaxBy(answer => answer.Term);
-        return new ClusterStatus
+        var status = new ClusterStatus
         {
             Cluster = _config?.Name ?? all.FirstOrDefault()?.Cluster,
             Leader = leader?.Node ?? FindReportedLeader(all),
@@ -110,6 +117,7 @@ public sealed partial class WiberClient
                 })
                 .ToArray(),
         };
+        return (status, all.GroupBy(answer => answer.Node).Select(same => same.Last()).ToArray());
     }
 
     /// <summary>
@@ -277,7 +285,7 @@ public sealed partial class WiberClient
 
     /// <summary>Without the address, which the node's status has: what is true of several nodes is the same text.</summary>
     private static string Describe(WiberApiException refusal) =>
-        refusal.LocalDetail is { } whose ? $"another cluster is using the address, {whose}" : refusal.Detail;
+        refusal.LocalDetail is { } whose ? $"{AddressTaken}, {whose}" : refusal.Detail;
 
     private ClusterNodeStatus Describe(
         Uri address, NodeConfig? node, NodeStatus? answer, IEnumerable<(ClusterMember Member, NodeStatus? Answer)> elsewhere)

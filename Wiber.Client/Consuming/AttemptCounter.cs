@@ -30,6 +30,9 @@ internal sealed class AttemptCounter(
     /// <summary>A crash dead-letters a message only after an attempt that ran alone, even if the limit is one attempt.</summary>
     private const int CrashAttemptsMin = 2;
 
+    /// <summary>Without an attempt limit, the cluster learns of a message after this many failures.</summary>
+    private const int StuckAttemptsMin = 4;
+
     private readonly object _reporting = new();
     private readonly RetryOptions _retry = options.Retry ?? new RetryOptions { Attempts = null };
 
@@ -147,6 +150,12 @@ internal sealed class AttemptCounter(
     {
         if (_retry.Attempts is null)
         {
+            // The mark commits the earlier messages, which a caller that commits manually may still be buffering.
+            if (attempt >= StuckAttemptsMin && options.CommitInterval is not null)
+            {
+                await MarkStuckAsync(failed, error.Reason, cancellationToken).ConfigureAwait(false);
+            }
+
             return FailureAhead(failed, attempt, error)!;
         }
 
@@ -191,6 +200,19 @@ internal sealed class AttemptCounter(
         }
     }
 
+    /// <summary>Attempt 0 counts nothing, so that a later consumer with a limit still gets all of its attempts.</summary>
+    private async Task MarkStuckAsync(FetchedMessage failed, string reason, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await CountAsync(failed, attempt: 0, reason, cancellationToken).ConfigureAwait(false);
+        }
+        catch (WiberApiException)
+        {
+            // The mark is only a diagnosis, so a rejection must not stop the consumer.
+        }
+    }
+
     /// <summary>Counts an attempt, however long the cluster has no leader; nothing if the partition is not this consumer's any
     /// more.</summary>
     private async Task<AttemptAnswer?> CountAsync(
@@ -217,6 +239,11 @@ internal sealed class AttemptCounter(
                         return answer;
                     },
                     cancellationToken).ConfigureAwait(false);
+            }
+            catch (WiberApiException error) when (error.IsTransient && !IsCounting)
+            {
+                // A stuck mark must not wait for a leader. The next failure repeats it.
+                return null;
             }
             catch (WiberApiException error) when (error.IsTransient)
             {

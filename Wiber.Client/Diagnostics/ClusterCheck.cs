@@ -10,17 +10,20 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
 {
     private readonly ClusterSurvey _survey = new(status, answers);
 
+    internal ClusterStatus Status => _survey.Status;
+
+    internal ClusterMargin Margin => new(_survey);
+
     /// <summary>
-    /// Returns how far cluster time is ahead of the wall clocks, in microseconds, if most clocks are out of bound in the same
-    /// direction, which indicates that cluster time itself is wrong. Otherwise, returns null.
+    /// Returns how far cluster time is ahead of the wall clocks, in microseconds, if most clocks are out of bound by a similar
+    /// offset, which indicates that cluster time itself is wrong. Otherwise, returns null.
     /// </summary>
     /// <param name="clocks">For each node, whether its clock is in bound, and cluster time minus its wall clock.</param>
     public static long? FindClusterTimeError(IReadOnlyCollection<(bool? IsInBound, long OffsetUs)> clocks)
     {
         ArgumentNullException.ThrowIfNull(clocks);
-        long[] off = [.. clocks.Where(clock => clock.IsInBound == false).Select(clock => clock.OffsetUs)];
-        long[] side = off.Count(us => us > 0) > off.Length / 2 ? [.. off.Where(us => us > 0)] : [.. off.Where(us => us < 0)];
-        return side.Length > clocks.Count / 2 ? side.MinBy(Math.Abs) : null;
+        long[] off = [.. clocks.Where(clock => clock.IsInBound == false).Select(clock => clock.OffsetUs).OrderBy(Math.Abs)];
+        return off.Where(us => off.Count(other => ClockCheck.Agrees(other, us)) > clocks.Count / 2).Cast<long?>().FirstOrDefault();
     }
 
     /// <summary>Runs all checks.</summary>
@@ -32,43 +35,40 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         return
         [
             .. quorum.CheckLeader(), .. nodes.CheckNodes(), .. quorum.CheckMargin(), .. nodes.CheckMembership(),
-            .. CheckRetention(), .. CheckSchedules(), .. CheckQueues(),
+            .. new WorkCheck(_survey).Run(),
             .. new LagCheck(_survey, advice).Run(), .. CheckAgreement(), .. new ClockCheck(_survey, advice).Run(), .. CheckVersions(),
             .. storage.CheckSpeed(), .. storage.CheckReserve(), .. storage.CheckArchives(), .. CheckCertificates(), .. LimitCheck.Run(answers),
         ];
     }
 
+    /// <summary>Queries the nodes. The cost does not depend on the number of topics, groups or schedules, so a view can poll this.</summary>
+    internal static async Task<ClusterCheck> ReadAsync(WiberClient client, IClusterAdvice advice, CancellationToken cancellationToken)
+    {
+        ClusterStatus status = await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
+        return new ClusterCheck(status, await NodeAnswers.AskAsync(client, status, cancellationToken).ConfigureAwait(false), advice);
+    }
+
+    /// <summary>Returns the errors of <see cref="Run"/>, and then its warnings.</summary>
+    internal ClusterProblem[] FindProblems() =>
+    [
+        .. Run().Where(finding => finding.Severity != FindingSeverity.Ok).OrderByDescending(finding => finding.Severity)
+            .Select(finding => new ClusterProblem(finding, SubjectOf(finding))),
+    ];
+
+    private ProblemSubject SubjectOf(ClusterFinding finding) => finding.Check switch
+    {
+        "Queue" => ProblemSubject.Queue,
+        "Retention" when answers.Any(node => node.UnclaimedTopics?.Contains(finding.Target) == true) => ProblemSubject.Topic,
+        "Retention" or "Group" => ProblemSubject.Group,
+        "Schedule" => ProblemSubject.Schedule,
+        "Clock" => ProblemSubject.Clock,
+        "Quota" => ProblemSubject.Quota,
+        _ => Status.Nodes.Any(node => node.Id == finding.Target) ? ProblemSubject.Node : ProblemSubject.Cluster,
+    };
+
     private IEnumerable<ClusterFinding> CheckCertificates() => answers
         .Where(node => node.CertificateExpiresAt is not null)
         .Select(node => CertificateExpiry.Check(node.Node, "the certificate", node.CertificateExpiresAt!.Value, advice.RenewCertificates));
-
-    private ClusterFinding[] CheckRetention() =>
-    [
-        .. answers.SelectMany(node => node.OvertakenGroups ?? []).Distinct().Select(group => ClusterFinding.Warning(
-            "Retention",
-            group,
-            "in the last 24 hours, messages expired before this group or queue finished them",
-            "Add consumers, raise the topic's retention, or let it delete only finished messages. Delete the group if it is unused.")),
-        .. answers.SelectMany(node => node.UnclaimedTopics ?? []).Distinct().Select(topic => ClusterFinding.Warning(
-            "Retention",
-            topic,
-            "this topic keeps its finished messages, because no group is known to have received an earlier message",
-            "Consume it from the earliest offset in a new group or queue. To discard the earlier messages, reset a group past them.")),
-    ];
-
-    private IEnumerable<ClusterFinding> CheckSchedules() => answers.SelectMany(node => node.BlockedSchedules ?? []).Select(name =>
-        ClusterFinding.Warning(
-            "Schedule",
-            name,
-            "the schedule is late, has run ahead of the clock, or the cluster has paused it",
-            "wiber schedule and Get-WiberSchedule show the cause."));
-
-    private IEnumerable<ClusterFinding> CheckQueues() =>
-        (answers.MaxBy(node => node.AppliedIndex)?.FailingQueues ?? []).Select(queue => ClusterFinding.Warning(
-            "Queue",
-            queue,
-            "the queue is failing: none of its recent attempts succeeded",
-            "List its retrying and dead jobs to see their errors. Fix the cause, then retry or cancel them."));
 
     /// <summary>Nodes that have applied the same entries have the same hash.</summary>
     private IEnumerable<ClusterFinding> CheckAgreement()

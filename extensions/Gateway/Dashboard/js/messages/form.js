@@ -25,7 +25,7 @@ export function viewForm(submitted) {
   const text = h('input', { name: 'text', type: 'search', autocomplete: 'off', spellcheck: 'false', 'data-key': 'filter' });
   const live = h('input', { type: 'checkbox', name: 'live', id: 'browse-live' });
   const partition = select([['', 'all']], { name: 'partition' });
-  const limit = select(pageSizes.map(each => [String(each), `${count(each)} per page`]), { name: 'limit', 'aria-label': 'Messages per page' });
+  const limit = select(pageSizes.map(each => [String(each), `${count(each)} per page`]), { name: 'limit', class: 'foldable', 'aria-label': 'Messages per page' });
   const inputs = Object.fromEntries(fields.map(([name, , props]) =>
     [name, h('input', { name, autocomplete: 'off', spellcheck: 'false', ...props })]));
   const summary = h('summary', { text: 'More filters' });
@@ -35,7 +35,8 @@ export function viewForm(submitted) {
   const clear = h('button', { type: 'button', class: 'quiet', text: 'Clear filter' });
   const element = h('form', { class: 'view-form', 'aria-label': 'Message filter' },
     h('div', { class: 'filter' },
-      field('Topic', topic, 'grow'), field('Partition', partition), field('From', from), offsetField, field('Text in payload', text, 'grow'),
+      field('Topic', topic, 'grow'), field('Partition', partition, 'foldable'), field('From', from, 'foldable'), offsetField,
+      field('Text in payload', text, 'grow'),
       h('div', { class: 'filter-buttons' },
         h('label', { class: 'switch' }, live, h('span', { text: 'Live' })),
         h('button', { type: 'submit', class: 'primary', text: 'Find' }), clear)),
