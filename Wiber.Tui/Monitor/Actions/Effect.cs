@@ -24,7 +24,21 @@ internal abstract record Effect
 
     public sealed record LoadJobs(int Request, string Queue, string? State, string? Key, string? Id, string? After) : Effect;
 
+    public sealed record LoadOutput(QueueJob Job) : Effect;
+
     public sealed record LoadTopics(int Request) : Effect;
+
+    public sealed record LoadSchedules(int Request) : Effect;
+
+    public sealed record LoadDeadLetters(int Request) : Effect;
+
+    public sealed record PauseGroup(string Group, bool Resumes) : Effect;
+
+    public sealed record PauseSchedule(string Name, bool Resumes) : Effect;
+
+    public sealed record RunSchedule(string Name) : Effect;
+
+    public sealed record SendBack(DeadLetter Letter) : Effect;
 
     /// <summary>Loads the first groups whose names contain the filter.</summary>
     /// <param name="Request">The number of the request.</param>
