@@ -17,11 +17,13 @@ internal sealed class ProcessTree : IDisposable
     private const int ExtendedLimitsClass = 9;
     private const int LimitFlagsOffset = 16;
     private const int BreakawayOk = 0x800;
-
-    private const int QueryInformation = 0x400;
+    private const int KillOnJobClose = 0x2000;
 
     private readonly Dictionary<int, string> _startTokens = [];
     private readonly List<SafeFileHandle> _jobs = [];
+
+    /// <summary>Whether Windows kills the processes if this process exits without disposing of the tree.</summary>
+    public bool EndsWithOwner { get; init; }
 
     public bool IsRunning => _startTokens.Keys.Any(IsAlive);
 
@@ -38,8 +40,37 @@ internal sealed class ProcessTree : IDisposable
         }
     }
 
-    /// <summary>Sends SIGTERM to every process. Unix only.</summary>
-    public void Terminate()
+    /// <summary>Sends SIGTERM, and kills the processes that outlast the notice, which may shrink meanwhile.</summary>
+    /// <remarks>
+    /// Windows has no safe equivalent of SIGTERM, so the processes are killed at once. At Ctrl+Break, PowerShell enters its debugger,
+    /// which executes the unread standard input: the payload.
+    /// </remarks>
+    public void Stop(Func<TimeSpan> notice)
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            Terminate();
+            for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < notice() && IsRunning;)
+            {
+                Thread.Sleep(PollMs);
+            }
+        }
+
+        Kill();
+    }
+
+    public void Dispose()
+    {
+        foreach (SafeFileHandle job in _jobs)
+        {
+            SetLimits(job, BreakawayOk);
+            job.Dispose();
+        }
+
+        _jobs.Clear();
+    }
+
+    private void Terminate()
     {
         // A suspended process cannot start a child that the search would miss.
         var suspended = new List<int>();
@@ -55,40 +86,7 @@ internal sealed class ProcessTree : IDisposable
         suspended.ForEach(pid => _ = UnixProcessControl.kill(pid, UnixProcessControl.SignalContinue));
     }
 
-    /// <summary>Sends Ctrl+Break to every process, and returns whether any received it. Windows only.</summary>
-    public bool TryBreak()
-    {
-        // Once a notified program has exited, the children that it started before it entered its job could no longer be found.
-        Process[] all = _startTokens.Count > 0 ? Process.GetProcesses() : [];
-        for (int known = 0; known < _startTokens.Count;)
-        {
-            known = _startTokens.Count;
-            foreach (Process process in all.Where(IsDescendant))
-            {
-                WithProcess(process.Id, AddUnlessConsole);
-            }
-        }
-
-        Array.ForEach(all, process => process.Dispose());
-        bool isSent = false;
-        foreach (int pid in _startTokens.Keys.Where(IsAlive))
-        {
-            WithProcess(pid, process => isSent |= WindowsBreak.TrySend(process));
-        }
-
-        return isSent;
-    }
-
-    /// <summary>Blocks until the processes have exited or the timeout has passed. The timeout may shrink meanwhile.</summary>
-    public void WaitForExit(Func<TimeSpan> timeout)
-    {
-        for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < timeout() && IsRunning;)
-        {
-            Thread.Sleep(PollMs);
-        }
-    }
-
-    public void Kill()
+    private void Kill()
     {
         // On Windows, this finds the children that a program started before it entered its job.
         foreach (int pid in _startTokens.Keys.Where(IsAlive))
@@ -99,7 +97,12 @@ internal sealed class ProcessTree : IDisposable
         _jobs.ForEach(job => TerminateJobObject(job, exitCode: 1));
     }
 
-    public void Dispose() => _jobs.ForEach(job => job.Dispose());
+    private static void SetLimits(SafeFileHandle job, int flags)
+    {
+        byte[] limits = new byte[Environment.Is64BitProcess ? 144 : 112];
+        BitConverter.GetBytes(flags).CopyTo(limits, LimitFlagsOffset);
+        SetInformationJobObject(job, ExtendedLimitsClass, limits, limits.Length);
+    }
 
     private static void WithProcess(int pid, Action<Process> action)
     {
@@ -116,37 +119,6 @@ internal sealed class ProcessTree : IDisposable
 
     private bool IsAlive(int pid) => _startTokens.TryGetValue(pid, out string? token) && ProcessIdentity.IsAlive(pid, token);
 
-    /// <summary>A program needs its console host while it shuts down.</summary>
-    private void AddUnlessConsole(Process process)
-    {
-        if (!process.ProcessName.Equals("conhost", StringComparison.OrdinalIgnoreCase))
-        {
-            Add(process.Id);
-        }
-    }
-
-    private bool IsDescendant(Process process)
-    {
-        using SafeProcessHandle handle = OpenProcess(QueryInformation, inherit: false, process.Id);
-
-        // PROCESS_BASIC_INFORMATION, which ends with the parent's ID.
-        nint[] basics = new nint[6];
-        if (handle.IsInvalid || NtQueryInformationProcess(handle, 0, basics, basics.Length * nint.Size, 0) != 0)
-        {
-            return false;
-        }
-
-        bool isChild = false;
-        if (IsAlive((int)basics[^1]))
-        {
-            // An older process is the child of an earlier owner of that ID.
-            WithProcess((int)basics[^1], parent => isChild = parent.StartTime.ToUniversalTime() <= process.StartTime.ToUniversalTime());
-        }
-
-        // An invalid handle would match any job.
-        return isChild || _jobs.Exists(job => !job.IsInvalid && IsProcessInJob(handle, job, out bool isInJob) && isInJob);
-    }
-
     /// <summary>Each program gets its own job, because only an empty job can be nested in the one of Start-Process -Wait.</summary>
     private void AssignToJob(Process process)
     {
@@ -154,9 +126,7 @@ internal sealed class ProcessTree : IDisposable
         _jobs.Add(job);
 
         // A program that asks to leave its job, as a node does, would otherwise fail to start.
-        byte[] limits = new byte[Environment.Is64BitProcess ? 144 : 112];
-        BitConverter.GetBytes(BreakawayOk).CopyTo(limits, LimitFlagsOffset);
-        SetInformationJobObject(job, ExtendedLimitsClass, limits, limits.Length);
+        SetLimits(job, BreakawayOk | (EndsWithOwner ? KillOnJobClose : 0));
         AssignProcessToJobObject(job, process.SafeHandle);
     }
 
@@ -171,13 +141,4 @@ internal sealed class ProcessTree : IDisposable
 
     [DllImport("kernel32")]
     private static extern bool TerminateJobObject(SafeFileHandle job, int exitCode);
-
-    [DllImport("kernel32")]
-    private static extern bool IsProcessInJob(SafeProcessHandle process, SafeFileHandle job, out bool isInJob);
-
-    [DllImport("kernel32")]
-    private static extern SafeProcessHandle OpenProcess(int access, bool inherit, int pid);
-
-    [DllImport("ntdll")]
-    private static extern int NtQueryInformationProcess(SafeProcessHandle process, int kind, [Out] nint[] result, int length, nint written);
 }

@@ -63,7 +63,7 @@ internal sealed class ChildProcesses : IDisposable
     }
 
     /// <summary>Stops the process trees that the thread has started since <see cref="KeepExisting"/>. Call it on another thread.</summary>
-    /// <param name="notice">The time between SIGTERM or Ctrl+Break and the kill.</param>
+    /// <param name="notice">The time between SIGTERM and the kill.</param>
     public void StopNew(Func<TimeSpan> notice) => EngineInternals.HoldAndStop(_runspace, () =>
     {
         // Each tick would block a pool thread while the script is held.
@@ -76,17 +76,7 @@ internal sealed class ChildProcesses : IDisposable
         }
 
         bool wasRunning = tree.IsRunning;
-        if (!OperatingSystem.IsWindows())
-        {
-            tree.Terminate();
-            tree.WaitForExit(notice);
-        }
-        else if (tree.TryBreak())
-        {
-            tree.WaitForExit(notice);
-        }
-
-        tree.Kill();
+        tree.Stop(notice);
         return wasRunning;
     });
 

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Runtime.InteropServices;
 using Wiber.Client.Processes;
 
 namespace Wiber.Tui.Handlers;
@@ -9,11 +8,12 @@ namespace Wiber.Tui.Handlers;
 /// <param name="exit">Completes with its exit code.</param>
 /// <param name="error">Its standard error, which the reader closes.</param>
 /// <param name="output">Its standard output, which the reader closes, or null if that is not redirected.</param>
-internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamReader error, Stream? output) : IDisposable
+internal sealed class RunningProgram(int pid, Task<int> exit, StreamReader error, Stream? output) : IDisposable
 {
-    private const int CtrlBreakEvent = 1;
+    /// <summary>A process that the program left behind may hold its standard output open.</summary>
+    private static readonly TimeSpan RelayTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly ProcessTree _tree = new();
+    private readonly ProcessTree _tree = new() { EndsWithOwner = true };
 
     public Task<int> Exit => exit;
 
@@ -29,10 +29,13 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
     /// <param name="usesTerminal">Whether the program may prompt on a Unix terminal, and therefore also receives its Ctrl+C.</param>
     public static RunningProgram Start(ProcessStartInfo start, byte[] input, bool usesTerminal)
     {
+        bool isOutputRead = start.RedirectStandardOutput;
         if (OperatingSystem.IsWindows())
         {
-            // The group ignores Ctrl+C, and can be sent a Ctrl+Break of its own.
-            start.CreateNewProcessGroup = true;
+            // Ctrl+Break reaches every process of a console, and makes PowerShell execute its unread standard input. So the program
+            // gets a hidden console of its own, from which it cannot write to the worker's.
+            start.CreateNoWindow = true;
+            start.RedirectStandardOutput |= !Console.IsOutputRedirected;
         }
         else if (!SharesProcessGroup(usesTerminal))
         {
@@ -41,8 +44,9 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
 
         Process process = ProgramStarter.Start(start, input);
         (int id, StreamReader errors) = (process.Id, process.StandardError);
-        Stream? reply = start.RedirectStandardOutput ? process.StandardOutput.BaseStream : null;
-        var program = new RunningProgram(id, WaitAsync(process), errors, reply);
+        Stream? reply = isOutputRead ? process.StandardOutput.BaseStream : null;
+        Task relay = start.RedirectStandardOutput && !isOutputRead ? RelayAsync(process.StandardOutput) : Task.CompletedTask;
+        var program = new RunningProgram(id, WaitAsync(process, relay), errors, reply);
         if (OperatingSystem.IsWindows())
         {
             program._tree.Add(id);
@@ -51,17 +55,29 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
         return program;
     }
 
-    /// <summary>Sends SIGTERM or Ctrl+Break to the program and its descendants, and kills those that outlast the notice.</summary>
+    /// <summary>Stops the program and its descendants, as <see cref="ProcessTree.Stop"/> does.</summary>
     public Task StopAsync(Func<TimeSpan> notice) =>
         Task.Factory.StartNew(() => Stop(notice), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     public void Dispose() => _tree.Dispose();
 
-    private static async Task<int> WaitAsync(Process process)
+    /// <summary>Copies text, because the console's stream takes its bytes for UTF-16.</summary>
+    private static async Task RelayAsync(StreamReader output)
+    {
+        using StreamReader source = output;
+        char[] buffer = new char[4_096];
+        while (await source.ReadAsync(buffer) is > 0 and var count)
+        {
+            await Console.Out.WriteAsync(buffer.AsMemory(0, count));
+        }
+    }
+
+    private static async Task<int> WaitAsync(Process process, Task relay)
     {
         using (process)
         {
             await process.WaitForExitAsync();
+            await relay.WaitAsync(RelayTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return process.ExitCode;
         }
     }
@@ -71,18 +87,8 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
         if (!OperatingSystem.IsWindows())
         {
             _tree.Add(pid);
-            _tree.Terminate();
-            _tree.WaitForExit(notice);
-        }
-        else if (_tree.IsRunning && GenerateConsoleCtrlEvent(CtrlBreakEvent, pid))
-        {
-            _tree.WaitForExit(notice);
         }
 
-        _tree.Kill();
+        _tree.Stop(notice);
     }
-
-    [LibraryImport("kernel32")]
-    [return: MarshalAs(UnmanagedType.Bool)]
-    private static partial bool GenerateConsoleCtrlEvent(int kind, int processGroup);
 }

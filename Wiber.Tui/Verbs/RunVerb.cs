@@ -31,8 +31,8 @@ internal static class RunVerb
             times is moved to the dead-letter topic TOPIC.dead, with the end of standard error as the reason. See wiber dead.
 
             A program may take as long as it needs, even while other workers join. With --time-limit, a program that takes longer is
-            stopped, and the attempt fails. To stop a program, the worker sends SIGTERM (on Windows, Ctrl+Break) to it and its child
-            processes, and kills them 5 seconds later. A stopped program has not succeeded, whatever its exit code.
+            stopped, and the attempt fails. To stop a program, the worker sends SIGTERM to it and its child processes, and kills them
+            5 seconds later; on Windows, it kills them at once. A stopped program has not succeeded, whatever its exit code.
 
             In a queue, a program can postpone its job without using an attempt: it writes a delay such as 5m to the file that
             WIBER_MESSAGE_POSTPONE_FILE names, and exits with 0. To list, cancel and retry jobs, see wiber jobs.
