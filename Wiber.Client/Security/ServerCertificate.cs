@@ -179,6 +179,11 @@ public sealed class TrustedAuthority
                     : errors | SslPolicyErrors.RemoteCertificateChainErrors;
             }
 
+            if (!current.IsAnchorOf(chain))
+            {
+                errors |= SslPolicyErrors.RemoteCertificateChainErrors;
+            }
+
             // Returning false would hide the reason from the user.
             return errors == SslPolicyErrors.None ? true : throw new AuthenticationException(
                 $"validation against {Path.GetFileName(path)} failed: {errors}"
@@ -201,7 +206,7 @@ public sealed class TrustedAuthority
             chain.ChainPolicy.ExtraStore.Add(each);
         }
 
-        return chain.Build(certificate)
+        return chain.Build(certificate) && IsAnchorOf(chain)
             ? null
             : string.Join("; ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()).Distinct());
     }
@@ -225,8 +230,17 @@ public sealed class TrustedAuthority
     {
         using var chain = new X509Chain { ChainPolicy = CreateClientPolicy() };
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
-        return chain.Build(certificate);
+        return chain.Build(certificate) && IsAnchorOf(chain, X509ChainStatusFlags.NotTimeValid);
     }
+
+    /// <summary>
+    /// Whether a built chain has no errors and ends at one of these CAs. The platform's verdict is not enough: on Wine,
+    /// <see cref="X509Chain.Build"/> succeeds for any issuer.
+    /// </summary>
+    internal bool IsAnchorOf(X509Chain? chain, X509ChainStatusFlags ignored = X509ChainStatusFlags.NoError) =>
+        chain?.ChainElements is [.., var root]
+        && chain.ChainStatus.All(status => (status.Status & ~ignored) == X509ChainStatusFlags.NoError)
+        && _authorities.Any(own => own.RawDataMemory.Span.SequenceEqual(root.Certificate.RawDataMemory.Span));
 
     private X509ChainPolicy CreatePolicy(string purpose)
     {

@@ -127,8 +127,9 @@ internal sealed class NodeTls : IDisposable
         SslClientAuthenticationOptions options = current.Authority.CreateClientOptions();
         options.TargetHost = host.Trim('[', ']');
         options.ClientCertificateContext = current.Context;
-        options.RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
-            errors == SslPolicyErrors.None && certificate is X509Certificate2 known && ReadNode(known) is not null;
+        options.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+            errors == SslPolicyErrors.None && current.Authority.IsAnchorOf(chain)
+            && certificate is X509Certificate2 known && ReadNode(known) is not null;
         var encrypted = new SslStream(plain);
         try
         {
