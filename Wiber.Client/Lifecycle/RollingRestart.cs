@@ -198,9 +198,10 @@ internal static class ShellCommand
     /// <exception cref="RollingRestartException">It failed.</exception>
     public static async Task RunAsync(string command, CancellationToken cancellationToken)
     {
-        var start = new ProcessStartInfo(OperatingSystem.IsWindows() ? "cmd.exe" : "/bin/sh") { UseShellExecute = false };
-        start.ArgumentList.Add(OperatingSystem.IsWindows() ? "/c" : "-c");
-        start.ArgumentList.Add(command);
+        // cmd does not know the escapes of ArgumentList. With /s, it removes only the outer quotation marks.
+        ProcessStartInfo start = OperatingSystem.IsWindows()
+            ? new(SystemProgram.Locate("cmd.exe"), $"/s /c \"{command}\"")
+            : new("/bin/sh", ["-c", command]);
         using Process process = Process.Start(start)!;
         try
         {

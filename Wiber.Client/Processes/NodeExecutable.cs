@@ -94,7 +94,7 @@ public static class ConsoleExecutable
     /// <summary>The PATH, and where <c>dotnet tool</c> installs for a user, which editors may not have on theirs.</summary>
     internal static IReadOnlyList<string> InstallDirectories =>
     [
-        .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries),
+        .. SystemProgram.SplitPath(Environment.GetEnvironmentVariable("PATH")),
         Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".dotnet", "tools"),
     ];
 

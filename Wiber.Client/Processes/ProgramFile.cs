@@ -17,7 +17,7 @@ internal sealed class ProgramFile(string name, string project)
     private const string PortableExtension = ".dll";
 
     /// <summary>Where <c>dotnet tool</c> has the files of its tools, beside what starts them.</summary>
-    private const string ToolStore = ".store";
+    public const string ToolStore = ".store";
 
     /// <summary>The name of its file on this system.</summary>
     public string FileName { get; } = OperatingSystem.IsWindows() ? $"{name}.exe" : name;
@@ -52,12 +52,11 @@ internal sealed class ProgramFile(string name, string project)
 
         string target = File.ResolveLinkTarget(installed, returnFinalTarget: true)?.FullName ?? installed;
         string store = Path.Combine(Path.GetDirectoryName(installed)!, ToolStore, Path.GetFileNameWithoutExtension(installed));
-        return Find([Path.GetDirectoryName(target)!])
-            ?? (Directory.Exists(store)
-                ? ((string[])[FileName, name + PortableExtension])
-                    .SelectMany(file => Directory.EnumerateFiles(store, file, SearchOption.AllDirectories))
-                    .FirstOrDefault()
-                : null);
+        string[] stored = target == installed && Directory.Exists(store) ? [FileName, name + PortableExtension] : [];
+
+        // The store comes first, because a tool's shim does not work when it is copied.
+        return stored.SelectMany(file => Directory.EnumerateFiles(store, file, SearchOption.AllDirectories)).FirstOrDefault()
+            ?? Find([Path.GetDirectoryName(target)!]);
     }
 
     /// <summary>How a program is started: by itself, or by <c>dotnet</c> if it is a portable one.</summary>
@@ -144,7 +143,7 @@ internal static class DotnetRoot
     public static string FindProgram()
     {
         string name = OperatingSystem.IsWindows() ? "dotnet.exe" : "dotnet";
-        return Find() is { } root && Path.Combine(root, name) is var program && File.Exists(program) ? program : name;
+        return Find() is { } root && Path.Combine(root, name) is var program && File.Exists(program) ? program : SystemProgram.Locate(name);
     }
 
     /// <summary>The installation this process runs on; null if it brings its own runtime along.</summary>

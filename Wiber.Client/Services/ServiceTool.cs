@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using Wiber.Client.Processes;
 
 namespace Wiber.Client.Services;
 
@@ -10,7 +11,7 @@ internal sealed record ServiceTool(int ExitCode, string Text)
 {
     /// <exception cref="SetupException">There is no such program.</exception>
     public static Task<ServiceTool> RunAsync(string program, string[] arguments, CancellationToken cancellationToken) =>
-        RunAsync(new ProcessStartInfo(program), arguments, cancellationToken);
+        RunAsync(new ProcessStartInfo(SystemProgram.Locate(program)), arguments, cancellationToken);
 
     /// <exception cref="SetupException">There is no such program.</exception>
     private static async Task<ServiceTool> RunAsync(ProcessStartInfo start, string[] arguments, CancellationToken cancellationToken)
@@ -36,7 +37,7 @@ internal sealed record ServiceTool(int ExitCode, string Text)
     /// <summary>Runs a tool that must succeed, and returns its output.</summary>
     /// <exception cref="SetupException">It failed.</exception>
     public static Task<string> SucceedAsync(string program, string[] arguments, CancellationToken cancellationToken) =>
-        SucceedAsync(new ProcessStartInfo(program), arguments, cancellationToken);
+        SucceedAsync(new ProcessStartInfo(SystemProgram.Locate(program)), arguments, cancellationToken);
 
     /// <inheritdoc cref="SucceedAsync(string, string[], CancellationToken)"/>
     public static async Task<string> SucceedAsync(ProcessStartInfo start, string[] arguments, CancellationToken cancellationToken)

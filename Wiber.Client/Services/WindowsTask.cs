@@ -15,11 +15,20 @@ internal sealed class WindowsTask(string name) : IDailyJob
 
     public async Task InstallAsync(string[] command, TimeOnly time, string writable, CancellationToken cancellationToken)
     {
-        // The scheduler neither waits for a run nor keeps its output, so the first run is a child process.
-        await ServiceTool.SucceedAsync(command[0], command[1..], cancellationToken).ConfigureAwait(false);
-
         // The options of schtasks.exe limit a command to 261 characters, and cannot repeat a missed run.
         string definition = Path.Combine(Programs, "task.xml");
+        await File.WriteAllTextAsync(definition, Define(command, time: null), Encoding.Unicode, cancellationToken).ConfigureAwait(false);
+        var trial = new TaskTrial((arguments, token) => ServiceTool.SucceedAsync(Scheduler, arguments, token), TimeSpan.FromSeconds(1));
+        if (await trial.RunAsync(name, definition, cancellationToken).ConfigureAwait(false) is not 0 and var result)
+        {
+            // The scheduler keeps no output. A run as the caller shows the errors that do not depend on the account.
+            await ServiceTool.SucceedAsync(command[0], command[1..], cancellationToken).ConfigureAwait(false);
+            throw new SetupException(
+                $"{name} was not scheduled: it works for {Environment.UserName}, but fails as SYSTEM (result 0x{result:X}), which has no "
+                + $"mapped drives and reaches a share as {Environment.MachineName}$; specify local or UNC paths, and grant that account "
+                + $"access to {writable} and cluster.toml");
+        }
+
         await File.WriteAllTextAsync(definition, Define(command, time), Encoding.Unicode, cancellationToken).ConfigureAwait(false);
         await ServiceTool.SucceedAsync(Scheduler, ["/create", "/tn", name, "/xml", definition, "/f"], cancellationToken)
             .ConfigureAwait(false);
@@ -36,15 +45,17 @@ internal sealed class WindowsTask(string name) : IDailyJob
         return true;
     }
 
-    private static string Define(string[] command, TimeOnly time) => $"""
+    private static string DefineTrigger(TimeOnly time) => $"""
+        <CalendarTrigger>
+          <StartBoundary>2020-01-01T{time.Hour:00}:{time.Minute:00}:00</StartBoundary>
+          <ScheduleByDay><DaysInterval>1</DaysInterval></ScheduleByDay>
+        </CalendarTrigger>
+        """;
+
+    private static string Define(string[] command, TimeOnly? time) => $"""
         <?xml version="1.0" encoding="UTF-16"?>
         <Task version="1.2" xmlns="http://schemas.microsoft.com/windows/2004/02/mit/task">
-          <Triggers>
-            <CalendarTrigger>
-              <StartBoundary>2020-01-01T{time.Hour:00}:{time.Minute:00}:00</StartBoundary>
-              <ScheduleByDay><DaysInterval>1</DaysInterval></ScheduleByDay>
-            </CalendarTrigger>
-          </Triggers>
+          <Triggers>{(time is { } daily ? DefineTrigger(daily) : "")}</Triggers>
           <Principals>
             <Principal id="System"><UserId>S-1-5-18</UserId></Principal>
           </Principals>

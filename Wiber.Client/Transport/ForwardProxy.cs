@@ -8,6 +8,17 @@ internal static class ForwardProxy
 {
     private const string Variable = "WIBER_PROXY";
 
+    private static readonly string[] SystemVariables =
+        ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY", "http_proxy", "https_proxy", "all_proxy", "no_proxy"];
+
+    /// <summary>Returns the variables that select this process's proxy, as NAME=VALUE.</summary>
+    public static string[] ListVariables() =>
+    [
+        .. (IsSystem(Environment.GetEnvironmentVariable(Variable)) ? SystemVariables : []).Prepend(Variable)
+            .Select(name => Environment.GetEnvironmentVariable(name) is { } value ? $"{name}={value}" : null)
+            .OfType<string>(),
+    ];
+
     /// <summary>Returns the proxy to use, or null to connect directly.</summary>
     /// <exception cref="ClusterConfigException">The setting is invalid.</exception>
     public static IWebProxy? Find(WiberClientOptions options, ClusterConfig? config)
@@ -20,7 +31,7 @@ internal static class ForwardProxy
             return null;
         }
 
-        if (text.Equals("system", StringComparison.OrdinalIgnoreCase))
+        if (IsSystem(text))
         {
             return HttpClient.DefaultProxy;
         }
@@ -39,4 +50,6 @@ internal static class ForwardProxy
             Credentials = login[0].Length == 0 ? null : new NetworkCredential(login[0], login.ElementAtOrDefault(1)),
         };
     }
+
+    private static bool IsSystem(string? text) => "system".Equals(text, StringComparison.OrdinalIgnoreCase);
 }

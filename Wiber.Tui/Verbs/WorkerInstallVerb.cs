@@ -50,6 +50,7 @@ internal static class WorkerInstallVerb
         Bind(runner, command, context =>
         {
             string[] given = context.Arguments.GetRequiredValue(words);
+            ProgramCheck.Require(given[2]);
             return (given[2..], (given[0], given[1]));
         });
         command.Arguments.Add(words);
@@ -120,6 +121,7 @@ internal static class WorkerInstallVerb
         {
             Account = account,
             Token = token,
+            Proxy = ForwardProxy.Find(context.ClientOptions, config) is null ? [] : ForwardProxy.ListVariables(),
             Authority = string.IsNullOrEmpty(authority) ? null : authority,
         };
     }

@@ -51,10 +51,10 @@ internal sealed class SystemdWorkers(SystemdPlace place) : IWorkerServices
 
     public async Task<string?> StartAsync(WorkerFiles files, string[] host, string? account, CancellationToken cancellationToken)
     {
-        if (account is not null && File.Exists(files.Token))
+        foreach (string secret in account is null ? [] : files.Secrets)
         {
-            await ServiceTool.SucceedAsync(place.Tool("chown"), ["-h", "--", account, files.Token], cancellationToken);
-            DurableFile.SyncFolderIfSupported(files.Token);
+            await ServiceTool.SucceedAsync(place.Tool("chown"), ["-h", "--", account!, secret], cancellationToken);
+            DurableFile.SyncFolderIfSupported(secret);
         }
 
         place.Write($"{files.Service}.service", WriteUnit(files, host, account));

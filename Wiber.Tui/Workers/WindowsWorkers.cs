@@ -109,9 +109,9 @@ internal sealed class WindowsWorkers : IWorkerServices
         Directory.CreateDirectory(files.Logs);
         WindowsAcl.RemoveAllUsers(files.Logs);
         await ServiceTool.SucceedAsync("icacls.exe", [files.Logs, "/grant", $"{trustee}:(OI)(CI)M", "/Q"], cancellationToken);
-        if (File.Exists(files.Token))
+        foreach (string secret in files.Secrets)
         {
-            await ServiceTool.SucceedAsync("icacls.exe", [files.Token, "/grant", $"{trustee}:R", "/Q"], cancellationToken);
+            await ServiceTool.SucceedAsync("icacls.exe", [secret, "/grant", $"{trustee}:R", "/Q"], cancellationToken);
         }
     }
 }

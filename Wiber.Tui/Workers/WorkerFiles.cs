@@ -3,7 +3,7 @@ using Wiber.Tui.Formatting;
 
 namespace Wiber.Tui.Workers;
 
-/// <summary>The directory of an installed worker. The account of a system service can change only its token and its logs.</summary>
+/// <summary>The directory of an installed worker. The account of a system service can change only its secrets and its logs.</summary>
 internal sealed class WorkerFiles(string folder)
 {
     public string Folder => folder;
@@ -14,6 +14,12 @@ internal sealed class WorkerFiles(string folder)
     public string Definition => Path.Combine(folder, "worker.json");
 
     public string Token => Path.Combine(folder, "token");
+
+    /// <summary>The proxy variables, as lines of NAME=VALUE. They may contain a password.</summary>
+    public string Proxy => Path.Combine(folder, "proxy");
+
+    /// <summary>The existing files that only the worker's account may read.</summary>
+    public IEnumerable<string> Secrets => ((string[])[Token, Proxy]).Where(File.Exists);
 
     public string Authority => Path.Combine(folder, "ca.pem");
 
@@ -49,6 +55,9 @@ internal sealed class WorkerDefinition
 {
     /// <summary>The program and its arguments.</summary>
     public required string[] Start { get; init; }
+
+    /// <summary>How many words of <see cref="Start"/> are the files of PowerShell: none, pwsh, or dotnet and pwsh.dll.</summary>
+    public int PowerShellWords { get; init; }
 
     /// <summary>The script or the <c>wiber run</c> command, for display.</summary>
     public required string Command { get; init; }

@@ -105,26 +105,24 @@ internal sealed class WorkerHost(WorkerFiles files, Action<string> log)
     private Process Start(string link)
     {
         WorkerDefinition definition = files.Read();
-        var start = new ProcessStartInfo(definition.Start[0], definition.Start.Skip(1))
-        {
-            WorkingDirectory = definition.Directory,
-
-            // A hidden console, through which the worker sends Ctrl+Break to its programs.
-            CreateNoWindow = true,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            StandardOutputEncoding = System.Text.Encoding.UTF8,
-            StandardErrorEncoding = System.Text.Encoding.UTF8,
-            Environment =
-            {
-                [ServiceLink.Variable] = link,
-                [ClusterConfig.PathVariable] = definition.Config,
-                ["PATH"] = definition.Path,
-                ["NO_COLOR"] = "1",
-            },
-        };
+        ProcessStartInfo start = WorkerCommand.Resolve(definition, log);
+        start.WorkingDirectory = definition.Directory;
+        start.CreateNoWindow = true;
+        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
+        start.StandardOutputEncoding = start.StandardErrorEncoding = System.Text.Encoding.UTF8;
+        start.Environment[ServiceLink.Variable] = link;
+        start.Environment[ClusterConfig.PathVariable] = definition.Config;
+        start.Environment["PATH"] = definition.Path;
+        start.Environment["NO_COLOR"] = "1";
         start.Environment.Remove("NOTIFY_SOCKET");
+        foreach (string line in File.Exists(files.Proxy) ? File.ReadAllLines(files.Proxy) : [])
+        {
+            if (line.Split('=', 2) is [var name, var value])
+            {
+                start.Environment[name] = value;
+            }
+        }
+
         if (File.Exists(files.Token))
         {
             start.Environment.Remove(ApiToken.Variable);

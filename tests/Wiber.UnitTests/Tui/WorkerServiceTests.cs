@@ -23,7 +23,7 @@ public sealed class WorkerServiceTests
         using var system = new FakeSystem();
         var installer = new WorkerInstaller(new SystemdWorkers(system.SystemPlace));
         var files = new WorkerFiles($"{system.SystemPlace.Programs}/wiber-worker-render");
-        WorkerRequest request = CreateRequest(system, "") with { Account = "ana", Token = "secret" };
+        WorkerRequest request = CreateRequest(system, "") with { Account = "ana", Token = "secret", Proxy = ["WIBER_PROXY=secret"] };
         system.SystemPlace.Write("wiber@n1.service", "");
 
         await Assert.ThrowsAsync<SetupException>(() => installer.InstallAsync("render", request, default));
@@ -35,12 +35,13 @@ public sealed class WorkerServiceTests
         string[] unit = await File.ReadAllLinesAsync($"{system.SystemPlace.Folder}/{files.Service}.service");
         Assert.Empty(((string[])["User=ana", "KillMode=mixed", "After=network-online.target wiber@n1.service"]).Except(unit));
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(files.Token));
-        Assert.Equal([$"-h -- ana {files.Token}"], system.CallsOf("chown"));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(files.Proxy));
+        Assert.Equal([$"-h -- ana {files.Token}", $"-h -- ana {files.Proxy}"], system.CallsOf("chown"));
         Assert.DoesNotContain("secret", await File.ReadAllTextAsync(files.Definition), StringComparison.Ordinal);
 
-        await installer.InstallAsync("render", request with { Account = null, Token = null }, default);
+        await installer.InstallAsync("render", request with { Account = null, Token = null, Proxy = [] }, default);
         Assert.Equal("ana", (await installer.FindAsync("render", default))!.Account);
-        Assert.False(File.Exists(files.Token));
+        Assert.Empty(files.Secrets);
 
         Assert.True(await installer.UninstallAsync("render", default));
         Assert.Empty(installer.ListNames());
@@ -69,14 +70,14 @@ public sealed class WorkerServiceTests
         var grace = TimeSpan.FromHours(2);
         string report = string.Concat(BitConverter.GetBytes(grace.Ticks).Select(each => $"\\x{each:x2}"));
         WorkerFiles files = await InstallAsync(
-            system, $"set $WIBER_SERVICE_LINK; printf '{report}' >&$1; cat <&$2; echo $WIBER_CONFIG $(< $WIBER_TOKEN_FILE) > $0.stopped");
+            system, $"set $WIBER_SERVICE_LINK; printf '{report}' >&$1; cat <&$2; echo $WIBER_CONFIG $WIBER_PROXY $(< $WIBER_TOKEN_FILE) > $0.stopped");
         TimeSpan? timeout = null;
         var host = new WorkerHost(files, _ => { }) { OnReady = stop.Cancel, OnStopping = time => timeout = time };
 
         Assert.Equal(0, await host.RunAsync(stop.Token).WaitAsync(TimeSpan.FromMinutes(2)));
 
         Assert.Equal(grace + WorkerHost.StopMargin, timeout);
-        Assert.Equal("http://127.0.0.1:1 secret\n", await File.ReadAllTextAsync($"{files.Programs}/wiber.stopped"));
+        Assert.Equal("http://127.0.0.1:1 system secret\n", await File.ReadAllTextAsync($"{files.Programs}/wiber.stopped"));
     }
 
     [LinuxFact]
@@ -119,7 +120,7 @@ public sealed class WorkerServiceTests
     private static async Task<WorkerFiles> InstallAsync(FakeSystem system, string script)
     {
         var files = new WorkerFiles($"{system.UserPlace.Programs}/wiber-worker-w");
-        WorkerRequest request = CreateRequest(system, script);
+        WorkerRequest request = CreateRequest(system, script) with { Proxy = ["WIBER_PROXY=system"] };
         await new WorkerInstaller(new SystemdWorkers(system.UserPlace)).InstallAsync(
             "w", request with { Arguments = ["/bin/bash", $"{files.Programs}/wiber"], Script = ("w.ps1", request.Cli), Token = "secret" }, default);
         return files;
