@@ -22,6 +22,7 @@ public sealed partial class InstallTests : IDisposable
         await _home.RunAsync("dotnet", "tool", "install", "--global", "Wiber", "--source", Packages);
         string wiber = Assert.Single(Directory.GetFiles(Tools, "wiber*"));
 
+        Assert.Equal(OperatingSystem.IsWindows() ? "wiber.exe" : "wiber", Path.GetFileName(wiber));
         Assert.Equal($"wiber {_version}", await _home.RunAsync(wiber, "--version"));
         Assert.Contains("PASSED", await _home.RunAsync(wiber, "demo"), StringComparison.Ordinal);
     }
@@ -38,7 +39,7 @@ public sealed partial class InstallTests : IDisposable
 
         await InstallToolAsync();
         string installed = Directory.GetFiles(Tools, "wiber-node*", SearchOption.AllDirectories)[0];
-        string system = Path.GetFileName(Path.GetDirectoryName(installed))!;
+        string system = Path.GetDirectoryName(installed)!.Split(Path.DirectorySeparatorChar).Last(folder => folder != "node");
         using (ZipArchive package = ZipFile.Open(
             _home.PathOf("packages", $"Wiber.{system}.{_version}.nupkg"), ZipArchiveMode.Update))
         {
