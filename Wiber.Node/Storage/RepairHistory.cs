@@ -79,7 +79,7 @@ internal sealed class RepairHistory
         try
         {
             string text = _disk.Exists(Path) ? Encoding.ASCII.GetString(SmallFile.Read(_disk, Path)) : "";
-            return Latest(text.Split('\n')
+            return Latest(text.Split('\n', StringSplitOptions.TrimEntries)
                 .Select(line => long.TryParse(line, NumberStyles.None, CultureInfo.InvariantCulture, out long time) ? time : -1)
                 .Where(time => time >= 0));
         }

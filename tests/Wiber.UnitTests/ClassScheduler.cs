@@ -48,7 +48,8 @@ public sealed class ClassScheduler(IMessageSink diagnostics) : XunitTestFramewor
             await slots.WaitAsync();
             try
             {
-                return await base.RunTestCollectionAsync(messageBus, testCollection, tests, cancellationTokenSource);
+                using var bus = new WineGaps(messageBus);
+                return await base.RunTestCollectionAsync(bus, testCollection, tests, cancellationTokenSource);
             }
             finally
             {

@@ -119,7 +119,7 @@ public sealed class ArgumentTests
     public void A_cluster_is_named_by_a_path_or_by_addresses(string text, string target)
     {
         ClusterTarget read = ClusterTarget.Read(text, path => $"/home/{path}");
-        Assert.Equal(target, read.ToString());
+        Assert.Equal(target.StartsWith('/') ? Path.GetFullPath(target) : target, read.ToString());
         Assert.Equal(read, ClusterTarget.Read(read.ToString(), path => path));
     }
 

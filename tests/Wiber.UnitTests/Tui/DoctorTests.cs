@@ -8,6 +8,7 @@ using Wiber.Client.Processes;
 using Wiber.Node.Api;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Doctor;
+using Wiber.UnitTests.Client.Processes;
 
 namespace Wiber.UnitTests.Tui;
 
@@ -105,7 +106,7 @@ public sealed class DoctorTests : IDisposable
         Assert.EndsWith("without kafka_port: n2, n3", MessageOf(report, "warn", "Kafka", "patients"));
     }
 
-    [Fact]
+    [LinuxFact("links to /proc")]
     public async Task A_folder_that_cannot_be_written_fails()
     {
         // A file where the folder should be: not even root can write below it.

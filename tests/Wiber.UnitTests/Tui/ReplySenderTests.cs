@@ -60,7 +60,8 @@ public sealed class ReplySenderTests
         using var shutdown = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         using var client = new WiberClient([node.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(2) });
         using var error = new StringWriter();
-        var program = new MessageProgram(["true"], "g", takesJson: false, error, answers: true, shutdown.Token);
+        var program = new MessageProgram(
+            [StepProgram.Dotnet, StepProgram.Steps, "exit|0"], "g", takesJson: false, error, answers: true, shutdown.Token);
         var request = new Message
         {
             Topic = "t",

@@ -13,12 +13,13 @@ using Wiber.Tui.CommandLine;
 using Wiber.Tui.Handlers;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
+using static Wiber.UnitTests.Tui.StepProgram;
 
 namespace Wiber.UnitTests.Tui;
 
 /// <summary>
 /// Goal: a program gets each message whole, its exit code decides, what it gives up can be looked at and sent back, and what it writes
-/// answers who asked. Method: the console within the test, a node of its own, and small programs of the shell.
+/// answers who asked. Method: the console within the test, a node of its own, and <see cref="StepProgram"/>.
 /// </summary>
 public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
 {
@@ -52,7 +53,8 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         });
 
         ConsoleRun run = await RunAsync(
-            "told", "--max", "1", "--", "sh", "-c", "cat > $0; echo \" $WIBER_MESSAGE_TOPIC $WIBER_MESSAGE_OFFSET $WIBER_MESSAGE_KEY $WIBER_HEADER_TRACE_ID\" >> $0", Out);
+            "told", "--max", "1", "--", Dotnet, Steps,
+            $"write|{Out}|%INPUT% %WIBER_MESSAGE_TOPIC% %WIBER_MESSAGE_OFFSET% %WIBER_MESSAGE_KEY% %WIBER_HEADER_TRACE_ID%\n");
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Equal("tea; rm -rf / told 0 ana 7\n", await File.ReadAllTextAsync(Out));
@@ -66,7 +68,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
             "jobs", [OutgoingMessage.Text("good"), OutgoingMessage.Text("bad"), OutgoingMessage.Text("rest")]);
 
         ConsoleRun run = await ConsoleRun.OfAsync(
-            ["run", "jobs", "--config", _config, "--queue", "q", "--attempts", "1", "--max", "2", "--", "grep", "-q", "good"]);
+            ["run", "jobs", "--config", _config, "--queue", "q", "--attempts", "1", "--max", "2", "--", Dotnet, Steps, "require|%INPUT%|good"]);
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.StartsWith("queue q: paused", await SucceedAsync("groups", "pause", "q"), StringComparison.Ordinal);
@@ -91,8 +93,8 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
 
         // Neither of the first two ends before the other one has begun.
         ConsoleRun run = await RunAsync(
-            "beside", "--parallel", "2", "--max", "4", "--", "sh", "-c",
-            "cat >> $0/$WIBER_MESSAGE_KEY; until [ -e $0/a ] && [ -e $0/b ]; do sleep 0.05; done", _folder);
+            "beside", "--parallel", "2", "--max", "4", "--", Dotnet, Steps,
+            $"write|{_folder}/%WIBER_MESSAGE_KEY%|%INPUT%", $"await|{_folder}/a", $"await|{_folder}/b");
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Equal("02", await File.ReadAllTextAsync(Path.Combine(_folder, "a")));
@@ -105,7 +107,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     {
         await _client.PublishAsync("given", OutgoingMessage.Text("bad"));
         ConsoleRun run = await RunAsync(
-            "given", "--max", "1", "--attempts", "2", "--pause", "10ms", "--", "sh", "-c", "echo no price >&2; exit 3");
+            "given", "--max", "1", "--attempts", "2", "--pause", "10ms", "--", Dotnet, Steps, "write|stderr|no price\n", "exit|3");
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Contains("attempt 1, exit code 3: no price; retrying in 10ms", run.Error, StringComparison.Ordinal);
@@ -119,7 +121,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
 
         // Set back, the group gives the first one up anew.
         await _client.ResetGroupAsync("g", new() { Topic = "given", To = "earliest" });
-        await RunAsync("given", "--max", "1", "--attempts", "1", "--", "false");
+        await RunAsync("given", "--max", "1", "--attempts", "1", "--", Dotnet, Steps, "exit|1");
         Assert.Contains("given[0]@0", await SucceedAsync("dead", "list", "given.dead"), StringComparison.Ordinal);
     }
 
@@ -144,7 +146,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         string go = Path.Combine(_folder, "go");
 
         Task<ConsoleRun> running = RunAsync(
-            interrupt.Token, "ended", "--", "sh", "-c", "echo begun >> $0; until [ -e $1 ]; do sleep 0.05; done", Out, go);
+            interrupt.Token, "ended", "--", Dotnet, Steps, $"write|{Out}|begun\n", $"await|{go}");
         await ScriptedGroupNode.WaitAsync(() => File.Exists(Out), "the program to begin");
         await interrupt.CancelAsync();
         await File.WriteAllTextAsync(go, "");
@@ -154,7 +156,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         Assert.Equal(1, (await _client.GetGroupAsync("g")).Partitions.Single(each => each.Topic == "ended").Offset);
     }
 
-    [Fact]
+    [UnixFact("only a shell starts its child reliably within the time limit; Wiber.WindowsTests stops a tree")]
     public async Task A_program_is_killed_with_its_children_at_the_time_limit()
     {
         await _client.PublishAsync("hanging", OutgoingMessage.Text("x"));
@@ -167,7 +169,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         await ScriptedGroupNode.WaitAsync(() => !Directory.Exists(child), "the child to exit");
     }
 
-    [Fact]
+    [UnixFact("Windows has no SIGTERM")]
     public async Task After_the_grace_a_program_is_notified_and_its_exit_code_0_commits_nothing()
     {
         await _client.PublishAsync("deploy", OutgoingMessage.Text("x"));
@@ -286,12 +288,12 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     [Fact]
     public async Task Jobs_are_listed_cancelled_retried_and_awaited()
     {
-        // Each job is a shell script, and the one slot runs them in order.
+        // Each job is a list of steps, and the one slot runs them in order.
         string[] scripts =
         [
-            "echo no price in attempt $WIBER_MESSAGE_ATTEMPT >&2; [ $WIBER_MESSAGE_ATTEMPT = 2 ]",
-            $"[ -e {Out}.1 ] || echo 1h > $WIBER_MESSAGE_POSTPONE_FILE; echo $WIBER_MESSAGE_ATTEMPT >> {Out}.1",
-            $"trap 'exit 0' TERM; : > {Out}; sleep 600 & wait",
+            "write|stderr|no price in attempt %WIBER_MESSAGE_ATTEMPT%\n;require|%WIBER_MESSAGE_ATTEMPT%|2",
+            $"unless|{Out}.1|write|%WIBER_MESSAGE_POSTPONE_FILE%|1h\n;write|{Out}.1|%WIBER_MESSAGE_ATTEMPT%\n",
+            $"succeed-at-sigterm;write|{Out}|;await|{Out}.never",
         ];
         await _client.PublishAsync("steer", [.. scripts.Select((script, i) => OutgoingMessage.Text(script) with { Id = $"job{i}" })]);
         Assert.Contains(
@@ -299,7 +301,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         Assert.Contains("\"maxRunning\":1", await SucceedAsync("groups", "limit", "steer", "1", "--json"), StringComparison.Ordinal);
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
         Task<ConsoleRun> worker = ConsoleRun.OfAsync(
-            ["run", "steer", "-c", _config, "--queue", "steer", "--pause", "1h", "--max", "3", "--", "sh"],
+            ["run", "steer", "-c", _config, "--queue", "steer", "--pause", "1h", "--max", "3", "--", Dotnet, Steps],
             cancellationToken: deadline.Token);
         await ScriptedGroupNode.WaitAsync(() => File.Exists(Out), "the last job");
 
@@ -329,14 +331,14 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     {
         Task<ConsoleRun> RunAsync(params string[] args) => ConsoleRun.OfAsync([.. args, "-c", _config]);
 
-        OutgoingMessage job = OutgoingMessage.Text("exit 1") with { Id = "bad" };
+        OutgoingMessage job = OutgoingMessage.Text("exit|1") with { Id = "bad" };
         await _client.PublishAsync("early", job);
         Task<ConsoleRun> byPosition = RunAsync("jobs", "wait", "early", "early@0", "--within", "2m");
         Assert.Equal(ExitCode.NoLeader, (await RunAsync("jobs", "wait", "early", "--within", "300ms")).ExitCode);
         await _client.LimitQueueAsync("early", 1);
         Assert.Equal(ExitCode.NoLeader, (await RunAsync("jobs", "wait", "early", "--within", "300ms")).ExitCode);
 
-        await ConsoleRun.OfAsync(["run", "early", "-c", _config, "--queue", "early", "--max", "1", "--attempts", "1", "--", "sh"]);
+        await ConsoleRun.OfAsync(["run", "early", "-c", _config, "--queue", "early", "--max", "1", "--attempts", "1", "--", Dotnet, Steps]);
         Assert.StartsWith("1 dead", (await byPosition).Output, StringComparison.Ordinal);
         ConsoleRun late = await RunAsync("jobs", "wait", "early");
         Assert.Equal(ExitCode.Failed, late.ExitCode);
@@ -414,15 +416,15 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     [Fact]
     public async Task A_postponement_that_is_too_long_fails_the_job()
     {
-        await _client.PublishAsync("too-late", OutgoingMessage.Text("echo 999d > $WIBER_MESSAGE_POSTPONE_FILE"));
+        await _client.PublishAsync("too-late", OutgoingMessage.Text("write|%WIBER_MESSAGE_POSTPONE_FILE%|999d"));
 
         ConsoleRun run = await ConsoleRun.OfAsync(
-            ["run", "too-late", "-c", _config, "--queue", "too-late", "--max", "1", "--attempts", "1", "--", "sh"]);
+            ["run", "too-late", "-c", _config, "--queue", "too-late", "--max", "1", "--attempts", "1", "--", Dotnet, Steps]);
 
         Assert.Contains("a duration of at most 366d", run.Error, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [UnixFact("Windows has no SIGTERM")]
     public async Task A_program_that_a_signal_kills_has_failed()
     {
         await _client.PublishAsync("signaled", OutgoingMessage.Text("x"));
@@ -440,7 +442,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     public async Task The_whole_input_is_there_before_a_program_starts(int length)
     {
         byte[] input = RandomNumberGenerator.GetBytes(length);
-        var start = new ProcessStartInfo("dd", [$"of={Out}", "bs=4M", "count=1", "status=none"]);
+        var start = new ProcessStartInfo(Dotnet, [Steps, $"read-once|{Out}"]);
 
         using Process program = ProgramStarter.Start(start, input);
         await program.WaitForExitAsync();
@@ -484,7 +486,8 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         }
 
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        ConsoleRun run = await RunAsync(deadline.Token, "foreign", "--reply", "--max", "4", "--", "tee", "-a", Out);
+        ConsoleRun run = await RunAsync(
+            deadline.Token, "foreign", "--reply", "--max", "4", "--", Dotnet, Steps, $"write|{Out}|%INPUT%", "write|stdout|%INPUT%");
 
         Assert.Equal("lostfirstagainbytes", await File.ReadAllTextAsync(Out));
         Assert.Contains("request foreign[0]@0 was processed, but its reply was rejected", run.Error, StringComparison.Ordinal);
@@ -498,11 +501,11 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     {
         using var interrupt = new CancellationTokenSource();
         Task<ConsoleRun> answering = RunAsync(
-            interrupt.Token, "prices", "--reply", "--", "sh", "-c", "echo \"$(cat) costs $WIBER_HEADER_PRICE\"; echo asked >&2");
+            interrupt.Token, "prices", "--reply", "--", Dotnet, Steps, "write|stdout|%INPUT% costs %WIBER_HEADER_PRICE%\n", "write|stderr|asked\n");
 
         Assert.Equal("tea costs 3\n", await AskAsync("prices", "tea", "--header", "price=3"));
         using JsonDocument answer = JsonDocument.Parse(await AskAsync("prices", "milk", "--json"));
-        Assert.Equal("milk costs ", answer.RootElement.GetProperty("payload").GetString());
+        Assert.Equal("milk costs %WIBER_HEADER_PRICE%", answer.RootElement.GetProperty("payload").GetString());
 
         // Its output is the answer, and not shown beside it.
         await interrupt.CancelAsync();
@@ -516,8 +519,8 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     {
         string failed = Path.Combine(_folder, "failed");
         Task<ConsoleRun> answering = RunAsync(
-            "pictures", "--reply", "--max", "1", "--pause", "10ms", "--", "sh", "-c",
-            "if [ -e $0 ]; then printf '\\377\\000'; else touch $0; echo half an answer; exit 1; fi", failed);
+            "pictures", "--reply", "--max", "1", "--pause", "10ms", "--", Dotnet, Steps,
+            $"unless|{failed}|write|stdout|half an answer", $"write|{failed}|", "require|%WIBER_MESSAGE_ATTEMPT%|2", "write-hex|stdout|FF00");
 
         using JsonDocument answer = JsonDocument.Parse(await AskAsync("pictures", "cat", "--json"));
 
@@ -540,7 +543,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         });
         await _client.PublishAsync("late", OutgoingMessage.Text("no request"));
 
-        ConsoleRun run = await RunAsync("late", "--reply", "--max", "2", "--", "sh", "-c", "cat >> $0; echo answer", Out);
+        ConsoleRun run = await RunAsync("late", "--reply", "--max", "2", "--", Dotnet, Steps, $"write|{Out}|%INPUT%", "write|stdout|answer");
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Contains("request late[0]@0 was skipped, because it has timed out", run.Error, StringComparison.Ordinal);
@@ -561,7 +564,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
             new ClusterConfig(cluster.Name, _config, "data", cluster.Raft, cluster.Nodes).Save();
             Task<Message> reply = client.RequestAsync("early", "tea", new RequestOptions { Timeout = TimeSpan.FromMinutes(1) });
 
-            ConsoleRun run = await RunAsync("early", "--reply", "--max", "1", "--", "cat");
+            ConsoleRun run = await RunAsync("early", "--reply", "--max", "1", "--", Dotnet, Steps, "write|stdout|%INPUT%");
 
             Assert.DoesNotContain("skipped", run.Error, StringComparison.Ordinal);
             Assert.Equal("tea", (await reply).GetText());

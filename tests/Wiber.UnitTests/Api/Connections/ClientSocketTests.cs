@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Wiber.Client.Measuring;
 using Wiber.Node.Api.Connections;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Api.Connections;
 
@@ -144,7 +145,7 @@ public sealed class ClientSocketTests : IAsyncLifetime
         Assert.Equal(content, read);
     }
 
-    [Fact]
+    [UnixFact("Windows accepts a single send of any size at once")]
     public async Task Nothing_is_sent_of_what_was_lent_and_taken_back()
     {
         await using ClientSocket served = await OpenAsync();

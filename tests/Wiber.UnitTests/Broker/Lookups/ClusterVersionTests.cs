@@ -42,7 +42,8 @@ public sealed class ClusterVersionTests : IDisposable
     [Fact]
     public void It_never_goes_back()
     {
-        var broker = new MessageBroker(Open("n1"), _log);
+        using SqliteBrokerStore store = Open("n1");
+        var broker = new MessageBroker(store, _log);
         Raise(broker, ClusterVersion.Kafka);
 
         Assert.Equal(ApplyStatus.VersionRaised, Raise(broker, ClusterVersion.First).Status);

@@ -23,7 +23,7 @@ public sealed class SecurityConfigTests : IDisposable
 
         Assert.Equal(Path.Combine(_folder, "tls", "ca.pem"), config.Tls!.Authority);
         Assert.Equal(Path.Combine(_folder, "tokens"), config.Security.Tokens);
-        Assert.Equal("/etc/secret", config.Security.PeerSecret);
+        Assert.Equal(Path.GetFullPath("/etc/secret", _folder), config.Security.PeerSecret);
         Assert.True(config.Security.AllowPlaintext);
         Assert.Equal(["wiber.example.org", "host.docker.internal"], config.Security.AllowedHosts);
         Assert.Equal(
@@ -51,7 +51,8 @@ public sealed class SecurityConfigTests : IDisposable
     {
         ClusterConfig config = Load(
             "[tls]\nca = \"ca.pem\"\ndirectory = \"nodes\"\n" + Node + "certificate = \"/etc/n1.pem\"\nkey = \"n1.key\"\n");
-        Assert.Equal(("/etc/n1.pem", Path.Combine(_folder, "n1.key")), config.CertificateFilesOf(config.Nodes[0]));
+        Assert.Equal(
+            (Path.GetFullPath("/etc/n1.pem", _folder), Path.Combine(_folder, "n1.key")), config.CertificateFilesOf(config.Nodes[0]));
         Assert.Equal(Path.Combine(_folder, "nodes"), config.Tls!.Directory);
         File.WriteAllText(FilePath, config.ToToml());
         Assert.Equal(config.ToToml(), ClusterConfig.Load(FilePath).ToToml());

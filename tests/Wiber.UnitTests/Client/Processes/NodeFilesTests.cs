@@ -112,10 +112,16 @@ public sealed class NodeFilesTests : IDisposable
         Assert.Throws<FileNotFoundException>(() => NodeExecutable.Locate(null, [], [tools]));
         Touch(tools, $"wiber{extension}");
         Assert.Equal(ofTool, NodeExecutable.Locate(null, [], [tools]));
+    }
 
-        string unpacked = Touch(_directory, "lib", $"wiber-node{extension}");
+    [UnixFact("creating symbolic links needs a privilege on Windows")]
+    public void A_link_to_the_console_leads_to_the_node_beside_its_target()
+    {
+        string tools = Path.GetDirectoryName(Touch(_directory, "tools", "wiber"))!;
+        Touch(tools, "wiber-node");
+        string unpacked = Touch(_directory, "lib", "wiber-node");
         string links = Directory.CreateDirectory(Path.Combine(_directory, "links")).FullName;
-        File.CreateSymbolicLink(Path.Combine(links, $"wiber{extension}"), Touch(_directory, "lib", $"wiber{extension}"));
+        File.CreateSymbolicLink(Path.Combine(links, "wiber"), Touch(_directory, "lib", "wiber"));
         Assert.Equal(unpacked, NodeExecutable.Locate(null, [], [links, tools]));
     }
 

@@ -19,7 +19,7 @@ public sealed class ClusterSetupTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [Fact]
+    [NotOnWineFact(WineGaps.NoKeys)]
     public async Task A_bundle_has_its_own_key_but_neither_the_CA_key_nor_the_admin_token()
     {
         ConsoleRun run = await ConsoleRun.OfAsync(["setup", "a.test", "b.test", "c.test", "--json", "-c", Admin]);
@@ -52,7 +52,7 @@ public sealed class ClusterSetupTests : IDisposable
         Assert.Empty(Directory.GetFiles(_folder, "*", SearchOption.AllDirectories));
     }
 
-    [Fact]
+    [NotOnWineFact(WineGaps.NoKeys)]
     public async Task Nothing_is_set_up_twice_or_installed_in_the_wrong_place()
     {
         string bundle = await SetUpAsync(Admin, "127.0.0.1", "127.0.0.2");
@@ -82,7 +82,7 @@ public sealed class ClusterSetupTests : IDisposable
         Assert.False(Directory.Exists(ClusterConfig.Load(other).DataDirectory));
     }
 
-    [Theory]
+    [NotOnWineTheory(WineGaps.NoKeys)]
     [InlineData(0, "only the first node")]
     [InlineData(1, "another cluster")]
     public async Task A_bundle_replaces_only_the_plaintext_configuration_of_its_own_nodes(int portOffset, string expected)

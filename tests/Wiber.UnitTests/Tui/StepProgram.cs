@@ -1,0 +1,11 @@
+using Wiber.Client.Processes;
+
+namespace Wiber.UnitTests.Tui;
+
+/// <summary>The two words that start tests/Wiber.TestProgram. Its steps follow them.</summary>
+internal static class StepProgram
+{
+    public static readonly string Dotnet = DotnetRoot.FindProgram();
+
+    public static readonly string Steps = Path.Combine(AppContext.BaseDirectory, "Wiber.TestProgram.dll");
+}
