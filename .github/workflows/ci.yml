@@ -39,6 +39,7 @@ jobs:
         run: dotnet build deploy/packages.proj -t:Pack
       - name: Install and run the packages
         run: dotnet test tests/Wiber.PackageTests -c Release
+      # Publish only those from Linux: archives that are packed on Windows lose the execute permission.
       - uses: actions/upload-artifact@v4
         with:
           name: packages-${{ matrix.os }}
@@ -56,6 +57,8 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: 10.0.x
+      # For the SDK that runs on Wine, and for other tools from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
       # As root, the script installs the programs that the tests need, and the tests can create network namespaces.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
       - uses: actions/upload-artifact@v4

@@ -154,7 +154,7 @@ Describe 'A dry run' {
 }
 
 Describe 'A declined confirmation' {
-    It 'leaves its message and the later ones unfinished' -Tag NotOnWine {
+    It 'leaves its message and the later ones unfinished' {
         1..3 | Send-WiberMessage confirmed
         $script = Join-Path $TestDrive 'confirm.ps1'
         Set-Content $script "Import-Module '$(Get-ModulePath)'; Connect-WiberCluster -Config '$($cluster.Config)'", {

@@ -94,6 +94,7 @@ internal static class ScenarioRun
         if (Environment.GetEnvironmentVariable("WIBER_PWSH") is { Length: > 0 } other)
         {
             start.FileName = other;
+            start.Environment["WIBER_POWERSHELL_PACKAGE"] = Place("PowerShell");
         }
         else
         {

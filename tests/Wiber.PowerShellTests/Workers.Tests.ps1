@@ -258,7 +258,7 @@ Describe 'A worker' {
         $queue.Done | Should -BeGreaterThan 0
     }
 
-    It 'is warned if its script ends before the work' -Tag NotOnWine {
+    It 'is warned if its script ends before the work' {
         $lines = Invoke-PowerShell "$connect `$null = Register-WiberHandler $name -Group g$name { }
             while ((Get-WiberHandler).Handled -lt 4) { Start-Sleep -Milliseconds 20 }
             `$null = Register-WiberHandler $name -Queue $name -ShutdownGrace 0 { Start-Sleep 60 }" 2>&1
@@ -266,13 +266,13 @@ Describe 'A worker' {
         "$lines" | Should -BeLike "*stopped the handler of $name. Add -Wait*"
     }
 
-    It 'is warned if its script ends without waiting, even if no job is left' -Tag NotOnWine {
+    It 'is warned if its script ends without waiting, even if no job is left' {
         $lines = Invoke-PowerShell "$connect `$left = [Threading.CountdownEvent]::new(4)
             `$null = Register-WiberHandler $name -Queue $name { (`$using:left).Signal() }; `$null = `$left.Wait(60000)" 2>&1
         "$lines" | Should -BeLike "*stopped the handler of $name. Add -Wait*"
     }
 
-    It 'ends its script with exit code 1 and no output after <_>' -Tag NotOnWine -ForEach @(
+    It 'ends its script with exit code 1 and no output after <_>' -ForEach @(
         '{ } -InitializationScript { throw 1 }'
         '{ Set-Variable work 1 -WhatIf } -Wait'
         '{ Invoke-Expression ''Set-Variable work 1 -WhatIf'' } -Wait'
@@ -288,7 +288,7 @@ Describe 'A worker' {
         Get-WiberMessage $name -Consistency Linearizable | Should -HaveCount 4
     }
 
-    It 'shows its jobs and output in Constrained Language Mode' -Tag NotOnWine {
+    It 'shows its jobs and output in Constrained Language Mode' {
         $lines = Invoke-PowerShell "`$ExecutionContext.SessionState.LanguageMode = 'ConstrainedLanguage'; $connect
             `$null = Register-WiberHandler $name -Queue $name -Attempts 1 { 'written' + [char] 7; throw 'broken' }
             Send-WiberMessage $name 5 -Id fifth -PassThru | Wait-WiberJob $name -Timeout 60 | Out-String -Width 200

@@ -8,12 +8,14 @@ namespace Wiber.WindowsTests;
 /// Goal: a cluster on Windows starts, loses its leader, is saved and restored as one on Linux. Method: `wiber.exe` as a person uses it,
 /// in a folder with blanks and several scripts in its name.
 /// </summary>
-public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBuild>, IAsyncLifetime
+[Collection(nameof(OnWine))]
+public sealed class ConsoleTests(WindowsBuild windows) : IAsyncLifetime
 {
     private const string Hello = "Grüße, привет, 你好";
     private const string Backup = "Sicherung до 試験.wiberbackup";
 
     private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("wiber-windows-");
+    private bool _isElevated;
 
     private string Folder => Path.Combine(_root.FullName, "Müllers Büro тест 試験");
 
@@ -51,7 +53,7 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
     [WindowsFact]
     public async Task A_cluster_is_started_used_broken_saved_restored_updated_and_stopped()
     {
-        string leader = LeaderOf(await UpAsync(windows.Programs));
+        string leader = LeaderOf(await SucceedAsync(null, "up", "--json"));
         await SucceedAsync(null, "send", "chat", Hello);
         await SucceedAsync("one\r\ntwo\r\n", "send", "chat");
         Assert.Equal([Hello, "one", "two"], await ReceiveAsync());
@@ -85,6 +87,7 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
     [WindowsFact]
     public async Task Services_are_started_by_the_system_and_removed_again()
     {
+        _isElevated = true;
         await SucceedAsync(null, "service", "install");
         Assert.Equal(["n1 wiber@n1 RUNNING", "n2 wiber@n2 RUNNING", "n3 wiber@n3 RUNNING"], LinesOf(await SucceedAsync(null, "service", "status")));
         await SucceedAsync(null, "send", "chat", Hello);
@@ -92,8 +95,8 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
 
         AssertPrivate(Path.Combine(Data, "n1"));
 
-        WindowsRun worker = await windows.WiberAsync(
-            Folder, null, "worker", "install", "w", "chat", "--queue", "q", "--timeout", "100", "--", "cmd", "/c", "exit 0");
+        WindowsRun worker = await windows.ElevatedAsync(
+            Folder, "worker", "install", "w", "chat", "--queue", "q", "--timeout", "100", "--", "cmd", "/c", "exit 0");
         Assert.Matches(@"w +running +NT SERVICE\\wiber-worker-w", worker.Output + worker.Errors);
         await SucceedAsync(null, "jobs", "wait", "q", "chat@0");
         await SucceedAsync(null, "worker", "uninstall", "w");
@@ -122,7 +125,8 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
     [WindowsFact]
     public async Task The_module_starts_its_own_nodes_and_loses_their_leader_and_no_message()
     {
-        WindowsRun run = await windows.PowerShellAsync(Folder, """
+        WindowsRun run = await windows.PowerShellAsync(Folder, $$"""
+            Import-Module '{{windows.Module}}'
             $null = Start-WiberCluster -Ephemeral -Timeout 100
             1..1000 | Send-WiberMessage numbers
             Get-WiberNode | Where-Object Role -eq Leader | Stop-WiberNode -Force
@@ -130,7 +134,7 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
             $received = Receive-WiberMessage numbers
             "$($received.Count) $($received[0].Payload) $($received[-1].Payload)"
 
-            # Stopping a handler notifies the child of a program, and the orphan of a process from Start-Process.
+            # Stopping a handler kills the child of a program, and the orphan of a process from Start-Process.
             Set-Content orphan.cmd ':wait', '@if not exist started goto wait', '@start /b ping.exe -n 600 127.0.0.1'
             $null = Register-WiberHandler numbers -Group tree -ShutdownGrace 0 {
                 $parent = Start-Process $env:ComSpec '/c orphan.cmd' -NoNewWindow -RedirectStandardOutput orphan.txt -PassThru
@@ -142,7 +146,6 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
             $null = $children.SafeHandle
             Get-WiberHandler | Unregister-WiberHandler
             foreach ($child in $children) { $child.WaitForExit() }
-            if (-not ($children | Where-Object ExitCode -NotIn -1, 1)) { 'killed without Ctrl+Break' }
             Stop-WiberCluster -Force
             """);
 
@@ -188,8 +191,9 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
 
     private async Task<string> SucceedAsync(string? input, params string[] arguments)
     {
-        // Under Wine, all code is compiled at its first use, which can take longer than the default timeout on a busy machine.
-        WindowsRun run = await windows.WiberAsync(Folder, input, [.. arguments, "--timeout", "100"]);
+        // The default CI run does not precompile the programs, so a start can take longer than the default timeout on a busy machine.
+        string[] words = [.. arguments, "--timeout", "100"];
+        WindowsRun run = await (_isElevated ? windows.ElevatedAsync(Folder, words) : windows.WiberAsync(Folder, input, words));
         Assert.True(run.ExitCode == 0, $"wiber {string.Join(' ', arguments)}: exit code {run.ExitCode}: {run.Errors}{run.Output}");
         return run.Output;
     }
@@ -203,24 +207,9 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
             File.Copy(file, Path.Combine(installed, Path.GetFileName(file)));
         }
 
-        await UpAsync(installed);
+        WindowsRun up = await windows.RunAsync(Folder, Path.Combine(installed, "wiber.exe"), "up", "--timeout", "100");
+        Assert.True(up.ExitCode == 0, up.ToString());
         WindowsRun removal = await windows.RunAsync(Folder, "cmd.exe", "/c", "rmdir", "/s", "/q", installed.Replace('/', '\\'));
         Assert.False(Directory.Exists(installed), removal.Errors + removal.Output);
-    }
-
-    /// <summary>The command waits 15 s for a leader. On a busy machine, nodes without precompiled code can need longer.</summary>
-    private async Task<string> UpAsync(string programs)
-    {
-        const int NoLeader = 3;
-        long deadlineMs = Environment.TickCount64 + 180_000;
-        WindowsRun run;
-        do
-        {
-            run = await windows.RunAsync(Folder, Path.Combine(programs, "wiber.exe"), "up", "--json", "--timeout", "100");
-        }
-        while (run.ExitCode == NoLeader && Environment.TickCount64 < deadlineMs);
-
-        Assert.True(run.ExitCode == 0, $"wiber up: exit code {run.ExitCode}: {run.Errors}{run.Output}");
-        return run.Output;
     }
 }

@@ -6,27 +6,36 @@ using Wiber.Client.Processes;
 namespace Wiber.WindowsTests;
 
 /// <summary>
-/// The programs and the module that deploy/packages.proj has built for Windows, and a Wine prefix to run them in.
+/// The packages that deploy/packages.proj has built for Windows, in the Wine prefix of tests/wine/session. The SDK for Windows installs
+/// the tool.
 /// </summary>
 public sealed class WindowsBuild : IAsyncLifetime
 {
-    private const string WineName = "wine";
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly string Root = ReadMetadata("RepoRoot");
+    private static readonly string Packages = Path.Combine(Root, "out", "packages");
 
-    private readonly string _programs = Path.Combine(FindRoot(), "out", "programs", "win-x64");
-    private readonly string _module = Path.Combine(FindRoot(), "out", "packages", "module", "Wiber");
-    private readonly string _wine = Directory.CreateTempSubdirectory("wiber-wine-").FullName;
-    private Process? _last;
+    private readonly string _folder = Directory.CreateTempSubdirectory("wiber-wine-").FullName;
 
-    /// <summary>The folder with <c>wiber.exe</c> and <c>wiber-node.exe</c>.</summary>
-    public string Programs => _programs;
+    /// <summary>The folder with the self-contained <c>wiber.exe</c> and <c>wiber-node.exe</c>.</summary>
+    public string Programs { get; } = Path.Combine(Root, "out", "programs", "win-x64");
+
+    /// <summary>PowerShell's own console host.</summary>
+    public string PowerShell { get; } = ToWindows(Path.Combine(ReadMetadata("PowerShell"), "win", "pwsh.exe"));
+
+    /// <summary>The module with programs.</summary>
+    public string Module { get; } = ToWindows(Path.Combine(Packages, "module", "Wiber"));
+
+    /// <summary>The contents of Wiber.zip.</summary>
+    public string Cmdlets { get; } = ToWindows(Path.Combine(Packages, "cmdlets", "Wiber"));
+
+    private string Tools => ToWindows(Path.Combine(_folder, "tools"));
 
     /// <summary>Why nothing can run here; null if it can.</summary>
     public static string? FindObstacle() =>
-        (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).Any(
-            folder => folder.Length > 0 && File.Exists(Path.Combine(folder, WineName)))
-            ? null
-            : "wine is not installed";
+        Environment.GetEnvironmentVariable("WIBER_WINE") is null ? "not running inside tests/wine/session" : null;
+
+    public static string ToWindows(string path) => $"Z:{path.Replace('/', '\\')}";
 
     public async Task InitializeAsync()
     {
@@ -36,77 +45,59 @@ public sealed class WindowsBuild : IAsyncLifetime
         }
 
         Assert.True(
-            Directory.Exists(Path.Combine(_module, "node", "win-x64")),
+            Directory.Exists(Programs),
             "The programs for Windows are missing. Run: dotnet build deploy/packages.proj -t:PackPrograms -p:Systems=win-x64");
-        WindowsRun boot = await RunAsync("wineboot", ["--init"], null, _wine, Patience);
-        Assert.True(boot.ExitCode == 0, $"wineboot: {boot.Output}{boot.Errors}");
-
-        // Wine 8 cannot map precompiled code out of a single-file program. Services get these variables only from the registry, at boot.
-        // The programs exit before it pays off to optimize any but their hottest methods.
-        (string Name, string Value)[] variables =
-            [("DOTNET_ReadyToRun", "0"), ("DOTNET_EnableWriteXorExecute", "0"), ("DOTNET_TC_CallCountThreshold", "FFFF")];
-        foreach ((string name, string value) in variables)
-        {
-            WindowsRun setting = await RunAsync(
-                _wine, "reg", "add", @"HKLM\System\CurrentControlSet\Control\Session Manager\Environment", "/v", name, "/d", value, "/f");
-            Assert.True(setting.ExitCode == 0, $"reg: {setting.Output}{setting.Errors}");
-        }
-
-        await RunAsync("wineserver", ["--wait"], null, _wine, Patience);
-
-        // Windows goes on when the last program of a user has ended. Wine does not, and ends its services too.
-        _last = Process.Start(CreateStart(WineName, ["cmd.exe"], _wine, Path.Combine(_wine, "errors")))!;
+        WindowsRun install = await RunAsync(_folder, "dotnet.exe", "tool", "install", "Wiber", "--tool-path", Tools, "--source", ToWindows(Packages));
+        Assert.True(install.ExitCode == 0, install.ToString());
     }
 
-    public async Task DisposeAsync()
+    public Task DisposeAsync()
     {
-        if (FindObstacle() is null)
-        {
-            await RunAsync("wineserver", ["--kill", "--wait"], null, _wine, Patience);
-            _last?.Dispose();
-        }
-
-        Directory.Delete(_wine, recursive: true);
+        Directory.Delete(_folder, recursive: true);
+        return Task.CompletedTask;
     }
 
-    /// <summary>Runs <c>wiber.exe</c> to its end.</summary>
+    /// <summary>Runs the installed <c>wiber.exe</c> to its end.</summary>
     /// <param name="folder">Where.</param>
     /// <param name="input">What it reads; null for nothing.</param>
     /// <param name="arguments">Its arguments.</param>
     public Task<WindowsRun> WiberAsync(string folder, string? input, params string[] arguments) =>
-        RunAsync(WineName, [Path.Combine(_programs, "wiber.exe"), .. arguments], input, folder, Patience);
+        RunAsync("run", [$@"{Tools}\wiber.exe", .. arguments], input, folder, Patience);
+
+    /// <summary>Runs the installed <c>wiber.exe</c> as an administrator.</summary>
+    public Task<WindowsRun> ElevatedAsync(string folder, params string[] arguments) =>
+        RunAsync(folder, ["elevated.exe", "/c", "wiber", .. arguments]);
 
     /// <summary>Runs any other program of this Windows to its end.</summary>
     /// <param name="folder">Where.</param>
     /// <param name="command">The program and its arguments.</param>
-    public Task<WindowsRun> RunAsync(string folder, params string[] command) => RunAsync(WineName, command, null, folder, Patience);
+    public Task<WindowsRun> RunAsync(string folder, params string[] command) => RunAsync("run", command, null, folder, Patience);
 
-    /// <summary>Runs a script in a PowerShell that has imported the module, which brings its nodes along.</summary>
+    /// <summary>Runs a batch file on a console. Only its arguments may have characters outside ASCII.</summary>
+    public async Task<WindowsRun> BatchAsync(string folder, string script, params string[] arguments)
+    {
+        await File.WriteAllTextAsync(Path.Combine(folder, "test.cmd"), $"@echo off\n{script}\n".ReplaceLineEndings("\r\n"));
+        return await RunAsync("console", ["cmd.exe", "/c", "test.cmd", .. arguments], null, folder, Patience);
+    }
+
+    /// <summary>Runs a script in PowerShell, on a console.</summary>
     public Task<WindowsRun> PowerShellAsync(string folder, string script) => RunAsync(
-        folder,
-        Path.Combine(FindRoot(), "tests", "Wiber.WindowsPowerShell", "bin", "Release", "pwsh.exe"),
-        "-Command",
-        $"$ErrorActionPreference = 'Stop'; Import-Module '{Path.Combine(_module, "Wiber.psd1")}'; {script}");
+        "console", [PowerShell, "-NoProfile", "-NonInteractive", "-Command", $"$ErrorActionPreference = 'Stop'; {script}"], null, folder, Patience);
 
-    private static string FindRoot() => typeof(WindowsBuild).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
-        .Single(each => each.Key == "RepoRoot").Value!;
+    private static string ReadMetadata(string key) => typeof(WindowsBuild).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
+        .Single(each => each.Key == key).Value!;
 
     private ProcessStartInfo CreateStart(string program, string[] arguments, string folder, string errors)
     {
-        var start = new ProcessStartInfo("/bin/sh", ["-c", "exec \"$@\" 2> \"$0\"", errors, program, .. arguments])
+        var start = new ProcessStartInfo(
+            "/bin/sh", ["-c", "exec \"$@\" 2> \"$0\"", errors, Path.Combine(Root, "tests", "wine", program), .. arguments])
         {
             WorkingDirectory = folder,
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
         };
-        start.Environment["WINEPREFIX"] = Path.Combine(_wine, "prefix");
-        start.Environment["WINEDEBUG"] = "-all,err+virtual,err+module,err+process";
-        start.Environment["DISPLAY"] = "";
-        start.Environment["LC_ALL"] = "C.UTF-8";
+        start.Environment["WINEPATH"] = Tools;
         start.Environment.Remove(NodeExecutable.PathVariable);
-
-        // With it .NET has its code at two addresses, and Wine 8 crashes when the code of a method that was made at run time goes.
-        start.Environment["DOTNET_EnableWriteXorExecute"] = "0";
         return start;
     }
 
@@ -117,7 +108,7 @@ public sealed class WindowsBuild : IAsyncLifetime
     private async Task<WindowsRun> RunAsync(
         string program, string[] arguments, string? input, string folder, TimeSpan patience)
     {
-        string errors = Path.Combine(_wine, $"errors-{Guid.NewGuid():N}");
+        string errors = Path.Combine(_folder, $"errors-{Guid.NewGuid():N}");
         using Process process = Process.Start(CreateStart(program, arguments, folder, errors))!;
         using var deadline = new CancellationTokenSource(patience);
         try
@@ -141,6 +132,10 @@ public sealed class WindowsBuild : IAsyncLifetime
         }
     }
 }
+
+/// <summary>The tests share one installation, and run one at a time.</summary>
+[CollectionDefinition(nameof(OnWine))]
+public sealed class OnWine : ICollectionFixture<WindowsBuild>;
 
 /// <summary>How a program ended, and what it said.</summary>
 public sealed record WindowsRun(int ExitCode, string Output, string Errors);
