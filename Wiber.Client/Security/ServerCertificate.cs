@@ -208,7 +208,7 @@ public sealed class TrustedAuthority
 
         return chain.Build(certificate) && IsAnchorOf(chain)
             ? null
-            : string.Join("; ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()).Distinct());
+            : string.Join("; ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()).Distinct().DefaultIfEmpty("unknown CA"));
     }
 
     /// <summary>Creates the policy for client certificates, which downloads nothing.</summary>

@@ -40,6 +40,12 @@ internal sealed class TaskTrial(Func<string[], CancellationToken, Task<string>> 
 
             throw new SetupException($"the Task Scheduler did not start {name}; see its log in the Event Viewer");
         }
+        catch (OperationCanceledException)
+        {
+            // Deleting a task does not stop its program. Ending it fails if it is not running.
+            await ((Task)scheduler(["/end", "/tn", name], CancellationToken.None)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
         finally
         {
             await scheduler(["/delete", "/tn", name, "/f"], CancellationToken.None).ConfigureAwait(false);

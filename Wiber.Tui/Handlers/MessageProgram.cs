@@ -94,14 +94,14 @@ internal sealed class MessageProgram(
 
     private RunningProgram Start(Message message, PostponeFile postponement)
     {
-        var start = new ProcessStartInfo(command[0], command.Skip(1))
+        byte[] input = takesJson ? Encoding.UTF8.GetBytes(JsonLine.Of(message) + "\n") : message.GetBytes();
+        var start = new ProcessStartInfo(command[0], PowerShellPrompts.GuardArguments(command, input))
         {
             RedirectStandardError = true,
             RedirectStandardOutput = answers || KeepsOutput,
         };
         MessageEnvironment.Set(start.Environment, message, group);
         start.Environment[PostponeFile.Variable] = postponement.Location;
-        byte[] input = takesJson ? Encoding.UTF8.GetBytes(JsonLine.Of(message) + "\n") : message.GetBytes();
         try
         {
             return RunningProgram.Start(start, input, UsesTerminal);

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
+using System.Text;
 using Wiber.Client.Processes;
 
 namespace Wiber.Tui.Handlers;
@@ -8,7 +10,7 @@ namespace Wiber.Tui.Handlers;
 /// <param name="exit">Completes with its exit code.</param>
 /// <param name="error">Its standard error, which the reader closes.</param>
 /// <param name="output">Its standard output, which the reader closes, or null if that is not redirected.</param>
-internal sealed class RunningProgram(int pid, Task<int> exit, StreamReader error, Stream? output) : IDisposable
+internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamReader error, Stream? output) : IDisposable
 {
     /// <summary>A process that the program left behind may hold its standard output open.</summary>
     private static readonly TimeSpan RelayTimeout = TimeSpan.FromSeconds(1);
@@ -36,6 +38,10 @@ internal sealed class RunningProgram(int pid, Task<int> exit, StreamReader error
             // gets a hidden console of its own, from which it cannot write to the worker's.
             start.CreateNoWindow = true;
             start.RedirectStandardOutput |= !Console.IsOutputRedirected;
+
+            // A new console has the system's code page, whereas Process would decode with that of the worker's.
+            start.StandardErrorEncoding = CodePagesEncodingProvider.Instance.GetEncoding(GetOEMCP()) ?? Encoding.UTF8;
+            start.StandardOutputEncoding = start.RedirectStandardOutput ? start.StandardErrorEncoding : null;
         }
         else if (!SharesProcessGroup(usesTerminal))
         {
@@ -91,4 +97,7 @@ internal sealed class RunningProgram(int pid, Task<int> exit, StreamReader error
 
         _tree.Stop(notice);
     }
+
+    [LibraryImport("kernel32")]
+    private static partial int GetOEMCP();
 }
