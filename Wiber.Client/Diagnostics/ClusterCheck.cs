@@ -34,7 +34,7 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         var storage = new StorageCheck(_survey, advice);
         return
         [
-            .. quorum.CheckLeader(), .. nodes.CheckNodes(), .. quorum.CheckMargin(), .. nodes.CheckMembership(),
+            .. CheckIdentity(), .. quorum.CheckLeader(), .. nodes.CheckNodes(), .. quorum.CheckMargin(), .. nodes.CheckMembership(),
             .. new WorkCheck(_survey).Run(),
             .. new LagCheck(_survey, advice).Run(), .. CheckAgreement(), .. new ClockCheck(_survey, advice).Run(), .. CheckVersions(),
             .. storage.CheckSpeed(), .. storage.CheckReserve(), .. storage.CheckArchives(), .. CheckCertificates(), .. LimitCheck.Run(answers),
@@ -65,6 +65,14 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         "Quota" => ProblemSubject.Quota,
         _ => Status.Nodes.Any(node => node.Id == finding.Target) ? ProblemSubject.Node : ProblemSubject.Cluster,
     };
+
+    private IEnumerable<ClusterFinding> CheckIdentity() => answers
+        .Where(node => node.Cluster is not null && Status.Cluster is not null && node.Cluster != Status.Cluster)
+        .Select(node => ClusterFinding.Error(
+            "Identity",
+            node.Node,
+            $"the node at this address belongs to cluster {node.Cluster}, not to {Status.Cluster}",
+            "Check the node's port in cluster.toml."));
 
     private IEnumerable<ClusterFinding> CheckCertificates() => answers
         .Where(node => node.CertificateExpiresAt is not null)

@@ -17,8 +17,8 @@ export const groupProblems = group => problemsOf(group.group, 'queue', 'group');
 export function stateOf(group) {
   const { paused, jobs, state } = group;
   return paused ? 'paused'
-    : !jobs ? groupProblems(group).some(problem => problem.check === 'Group') ? 'stuck' : state
-    : jobs.failing ? 'failing' : state === 'empty' ? 'no workers' : 'active';
+    : !jobs ? groupProblems(group).some(problem => problem.check === 'Group') ? 'failing' : state
+    : jobs.failing ? 'failing' : state !== 'empty' ? 'active' : group.lag > 0 ? 'unattended' : 'no workers';
 }
 
 export const stateColumn = {
