@@ -1,4 +1,3 @@
-using System.Management.Automation;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
