@@ -55,7 +55,7 @@ Describe 'Sending' {
         (1..3 | Send-WiberMessage counted -Verbose 4>&1) -join "`n" | Should -Match '3 messages acknowledged'
     }
 
-    It 'asks once for each topic, and says of which cluster it is' -Tag NotOnWine {
+    It 'asks once for each topic, and says of which cluster it is' {
         $script = "Import-Module '$(Get-ModulePath)'; 'a', 'b', 'a' | ForEach-Object { [pscustomobject]@{ Topic = `"asked-`$_`"; Payload = 'x' } } | Send-WiberMessage -Config '$($cluster.Config)' -WhatIf"
         $asked = Invoke-PowerShell $script
         $asked | Should -HaveCount 2
