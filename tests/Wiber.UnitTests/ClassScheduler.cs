@@ -49,6 +49,7 @@ public sealed class ClassScheduler(IMessageSink diagnostics) : XunitTestFramewor
             try
             {
                 using var bus = new WineGaps(messageBus);
+                SynchronizationContext.SetSynchronizationContext(WineGaps.Threads ?? SynchronizationContext.Current);
                 return await base.RunTestCollectionAsync(bus, testCollection, tests, cancellationTokenSource);
             }
             finally

@@ -16,6 +16,12 @@ internal sealed class WineGaps(IMessageBus results) : IMessageBus
 
     public static bool IsWine { get; } = OperatingSystem.IsWindows() && Environment.GetEnvironmentVariable("WIBER_WINE") is not null;
 
+    /// <summary>
+    /// Threads that never exit, or null outside Wine. xUnit starts a thread for each continuation, and Wine can complete the socket read
+    /// of an exiting thread with 0 bytes, which looks like a closed connection.
+    /// </summary>
+    public static SynchronizationContext? Threads { get; } = IsWine ? new MaxConcurrencySyncContext(64) : null;
+
     public bool QueueMessage(IMessageSinkMessage message) => results.QueueMessage(
         IsWine && message is ITestFailed failed && FindReason(string.Concat(failed.StackTraces)) is { } reason
             ? new TestSkipped(failed.Test, reason)
