@@ -1,6 +1,6 @@
 # The same commands for a cluster of Wiber and for one of Apache Kafka, for which the Kafka port of another cluster stands here.
 # WIBER_APACHE_KAFKA names brokers of a real one, which is asked then, too. It must have none of the topics that are made here.
-# The bridge to Kafka needs an installed .NET, which Wine does not have.
+# The bridge to Kafka is not among the programs that the scenarios get on Wine.
 
 BeforeDiscovery {
     $kinds = @(@{ Kind = 'Wiber' }; @{ Kind = 'Kafka' }; if ($env:WIBER_APACHE_KAFKA) { @{ Kind = 'Apache Kafka' } })
