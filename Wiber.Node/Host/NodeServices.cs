@@ -249,7 +249,7 @@ internal sealed class NodeServices : IAsyncDisposable
             .. TransactionMetrics.Of(broker, transactions),
             .. ScheduleMetrics.Of(broker, delays),
             .. ProblemMetrics.Of(broker, Context.Consumers, Context.BackupReports),
-            .. ClockMetrics.Of(Clocks),
+            .. ClockMetrics.Of(Clocks, delays),
             .. TlsMetrics.Of(security.Tls),
             JobMetrics.Of(_jobs),
             HealthMetrics.Of(() => Context.Health),

@@ -224,6 +224,7 @@ tests:
       - {series: 'wiber_archive_corrupt_files{job="wiber", instance="a"}', values: 0x9 1x30}
       - {series: 'wiber_archive_missing_entries{job="wiber", instance="a"}', values: 0x40}
       - {series: 'wiber_clock_in_bound{job="wiber", instance="a"}', values: 1x9 0x30}
+      - {series: 'wiber_clock_past_error_seconds{job="wiber", instance="a"}', values: 0x9 3600x30}
       - {series: 'wiber_limit_used{job="wiber", instance="a", limit="streams"}', values: 10x9 100x30}
       - {series: 'wiber_limit_max{job="wiber", instance="a", limit="streams"}', values: 100x40}
       - {series: 'wiber_limit_refused_total{job="wiber", instance="a", limit="streams"}', values: 0x9 1+1x30}
@@ -237,5 +238,6 @@ tests:
           - {labels: '{alertname="WiberDiskSlow", instance="a"}', value: 1}
           - {labels: '{alertname="WiberArchiveIncomplete", instance="a"}', value: 1}
           - {labels: '{alertname="WiberClockSkew", instance="a"}', value: 1}
+          - {labels: '{alertname="WiberClockWasAhead", instance="a"}', value: 1}
           - {labels: '{alertname="WiberNearLimit", instance="a"}', value: 1}
           - {labels: '{alertname="WiberRequestsRejected", instance="a"}', value: 1}

@@ -117,6 +117,12 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} cannot connect to {{ $labels.peer }}, although all nodes are up."}
 
+      - alert: WiberClockWasAhead
+        expr: wiber_clock_past_error_seconds > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Timestamps of {{ $labels.instance }} are ahead, or delayed messages are late. Run wiber doctor."}
+
       - alert: WiberClockSkew
         expr: wiber_clock_in_bound == 0
         for: 5m

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Clock;
 using Wiber.Node.Jobs;
+using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Metrics;
 
 namespace Wiber.Node.Host.Figures;
@@ -11,7 +12,7 @@ internal static class ClockMetrics
 {
     private const double UsPerSecond = 1_000_000;
 
-    public static IEnumerable<Metric> Of(ClockSynchronizer clocks) =>
+    public static IEnumerable<Metric> Of(ClockSynchronizer clocks, DelayedDelivery delays) =>
     [
         Metric.Gauges(
             "wiber.clock.state",
@@ -38,6 +39,11 @@ internal static class ClockMetrics
             MetricUnit.Count,
             "1 if the wall clock is within max_skew_ms of cluster time.",
             () => clocks.Status.IsInBound is { } isInBound ? [new MetricSample(isInBound ? 1 : 0)] : []),
+        Metric.Gauge(
+            "wiber.clock.past_error",
+            MetricUnit.Seconds,
+            "How far timestamps are ahead, or delayed messages are late, because a clock was ahead earlier.",
+            () => Math.Max(clocks.Status.TimestampsAheadUs, delays.Late.LateMs * 1_000) / UsPerSecond),
         Metric.Counter(
             "wiber.clock.syncs",
             MetricUnit.Count,
