@@ -75,7 +75,7 @@ Describe 'A cluster of its own file' {
 }
 
 Describe 'A folder whose ports another cluster has' {
-    It 'is told whose they are, and works on nothing of it' -Tag NotOnWine {
+    It 'is told whose they are, and works on nothing of it' {
         $folder = (New-Item (Join-Path $TestDrive 'second') -ItemType Directory).FullName
         $file = Join-Path $folder 'cluster.toml'
         Copy-Item $cluster.Config $file

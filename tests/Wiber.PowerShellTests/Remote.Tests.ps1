@@ -49,7 +49,7 @@ Describe 'By address' {
         @(Get-WiberMessage measured -Last 100).Count | Should -Be 40
     }
 
-    It 'the dashboard restarts the node, and ends with its pipeline' -Tag NotOnWine {
+    It 'the dashboard restarts the node, and ends with its pipeline' {
         [int] $dashboardPort = [Wiber.Client.Processes.FreePorts]::Pick(1)[0]
         $dashboard = Start-Pipeline $address "Show-WiberDashboard -Port $dashboardPort"
         try {

@@ -5,7 +5,7 @@ BeforeAll {
 }
 
 Describe 'The recipe of the manual' {
-    It 'starts a cluster, kills its leader on order, and leaves nothing behind; fails if messages are missing' -Tag NotOnWine {
+    It 'starts a cluster, kills its leader on order, and leaves nothing behind; fails if messages are missing' {
         $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'guides' 'testing.md') -Raw
         $file = Join-Path $TestDrive 'Orders.Tests.ps1'
         $recipe = [regex]::Match($page, '(?s)```powershell\r?\n(BeforeAll.*?)```').Groups[1].Value

@@ -116,7 +116,7 @@ Describe 'A token from a vault' {
             $row = Get-WiberToken csv | ConvertTo-Csv | ConvertFrom-Csv
             $row.Name = 'csv2'
             $null = $row | New-WiberToken
-            Get-WiberToken csv2 | ConvertTo-Csv | Should -Be ($row | ConvertTo-Csv)
+            Get-WiberToken csv2 | ConvertTo-Csv -UseQuotes Never | Should -Be ($row | ConvertTo-Csv -UseQuotes Never)
 
             $row.Rules += ' deny:read:topic:b.secret'
             { $row | New-WiberToken csv3 -ErrorAction Stop } | Should -Throw '*cannot copy*'

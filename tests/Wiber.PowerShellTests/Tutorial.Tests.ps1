@@ -13,7 +13,7 @@ BeforeAll {
 }
 
 Describe 'The tutorial' {
-    It 'prints what the page shows' -Tag NotOnWine {
+    It 'prints what the page shows' {
         $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'tutorial.md') -Raw
         $blocks = [regex]::Matches($page, '(?ms)^```powershell\r?\n(?<code>.*?)^```(\r?\n```text\r?\n(?<output>.*?)^```)?')
 
