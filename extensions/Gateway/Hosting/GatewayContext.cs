@@ -120,7 +120,7 @@ internal sealed class GatewayContext : IAsyncDisposable
     {
         try
         {
-            return Cluster.Addresses is null ? Cluster.Reload() : Cluster;
+            return Cluster.Addresses is null ? Cluster.Reload().WithDataDirectory(Cluster.DataDirectory) : Cluster;
         }
         catch (ClusterConfigException)
         {
