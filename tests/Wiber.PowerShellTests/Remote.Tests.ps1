@@ -19,7 +19,8 @@ AfterAll {
     Remove-Module Wiber
 }
 
-Describe 'By address' {
+# Creating its token needs PBKDF2, which Wine lacks.
+Describe 'By address' -Tag NotOnWine {
     It 'a node reloads its file, and a rolling restart applies the rest' {
         Add-Content $file "[limits]`ntopics_max = 77`n"
         (Update-WiberConfiguration).NeedsRestart | Should -Not -BeNullOrEmpty
@@ -36,7 +37,7 @@ Describe 'By address' {
         Get-Content (Join-Path $TestDrive 'case' 'nodes' 'only' 'console.log') -Raw | Should -Match 'restarting: API request'
     }
 
-    It 'a connection waits for a slow node' -Tag NotOnWine {
+    It 'a connection waits for a slow node' {
         Suspend-WiberNode only -Config $file
         $later = [powershell]::Create().AddScript("Import-Module '$(Get-ModulePath)'; Start-Sleep 4; Resume-WiberNode only -Config '$file'")
         $resuming = $later.BeginInvoke()

@@ -34,7 +34,8 @@ AfterAll {
     Remove-Module Wiber
 }
 
-Describe 'A token from a vault' {
+# Creating a token needs PBKDF2, which Wine lacks.
+Describe 'A token from a vault' -Tag NotOnWine {
     It 'is taken by every cmdlet that asks a cluster' {
         $without = 'Disconnect-WiberCluster', 'Get-WiberHandler', 'Unregister-WiberHandler', 'Test-WiberBackup', 'New-WiberCluster', 'Install-WiberNode',
             'Get-WiberWorker', 'Uninstall-WiberWorker', 'Complete-WiberMessage', 'Suspend-WiberMessage'
@@ -92,8 +93,7 @@ Describe 'A token from a vault' {
         Invoke-Expression "$_ -ErrorAction Stop" | Should -Not -BeNullOrEmpty
     }
 
-    # A node derives the SCRAM credentials of a new token with PBKDF2, which Wine lacks.
-    It 'creates, lists and revokes other tokens' -Tag NotOnWine {
+    It 'creates, lists and revokes other tokens' {
         $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
         $shop = New-WiberToken shop -Role Write -Topic 'shop.*' -ExpiresIn 1h -OutFile (Join-Path $folder 'shop.token')
         $shop.Source | Should -Be cluster
@@ -106,7 +106,7 @@ Describe 'A token from a vault' {
         { Send-WiberMessage shop.orders tea -Token $shop.Token } | Should -Throw -ErrorId 'Unauthorized,*'
     }
 
-    It 'copies every setting of a token through CSV, and never widens its rules' -Tag NotOnWine {
+    It 'copies every setting of a token through CSV, and never widens its rules' {
         $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
         $settings = @{ Role = 'Write'; Topic = 'a', 'b.*'; Group = 'g*'; TransactionalId = 't'; ExpiresIn = '1d'; InFile = $true }
         Get-OwnParameter New-WiberToken | Where-Object Name -NotIn Name, AsPlainText, OutFile, Config, Token, RequestTimeout, Timeout |
@@ -127,7 +127,7 @@ Describe 'A token from a vault' {
         }
     }
 
-    It 'limits a token, and releases what it owns' -Tag NotOnWine {
+    It 'limits a token, and releases what it owns' {
         $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
         $till = New-WiberToken till -Role Write -Topic 'till.*'
         try {
@@ -147,7 +147,7 @@ Describe 'A token from a vault' {
         finally { Revoke-WiberToken till }
     }
 
-    It 'is replaced in the token file of a running handler' -Tag NotOnWine {
+    It 'is replaced in the token file of a running handler' {
         $global:PSDefaultParameterValues.Remove('*-Wiber*:Token')
         $admin = @{ Token = Get-Secret wiber }
         $null = 'old', 'new' | ForEach-Object { New-WiberToken "rotated-$_" -Role Admin -OutFile (Join-Path $folder $_) @admin }
@@ -168,7 +168,7 @@ Describe 'A token from a vault' {
         }
     }
 
-    It 'is rotated, except with -WhatIf' -Tag NotOnWine {
+    It 'is rotated, except with -WhatIf' {
         $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
         $path = Join-Path $folder turned
         $old = New-WiberToken turned -Role Write -OutFile $path
