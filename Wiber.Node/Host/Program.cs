@@ -6,6 +6,7 @@ using Wiber.Node;
 using Wiber.Node.Host;
 
 MallocArenas.Limit();
+SystemCertificates.Hide();
 StandardText.UseUnicode();
 OpenFileLimit.Raise();
 
