@@ -64,6 +64,7 @@ internal sealed class NodeServices : IAsyncDisposable
     private readonly SnapshotSource _snapshots;
     private readonly JobRunner _jobs;
     private readonly EntryAgeWatch _ages;
+    private readonly DeletedFiles _deleted;
     private readonly ILogger _logger;
 
     private NodeServices(
@@ -71,6 +72,7 @@ internal sealed class NodeServices : IAsyncDisposable
         NodeConfig node,
         LiveSettings settings,
         OwnedDisk disk,
+        DeletedFiles deleted,
         SpaceLedger space,
         NodeData<SqliteBrokerStore> data,
         NodeSecurity security,
@@ -94,6 +96,7 @@ internal sealed class NodeServices : IAsyncDisposable
         var identity = new BrokerStoreIdentity(cluster.Name, node.Id);
         _brokerStore = store;
         _brokerStore.Space = space;
+        _brokerStore.Deleted = _deleted = deleted;
         _brokerStore.OnCorruption = onFatal;
         _checkpointer = new BrokerCheckpointer(broker, _brokerStore, onDiskFull: room.Note);
         _snapshots = new SnapshotSource(data.Reader, _brokerStore, () => unchecked((ulong)Random.Shared.NextInt64()));
@@ -272,6 +275,8 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add([diskWatch], _diskPoller.Responded);
         _jobs.Add(retention.CreateJobs());
         _jobs.Add([new KeyIndexJob(retention)]);
+        deleted.BytesMax = () => SpaceReleaseJob.BytesMaxOf(space.Measure());
+        _jobs.AddOnDedicatedThread(new SpaceReleaseJob(deleted), new JobSignal());
         _jobs.AddOnDedicatedThread(_archiving, _archiving.Signal);
         _jobs.AddOnDedicatedThread(new StateShrinkJob(_brokerStore), new JobSignal());
         var memoryTrim = new MemoryTrimJob(archive.View.Cache, TrimNativeMemory, MemoryTrimJob.CollectInBackground);
@@ -326,6 +331,7 @@ internal sealed class NodeServices : IAsyncDisposable
         NodeConfig node,
         LiveSettings settings,
         OwnedDisk disk,
+        DeletedFiles deleted,
         NodeSecurity security,
         IClockSource clockSource,
         long rebuildAllowedAtMs,
@@ -349,7 +355,7 @@ internal sealed class NodeServices : IAsyncDisposable
         try
         {
             return new NodeServices(
-                cluster, node, settings, disk, space, data, security, clockSource, rebuildAllowedAtMs, loggers, onFatal, stopping);
+                cluster, node, settings, disk, deleted, space, data, security, clockSource, rebuildAllowedAtMs, loggers, onFatal, stopping);
         }
         catch
         {
@@ -388,6 +394,7 @@ internal sealed class NodeServices : IAsyncDisposable
         await (Context.Tokens?.DisposeAsync() ?? ValueTask.CompletedTask);
         await Context.Stall.DisposeAsync();
         await _jobs.DisposeAsync();
+        _deleted.Stop();
         _ages.Save();
         await _founderPoller.Completion;
         await _diskPoller.Completion;

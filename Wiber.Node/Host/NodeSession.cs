@@ -3,6 +3,7 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Node.Jobs;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Host;
 
@@ -44,6 +45,8 @@ internal sealed class NodeSession : IAsyncDisposable
 
     public OwnedDisk Disk { get; }
 
+    public required DeletedFiles Deleted { get; init; }
+
     public ILoggerFactory Loggers { get; }
 
     public ILogger Logger { get; }
@@ -62,7 +65,7 @@ internal sealed class NodeSession : IAsyncDisposable
         try
         {
             disk = OwnedDisk.Claim(physical, RandomNumber.Next());
-            return new NodeSession(setup, folderLock, disk);
+            return new NodeSession(setup, folderLock, disk) { Deleted = physical.Deleted };
         }
         catch
         {

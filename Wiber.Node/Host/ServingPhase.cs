@@ -76,6 +76,7 @@ internal sealed class ServingPhase(NodeSession session, Action<string> stopProce
             Setup.Node,
             session.Settings,
             session.Disk,
+            session.Deleted,
             security,
             CreateClockSource(),
             rebuildAllowedAtMs,

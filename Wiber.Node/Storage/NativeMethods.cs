@@ -20,8 +20,24 @@ internal static partial class NativeMethods
     private const int SeekToHole = 4;
     private const int NotNeeded = 4;
 
+    private const int EmptyPath = 0x1000;
+    private const uint LinkCountMask = 4;
+    private const int StatusWords = 64;
+    private const int LinkCountWord = 4;
+
+    private const int SetSignal = 10;
+    private const int SetLease = 1024;
+    private const int WriteLease = 1;
+    private const int NoLease = 2;
+
+    /// <summary>SIGURG, which a process ignores by default.</summary>
+    private const int IgnoredSignal = 23;
+
     /// <summary>A file in more pieces is read as a whole.</summary>
     private const int PiecesMax = 1_000;
+
+    /// <summary>glibc has statx(2) from version 2.28, and musl from 1.2.5.</summary>
+    private static readonly bool HasFileStatus = NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "statx", out _);
 
     /// <summary>
     /// fallocate(2), which also makes the file as long as that; returns 0 or the error number. The framework's own way says nothing
@@ -88,6 +104,29 @@ internal static partial class NativeMethods
 
         return length;
     }
+
+    /// <summary>Whether statx(2) reports that no name refers to the file.</summary>
+    [SupportedOSPlatform("linux")]
+    public static bool IsUnlinked(SafeFileHandle file)
+    {
+        Span<uint> status = stackalloc uint[StatusWords];
+        return HasFileStatus && FileStatus(file, "", EmptyPath, LinkCountMask, status) == 0
+            && (status[0] & LinkCountMask) != 0 && status[LinkCountWord] == 0;
+    }
+
+    /// <summary>
+    /// Whether no process has the file open through another handle, which is the condition for a write lease of fcntl(2). An open
+    /// during the lease sends a signal, and the default one would end the process.
+    /// </summary>
+    [SupportedOSPlatform("linux")]
+    public static bool IsOnlyHandle(SafeFileHandle file) =>
+        Control(file, SetSignal, IgnoredSignal) == 0 && Control(file, SetLease, WriteLease) == 0 && Control(file, SetLease, NoLease) == 0;
+
+    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int FileStatus(SafeFileHandle file, string path, int flags, uint mask, Span<uint> status);
+
+    [LibraryImport("libc", EntryPoint = "fcntl")]
+    private static partial int Control(SafeFileHandle file, int command, nint argument);
 
     [LibraryImport("libc", EntryPoint = "fallocate", SetLastError = true)]
     private static partial int FileAllocate(SafeFileHandle file, int mode, long position, long bytes);

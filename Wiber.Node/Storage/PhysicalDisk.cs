@@ -3,6 +3,7 @@ using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 using Wiber.Client.Files;
 using Wiber.Client.Security;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Storage;
 
@@ -32,6 +33,8 @@ internal sealed class PhysicalDisk : IDisk
 
     public string Root { get; }
 
+    public DeletedFiles Deleted { get; } = new();
+
     public IReadOnlyList<string> List(string folder) =>
         PhysicalErrors.Translate(
             FullName(folder), () => Directory.GetFiles(FullName(folder)).Select(file => Path.GetFileName(file)).ToList());
@@ -48,7 +51,7 @@ internal sealed class PhysicalDisk : IDisk
     {
         try
         {
-            PhysicalErrors.Translate(FullName(to), () => SharedFile.Move(FullName(from), FullName(to), overwrite: true));
+            Unlink(FullName(to), target => SharedFile.Move(FullName(from), target, overwrite: true));
         }
         catch (FileAccessException e) when (!Exists(from))
         {
@@ -57,9 +60,9 @@ internal sealed class PhysicalDisk : IDisk
         }
     }
 
-    public void Delete(string path) => PhysicalErrors.Translate(FullName(path), () => SharedFile.Delete(FullName(path)));
+    public void Delete(string path) => Unlink(FullName(path), SharedFile.Delete);
 
-    public void DeleteWithoutWaiting(string path) => PhysicalErrors.Translate(FullName(path), () => File.Delete(FullName(path)));
+    public void DeleteWithoutWaiting(string path) => Unlink(FullName(path), File.Delete);
 
     public void SyncFolder(string folder) => Sync(FullName(folder));
 
@@ -107,6 +110,8 @@ internal sealed class PhysicalDisk : IDisk
             throw Directory.Exists(folder) ? new StorageException(e.Message, e) : PhysicalErrors.Missing(folder, e);
         }
     }
+
+    private void Unlink(string file, Action<string> unlink) => PhysicalErrors.Translate(file, () => Deleted.Unlink(file, unlink));
 
     private string FullName(string path) => path.Length == 0 ? Root : Path.Combine(Root, path);
 }

@@ -231,7 +231,7 @@ internal sealed class StorageThread : IDisposable
 
             if (wait is null)
             {
-                RemoveRequestedPrefix();
+                RemoveRequestedPrefix(isWriteWaiting: batches.Count > 0);
             }
 
             Release(isAway: wait is not null);
@@ -263,7 +263,8 @@ internal sealed class StorageThread : IDisposable
     {
         lock (_gate)
         {
-            return !_isTaken && (_isTaken = TakeQueued(batches));
+            // Only the storage thread removes segments, so other writers must not starve it.
+            return !_isTaken && _removePrefix == LogIndex.Zero && (_isTaken = TakeQueued(batches));
         }
     }
 
@@ -318,7 +319,7 @@ internal sealed class StorageThread : IDisposable
         return batches.Count > 0;
     }
 
-    private void RemoveRequestedPrefix()
+    private void RemoveRequestedPrefix(bool isWriteWaiting)
     {
         LogIndex lastRemoved;
         lock (_gate)
@@ -334,9 +335,17 @@ internal sealed class StorageThread : IDisposable
         }
 
         LogIndex before = _store.PreviousIndex;
-        LogLink previous = _store.RemovePrefix(lastRemoved);
+        bool isInterrupted = false;
+        while (!isInterrupted && TryRemoveOldest(lastRemoved))
+        {
+            // Each removal syncs the folder, so removals and writes take turns.
+            isInterrupted = isWriteWaiting || Queued.Batches > 0;
+        }
+
+        LogLink previous = _store.Previous;
         lock (_gate)
         {
+            _removePrefix = isInterrupted ? LogIndex.Max(_removePrefix, lastRemoved) : _removePrefix;
             _isRemoving = false;
             Monitor.PulseAll(_gate);
         }
@@ -345,6 +354,12 @@ internal sealed class StorageThread : IDisposable
         {
             _onPrefixRemoved(previous);
         }
+    }
+
+    private bool TryRemoveOldest(LogIndex lastRemoved)
+    {
+        LogIndex before = _store.PreviousIndex;
+        return _store.RemovePrefix(LogIndex.Min(lastRemoved, _store.Spans.First().Last)).Index > before;
     }
 
     /// <summary>Persists, and waits for room as long as the disk is full: nothing of it was promised to anyone yet.</summary>
@@ -409,7 +424,7 @@ internal sealed class StorageThread : IDisposable
                     WaitForRoom();
                 }
 
-                RemoveRequestedPrefix();
+                RemoveRequestedPrefix(isWriteWaiting: false);
             }
         }
     }

@@ -53,6 +53,9 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
 
     public SpaceLedger Space { private get; set; } = SpaceLedger.Unlimited;
 
+    /// <summary>Receives the store's snapshots after their use.</summary>
+    public DeletedFiles Deleted { set => _files.Deleted = value; }
+
     /// <summary>The memory limit of each snapshot in <see cref="SqliteViews"/>.</summary>
     public long ViewMemoryBytesMax { private get; set; } = 128 * 1024 * 1024;
 

@@ -7,6 +7,7 @@ using Wiber.Node.Broker.Lookups.Checksums;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Broker.Lookups;
 
@@ -32,6 +33,8 @@ internal sealed class SqliteFiles(string path, Action? verifyFolder = null)
 
     /// <summary>The last file that was set aside.</summary>
     public string Unusable { get; } = path + ".unusable";
+
+    public DeletedFiles Deleted { private get; set; } = new();
 
     private string SnapshotFolder => Path.Combine(_folder.Root, "snapshot");
 
@@ -144,11 +147,11 @@ internal sealed class SqliteFiles(string path, Action? verifyFolder = null)
         }
     }
 
-    private static bool TryDelete(string file)
+    private bool TryDelete(string file)
     {
         try
         {
-            SharedFile.Delete(file);
+            Deleted.Unlink(file, SharedFile.Delete);
             return true;
         }
         catch (Exception exception) when (PhysicalErrors.IsAccessError(exception))

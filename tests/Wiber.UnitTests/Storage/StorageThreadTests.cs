@@ -187,6 +187,22 @@ public sealed class StorageThreadTests : IDisposable
     }
 
     [Fact]
+    public void Writes_and_removals_take_turns()
+    {
+        using StorageThread thread = Start();
+        Assert.True(Enqueue(thread, new PersistBatch(1, null, null, _log.AppendMany(100, 100))));
+        Assert.Equal(1ul, Take(_durable));
+        IReadOnlyList<SegmentExtent> segments = _store.Segments;
+        HoldSyncs(thread, sequence: 2);
+        thread.RequestRemovePrefix(segments[2].Last);
+        Assert.True(Enqueue(thread, Next(3)));
+
+        ReleaseSyncs();
+
+        Assert.All(segments.Take(3), segment => Assert.Equal(segment.Last, Take(_removed).Index));
+    }
+
+    [Fact]
     public void What_was_to_be_removed_is_gone_when_it_was_waited_for()
     {
         using StorageThread thread = Start();

@@ -127,7 +127,8 @@ public class SingleNode : IAsyncLifetime
         Directory.CreateDirectory(node.DataDirectory);
         NullLoggerFactory loggers = NullLoggerFactory.Instance;
         _security = NodeSecurity.Load(cluster, node, NullLogger.Instance);
-        _disk = OwnedDisk.Claim(new PhysicalDisk(node.DataDirectory), token: 1);
+        var physical = new PhysicalDisk(node.DataDirectory);
+        _disk = OwnedDisk.Claim(physical, token: 1);
         _services = NodeServices.Open(
             cluster,
             node,
@@ -138,6 +139,7 @@ public class SingleNode : IAsyncLifetime
                 Log = new LogOptions { ReserveBytes = ReserveBytes },
             }),
             _disk,
+            physical.Deleted,
             _security,
             new ShiftedClockSource(new SystemClockSource(), new ClockShift(ClockOffsetMs, DriftPpm: 0)),
             rebuildAllowedAtMs: 0,
