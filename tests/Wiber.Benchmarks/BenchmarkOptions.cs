@@ -1,5 +1,6 @@
 using System.Globalization;
 using Wiber.Benchmarks.Everyday;
+using Wiber.Benchmarks.Goals;
 using Wiber.Benchmarks.Load;
 using Wiber.Benchmarks.Machine;
 using Wiber.Benchmarks.Pauses;
@@ -12,15 +13,13 @@ namespace Wiber.Benchmarks;
 internal sealed record BenchmarkOptions
 {
     public const string Usage = """
-        Publishes the same load to Wiber and to other systems on this machine, in turns. Prints which goals are met, and a table of each
-        workload.
+        Publishes the same load to Wiber and to other systems on this machine, in turns. Prints a table of each workload.
 
-          --goals                    five short rounds of the workloads and cases that the main goals need, and one import of 30
-                                     million ids; later options override its settings
           --systems wiber,nats,...   what to measure: wiber; wiber-http, which is JSON over HTTP and has only A and B; wiber-kafka, which
                                      is a client of Kafka and has A to D; wiber-archive, which runs D on archived messages;
                                      wiber-baseline, which is another build; kafka-mock, which is a Kafka client and next to no server;
                                      wiber-tls, which has TLS and tokens; wiber-2ms and nats-2ms, whose hosts are 2 ms apart (needs root);
+                                     wiber-trimmed, which has the kind of node that Windows users get;
                                      kafka; nats; nats-sync, which syncs every write; rabbitmq; etcd (all); one that is not installed is skipped
           --floor                    in A, B and J also measure the least that three synced copies cost
           --workloads A,B,...        A one in flight, B 64 producers, C 4,096 outstanding, D read back, E leader kill,
@@ -45,6 +44,12 @@ internal sealed record BenchmarkOptions
                                      (300000,3000000). Each higher number is measured only once
           --short                    all cases in about two minutes: --cases all --seconds 1.5 --lines 300000
 
+        Or it measures the performance goals, in about eight minutes. --markdown replaces only their section, too.
+
+          --goals                    all goals, with --sizes 256 --seconds 2 --warm-up 1 --messages 2000000; later options override these.
+                                     J after D takes 5 times --seconds, and the slow link, which needs root, 30 times
+          --goal NAME,...            the same for some of them: p99, p50, floor, trimmed, memory, tls, start
+
         Or it measures the CLI, the module and the library on slow links, each as a ratio to kcat. A cell has as many payloads as its
         link carries in --seconds.
 
@@ -58,7 +63,8 @@ internal sealed record BenchmarkOptions
         Environment variables:
 
           WIBER_NODE                 the wiber-node to measure, such as a native one (that of the build)
-          WIBER_CONSOLE              the wiber CLI of the cases (that of the build)
+          WIBER_CONSOLE              the wiber CLI of the cases and the goals (that of the build)
+          WIBER_TRIMMED_NODE         the wiber-node of wiber-trimmed
           WIBER_PWSH                 the PowerShell of the cases (pwsh on the PATH)
           WIBER_MODULE               the Wiber.psd1 of the cases (that of the build)
           WIBER_BASELINE_NODE        the wiber-node of wiber-baseline, such as that of the last release
@@ -99,10 +105,16 @@ internal sealed record BenchmarkOptions
 
     public double Rate { get; init; } = 500;
 
-    /// <summary>Whether the cases run after the workloads, rather than instead of them.</summary>
-    public bool HasMainGoals { get; init; }
+    /// <summary>The goals to measure instead of the workloads.</summary>
+    public IReadOnlyList<string> Goals { get; init; } = [];
 
-    public bool HasWorkloads => this is { LinkMegabits: [], Faults: [] } and ({ HasMainGoals: true } or { Cases: [] });
+    /// <summary>How long J runs after D for the goals. It must include the background work that a bulk load causes.</summary>
+    public TimeSpan AfterBulkLoadDuration => 5 * Duration;
+
+    /// <summary>How long the goals saturate a slow link.</summary>
+    public TimeSpan SaturationDuration => 30 * Duration;
+
+    public bool HasWorkloads => this is { LinkMegabits: [], Faults: [], Cases: [], Goals: [] };
 
     public int CasePayloadBytes { get; init; } = 64;
 
@@ -151,7 +163,7 @@ internal sealed record BenchmarkOptions
 
             if (name == "--goals")
             {
-                options = options.WithMainGoals();
+                options = options.WithGoals(Goal.Ids);
                 continue;
             }
 
@@ -180,6 +192,7 @@ internal sealed record BenchmarkOptions
                 "--messages" => options with { ReadBackMessages = (long)Number(name, value, 1, 100_000_000) },
                 "--jobs" => options with { Jobs = (long)Number(name, value, 2, 10_000_000) },
                 "--rate" => options with { Rate = Number(name, value, 1, 100_000) },
+                "--goal" => options.WithGoals(Choices(name, value, Goal.Ids)),
                 "--cases" => options with { Cases = value == "all" ? EverydayCase.Ids : Choices(name, value, EverydayCase.Ids) },
                 "--lines" => options with { Lines = [.. value.Split(',').Select(count => (long)Number(name, count, 2, 100_000_000))] },
                 "--links" => options with { LinkMegabits = [.. value.Split(',').Select(rate => Number(name, rate, 0.1, 100))] },
@@ -195,24 +208,13 @@ internal sealed record BenchmarkOptions
 
     private BenchmarkOptions WithSizes(int[] sizes) => this with { PayloadBytes = sizes, CasePayloadBytes = sizes[0] };
 
-    private BenchmarkOptions WithMainGoals() => this with
+    private BenchmarkOptions WithGoals(string[] goals) => this with
     {
-        HasMainGoals = true,
-        Systems =
-        [
-            SystemNames.Wiber, SystemNames.WiberTls, SystemNames.WiberBaseline, SystemNames.Nats, SystemNames.WiberDistant,
-            SystemNames.NatsDistant,
-        ],
-        HasFloor = true,
-        Workloads = ["A", "B", "C", "D", "E", "F", "J"],
+        Goals = goals,
         PayloadBytes = [256],
-        Rounds = 5,
         Duration = TimeSpan.FromSeconds(2),
         WarmUp = TimeSpan.FromSeconds(1),
-        ReadBackMessages = 1_000_000,
-        Kills = 3,
-        Cases = EverydayCase.Ids,
-        Lines = [300_000, 30_000_000],
+        ReadBackMessages = 2_000_000,
     };
 
     private static string[] Choices(string name, string value, string[] all)

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-using Wiber.Benchmarks.Floor;
 using Wiber.Benchmarks.Load;
 using Wiber.Benchmarks.Reports;
 using Wiber.Benchmarks.Systems;
@@ -63,11 +61,12 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
         if (hasColdStart && _started.Add(system))
         {
             // What the load generator does for the first time is not part of a start of servers.
-            await StartAsync(system, (_, _) => Task.CompletedTask, cancellationToken);
+            await TemporaryCluster.UseAsync(system, options.PayloadBytes[0], (_, _) => Task.CompletedTask, cancellationToken);
         }
 
-        await StartAsync(
+        await TemporaryCluster.UseAsync(
             system,
+            options.PayloadBytes[0],
             async (cluster, coldStart) =>
             {
                 if (hasColdStart)
@@ -78,7 +77,7 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
                 }
 
                 await cluster.ReviveAsync(cancellationToken);
-                await WarmUpAsync(cluster, cancellationToken);
+                await WarmUpAsync(system, cluster, cancellationToken);
                 ReportFailures("warm-up");
                 foreach (IWorkload workload in Workloads().Where(
                     each => system.Measures(each.Letter) && (each.Variant is null || system.Name == SystemNames.Wiber)))
@@ -91,12 +90,9 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
             cancellationToken);
     }
 
-    private async Task MeasureFloorAsync(CancellationToken cancellationToken)
-    {
-        string folder = CreateFolder(SystemNames.Floor);
-        try
+    private Task MeasureFloorAsync(CancellationToken cancellationToken) => TemporaryCluster.UseFloorAsync(
+        async floor =>
         {
-            using FloorCluster floor = await FloorCluster.StartAsync(folder, cancellationToken);
             await floor.MeasureAsync(WarmUpProducers, options.PayloadBytes[0], options.WarmUp, rate: null, cancellationToken);
             foreach (IWorkload workload in FloorWorkloads())
             {
@@ -105,34 +101,17 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
                     : floor.MeasureAsync(PacedProducers, workload.PayloadBytes, options.LongDuration, options.Rate, cancellationToken));
                 Add(SystemNames.Floor, workload, measured);
             }
-        }
-        finally
-        {
-            Directory.Delete(folder, recursive: true);
-        }
-    }
-
-    /// <summary>Gives a new cluster to work with, and how long it took from nothing to its first acknowledgement.</summary>
-    private async Task StartAsync(
-        IBenchmarkSystem system, Func<IBenchmarkCluster, TimeSpan, Task> work, CancellationToken cancellationToken)
-    {
-        string folder = CreateFolder(system.Name);
-        try
-        {
-            long start = Stopwatch.GetTimestamp();
-            await using IBenchmarkCluster cluster = await system.StartAsync(folder, cancellationToken);
-            await PublishFirstAsync(cluster, cancellationToken);
-            await work(cluster, Stopwatch.GetElapsedTime(start));
-        }
-        finally
-        {
-            Directory.Delete(folder, recursive: true);
-        }
-    }
+        },
+        cancellationToken);
 
     /// <summary>Servers that compile while they run, and those that grow into their memory, are measured when they are at it.</summary>
-    private async Task WarmUpAsync(IBenchmarkCluster cluster, CancellationToken cancellationToken)
+    private async Task WarmUpAsync(IBenchmarkSystem system, IBenchmarkCluster cluster, CancellationToken cancellationToken)
     {
+        if (system.JitTime > TimeSpan.Zero)
+        {
+            await LoadAsync(new ProducersWorkload("warm up", WarmUpProducers, options.PayloadBytes[0], system.JitTime));
+        }
+
         // Repeating the pipeline would store gigabytes, and leave the first round with more background work than the others.
         await JitWarmUp.RepeatAsync(
             () => LoadAsync(new ProducersWorkload("warm up", WarmUpProducers, options.PayloadBytes[0], options.WarmUp)), options.JitTimeout);
@@ -143,14 +122,6 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
             await using IBenchmarkTopic topic = await cluster.CreateTopicAsync(NextTopic(), cancellationToken);
             await workload.RunAsync(cluster, topic, cancellationToken);
         }
-    }
-
-    private async Task PublishFirstAsync(IBenchmarkCluster cluster, CancellationToken cancellationToken)
-    {
-        await using IBenchmarkTopic topic = await cluster.CreateTopicAsync(NextTopic(), cancellationToken);
-        byte[] payload = Payload.Create(options.PayloadBytes[0]);
-        await Deadline.WaitUntilAsync(
-            () => topic.PublishAsync(payload, cancellationToken), "the first acknowledgement", cancellationToken);
     }
 
     private IEnumerable<IWorkload> Workloads()
@@ -190,8 +161,6 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
             tell($"    {phase}: {failure}");
         }
     }
-
-    private static string CreateFolder(string system) => Directory.CreateTempSubdirectory($"wiber-benchmark-{system}-").FullName;
 
     private string NextTopic() => $"bench{_topics++}";
 }

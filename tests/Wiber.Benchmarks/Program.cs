@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Wiber.Benchmarks;
 using Wiber.Benchmarks.Everyday;
 using Wiber.Benchmarks.Floor;
+using Wiber.Benchmarks.Goals;
 using Wiber.Benchmarks.Links;
 using Wiber.Benchmarks.Pauses;
 using Wiber.Benchmarks.Reports;
@@ -35,9 +36,9 @@ catch (Exception error) when (error is ArgumentException or FileNotFoundExceptio
 
 IBenchmarkSystem[] known =
 [
-    wiber, new WiberSystem(WiberWay.Client) { IsSecure = true },
+    wiber, new WiberSystem(WiberWay.Client) { IsSecure = true }, WiberBuildSystem.Trimmed,
     new WiberSystem(WiberWay.Http), new WiberSystem(WiberWay.Kafka), new WiberSystem(WiberWay.Archive),
-    new WiberBaselineSystem(), new KafkaMockSystem(), new ApacheKafkaSystem(),
+    WiberBuildSystem.Baseline, new KafkaMockSystem(), new ApacheKafkaSystem(),
     new NatsSystem(isSynced: false), new NatsSystem(isSynced: true), new RabbitMqSystem(), new EtcdSystem(),
     new DistantSystem(SystemNames.WiberDistant, wiber), new DistantSystem(SystemNames.NatsDistant, new NatsSystem(isSynced: false)),
 ];
@@ -81,36 +82,32 @@ try
     }
 
     string commandLine = string.Join(' ', args);
-    ResultSet results = options.HasWorkloads ? await new BenchmarkRun(options, systems, Console.WriteLine).RunAsync(stop.Token) : new();
-    PrintGoals("Goals", [.. GoalTable.Rows(Goal.Others, results)]);
-    foreach ((string heading, IEnumerable<string> table) in ResultText.Tables(results))
+    if (options.Goals.Count > 0)
     {
-        Print(heading, table);
+        return await GoalRun.RunAsync(options, commandLine, wiber.IsNative, stop.Token);
     }
 
-    if (options is { HasWorkloads: true, MarkdownFile: { } file })
+    if (options.Cases.Count > 0)
+    {
+        return await EverydayRun.RunAsync(options, commandLine, wiber.IsNative, stop.Token);
+    }
+
+    ResultSet results = await new BenchmarkRun(options, systems, Console.WriteLine).RunAsync(stop.Token);
+    foreach ((string heading, IEnumerable<string> table) in ResultText.Tables(results))
+    {
+        Console.WriteLine($"\n{heading}\n\n{string.Join('\n', table)}");
+    }
+
+    if (options.MarkdownFile is { } file)
     {
         string report = MarkdownReport.Write(options, commandLine, wiber.IsNative, systems, skipped, results);
         File.WriteAllText(file, MarkdownReport.KeepSummary(report, file) + MarkdownReport.ReadOtherMeasurements(file));
     }
 
-    (bool hasFailed, string[][] caseGoals) =
-        options.Cases is [] ? (false, []) : await EverydayRun.RunAsync(options, commandLine, wiber.IsNative, stop.Token);
-    PrintGoals("Main goals", [.. GoalTable.Rows(Goal.Main, results), .. caseGoals]);
-    string[] judged = [SystemNames.Wiber, SystemNames.WiberTls, SystemNames.WiberDistant];
-    return hasFailed || judged.Sum(results.CountLost) > 0 || results.Failures.Any(failure => judged.Contains(failure.System)) ? 1 : 0;
+    string[] judged = [SystemNames.Wiber, SystemNames.WiberTls, SystemNames.WiberTrimmed, SystemNames.WiberDistant];
+    return judged.Sum(results.CountLost) > 0 || results.Failures.Any(failure => judged.Contains(failure.System)) ? 1 : 0;
 }
 catch (OperationCanceledException) when (stop.IsCancellationRequested)
 {
     return 130;
-}
-
-static void Print(string heading, IEnumerable<string> table) => Console.WriteLine($"\n{heading}\n\n{string.Join('\n', table)}");
-
-static void PrintGoals(string heading, string[][] rows)
-{
-    if (rows.Length > 0)
-    {
-        Print(heading, GoalTable.Write(rows));
-    }
 }

@@ -35,8 +35,6 @@ public sealed class BenchmarksTests
 
             Assert.DoesNotContain("LOST", run.Output, StringComparison.Ordinal);
             Assert.Contains("--quick", written, StringComparison.Ordinal);
-            Assert.Contains("\nGoals", run.Output, StringComparison.Ordinal);
-            Assert.DoesNotContain("Goals", written, StringComparison.Ordinal);
             Assert.DoesNotContain("Outdated", written, StringComparison.Ordinal);
             Assert.Contains("\n\n## Summary\n\nKept.\n\n## ", written, StringComparison.Ordinal);
             Assert.EndsWith(OtherMeasurements, written, StringComparison.Ordinal);

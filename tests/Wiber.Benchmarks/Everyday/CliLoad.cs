@@ -60,12 +60,12 @@ internal sealed class CliLoad(int payloadBytes, TimeSpan duration)
         }
     }
 
-    public async Task<double> BenchAsync(WiberCluster cluster, CancellationToken cancellationToken)
+    public async Task<double> BenchAsync(WiberCluster cluster, string load, CancellationToken cancellationToken)
     {
         string output = await RunAsync(
             cluster,
             "/dev/null",
-            ["bench", "--batch", "1000", "--size", $"{payloadBytes}", "--duration", $"{(long)duration.TotalMilliseconds}ms", "--json"],
+            ["bench", .. load.Split(' '), "--size", $"{payloadBytes}", "--duration", $"{(long)duration.TotalMilliseconds}ms", "--json"],
             cancellationToken);
         using JsonDocument result = JsonDocument.Parse(output);
         return result.RootElement.GetProperty("messagesPerSecond").GetDouble();

@@ -13,9 +13,6 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
 {
     public static readonly string[] Ids = ["send-loop", "handler", "ids", "keys", "ndjson", "tls", "follower"];
 
-    /// <summary>Whether the table of the main goals includes the case.</summary>
-    public bool IsMain { get; private init; }
-
     public string GoalText => Goal is null ? "none" : $"{(Measured.IsLatency ? "at most" : "at least")} {Goal:0.##}";
 
     public bool IsMetBy(double ratio) => Goal is null || (Measured.IsLatency ? ratio <= Goal : ratio >= Goal);
@@ -39,24 +36,25 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
             await MeasureRateAsync(cluster, "warm-up", new ProducersWorkload("A", 1, bytes, duration / CaseSide.WarmUpDivisor), token);
             return await MeasureRateAsync(cluster, CaseSide.Topic, new ProducersWorkload("A", 1, bytes, duration), token);
         });
+        CaseSide bench = OfWiber("`wiber bench --batch 1000`", (cluster, token) => cli.BenchAsync(cluster, "--batch 1000", token));
         CaseSide loop = Script("`Send-WiberMessage` in a loop", module.SendInLoopAsync);
         CaseSide handler = Script("an empty `Register-WiberHandler`", module.HandleAsync);
         CaseSide oldHandler = OfWiber("the handler of wiber-baseline", module.HandleWithBaselineAsync) with
         {
-            System = new WiberBaselineSystem(),
+            System = WiberBuildSystem.Baseline,
             Obstacle = ModuleLoad.BaselineObstacle,
         };
         EverydayCase[] all =
         [
-            new("send-loop", loop, one, 0.7) { IsMain = true },
-            new("tls", Secure(loop), Secure(one), 0.7) { IsMain = true },
+            new("send-loop", loop, one, 0.7),
+            new("tls", Secure(loop), Secure(one), 0.7),
             new("handler", handler, oldHandler, Goal: null),
             new("tls", Secure(handler), oldHandler, Goal: null),
             new("ids", ids, plain, 0.7),
             .. options.Lines.Except([fewest]).Select(
-                count => new EverydayCase("ids", SendIds(count) with { RunsOnce = true }, ids, 0.7) { IsMain = true }),
+                count => new EverydayCase("ids", SendIds(count) with { RunsOnce = true }, ids, 0.7)),
             new("keys", Send("5,000 keys, 100 partitions", fewest, LineField.Key), plain, 0.8),
-            new("ndjson", plain, OfWiber("`wiber bench --batch 1000`", cli.BenchAsync), 0.5),
+            new("ndjson", plain, bench, 0.5),
             new(
                 "follower",
                 OfWiber("acknowledgement to a follower's reader", delay.OfFollowerAsync) with { IsLatency = true },
@@ -95,7 +93,7 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
 /// <param name="System">The system, of which each measurement gets a new cluster.</param>
 /// <param name="MeasureAsync">Returns messages per second, or milliseconds for a latency.</param>
 internal sealed record CaseSide(
-    string Name, IBenchmarkSystem System, Func<IBenchmarkCluster, CancellationToken, Task<double>> MeasureAsync)
+    string Name, IBenchmarkSystem System, Func<IBenchmarkCluster, CancellationToken, Task<double>> MeasureAsync) : IRatioSide
 {
     public const string Topic = "everyday";
 
@@ -104,7 +102,6 @@ internal sealed record CaseSide(
 
     public bool IsLatency { get; init; }
 
-    /// <summary>Whether it takes so long that one measurement counts for all rounds.</summary>
     public bool RunsOnce { get; init; }
 
     /// <summary>Why it cannot be measured on this machine, or null.</summary>

@@ -1,11 +1,10 @@
-using System.Text.RegularExpressions;
 using Wiber.Benchmarks.Reports;
 using Wiber.Testing;
 
 namespace Wiber.Benchmarks.Everyday;
 
 /// <summary>Writes the table of the everyday cases, and its section of the results page.</summary>
-internal static partial class EverydayReport
+internal static class EverydayReport
 {
     private const string Heading = "### Everyday use";
     private const double Megabyte = 1e6;
@@ -25,20 +24,6 @@ internal static partial class EverydayReport
         return TextTable.Align([.. rows.Select(row => hasGoals ? row : row[..^GoalColumns])], textColumns: 2);
     }
 
-    /// <summary>Creates the row of a case for a <see cref="GoalTable"/>.</summary>
-    public static string[] GoalRow(EverydayCase each, IReadOnlyList<Dictionary<CaseSide, SideResult>> rounds)
-    {
-        double[] ratios = RatiosOf(each, rounds);
-        return
-        [
-            each.Id,
-            $"{each.Measured.Name} / {each.Baseline.Name}",
-            ratios is [] ? TextTable.NotMeasured : $"{TextTable.Number(ratios.Median())} x",
-            $"{each.GoalText} x",
-            ratios is [] ? TextTable.NotMeasured : Verdict(each, ratios),
-        ];
-    }
-
     public static string Section(BenchmarkOptions options, string commandLine, bool isNative, IEnumerable<string> table) => $"""
         {Heading}
 
@@ -52,24 +37,10 @@ internal static partial class EverydayReport
         Machine: {options.Machine}.
 
         ```sh
-        {ExportPrograms(isNative)}dotnet run -c Release --project tests/Wiber.Benchmarks -- {commandLine}
+        {PageSection.Command(commandLine, isNative)}
         ```
 
         """.ReplaceLineEndings("\n");
-
-    /// <summary>Replaces the section in a page, or appends it if the page has none.</summary>
-    public static string ReplaceSection(string page, string section)
-    {
-        page = page.ReplaceLineEndings("\n");
-        return SectionPattern().Match(page) is { Success: true } old
-            ? page[..old.Index] + section + page[(old.Index + old.Length)..]
-            : $"{page}\n{section}";
-    }
-
-    private static string ExportPrograms(bool isNative) =>
-        !isNative ? ""
-        : string.IsNullOrEmpty(Environment.GetEnvironmentVariable("WIBER_CONSOLE")) ? "export WIBER_NODE=$PWD/out/native/wiber-node\n"
-        : "export WIBER_NODE=$PWD/out/native/wiber-node WIBER_CONSOLE=$PWD/out/native/wiber\n";
 
     private static Dictionary<CaseSide, SideResult>[] RoundsOf(EverydayCase each, IEnumerable<Dictionary<CaseSide, SideResult>> rounds) =>
         [.. rounds.Where(round => round.ContainsKey(each.Measured) && round.ContainsKey(each.Baseline))];
@@ -103,7 +74,4 @@ internal static partial class EverydayReport
 
         string Value(CaseSide side) => $"{TextTable.Number(rounds.Select(round => round[side].Value).Median())} {side.Unit}";
     }
-
-    [GeneratedRegex($@"^{Heading}\n.*?(?=\n###? |\z)", RegexOptions.Multiline | RegexOptions.Singleline)]
-    private static partial Regex SectionPattern();
 }

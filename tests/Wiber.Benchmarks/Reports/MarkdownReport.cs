@@ -56,7 +56,8 @@ internal static class MarkdownReport
             $"| D | {options.ReadBackMessages:N0} messages, or as many as a system stores in {options.FillMax.TotalSeconds:0.#} s |",
             "| E | time from a SIGKILL of the leader, at 2,000 messages/s, to the first acknowledgement of a later publish; "
                 + $"kills per round: {options.Kills}, or fewer once they have taken {options.LongDuration.TotalSeconds:0.#} s |",
-            "| F | time from starting three servers with empty data folders to the first acknowledged message |",
+            "| F | time from starting three servers with empty data folders to the first acknowledged message; "
+                + "certificates and tokens already exist |",
             $"| H | {options.Jobs:N0} stored jobs, after half as many as a warm-up; `{QueueWorkload.Backlog}` has "
                 + $"{QueueWorkload.BacklogFactor * options.Jobs:N0} more waiting |",
             $"| I | jobs for {options.Duration.TotalSeconds:0.#} s; each worker has its own client and runs one job at a time |",

@@ -20,7 +20,8 @@ internal static class ResultText
         string what = figures.Times.Count > 0
             ? string.Join(", ", figures.Times.Select(time => $"{TextTable.Number(time.TotalMilliseconds)} ms"))
             : $"{payloadBytes} bytes: {TextTable.Number(figures.MessagesPerSecond)} msg/s, p50 {Percentile(figures, 0.5)} ms, "
-                + $"p99 {Percentile(figures, 0.99)} ms, cpu {TextTable.Number(figures.CpuPerMillion)}";
+                + $"p99 {Percentile(figures, 0.99)} ms, max {Percentile(figures, 1)} ms, cpu {TextTable.Number(figures.CpuPerMillion)}, "
+                + $"{TextTable.Number(figures.FlushesPerMessage)} flushes/msg";
         return $"{letter} {what}{failed}{lost}";
     }
 

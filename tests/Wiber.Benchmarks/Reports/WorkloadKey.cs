@@ -1,8 +1,4 @@
 namespace Wiber.Benchmarks.Reports;
 
 /// <summary>A workload with a size of payloads; 0 where that plays no part.</summary>
-internal sealed record WorkloadKey(string Letter, int PayloadBytes, string Title)
-{
-    /// <summary>What tells it from the others, in short.</summary>
-    public string Name => PayloadBytes == 0 ? Letter : $"{Letter}, {PayloadBytes} bytes";
-}
+internal sealed record WorkloadKey(string Letter, int PayloadBytes, string Title);

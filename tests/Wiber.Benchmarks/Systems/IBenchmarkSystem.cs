@@ -15,6 +15,14 @@ internal interface IBenchmarkSystem
     /// <summary>Why it cannot be measured on this machine; null if it can.</summary>
     public string? FindObstacle();
 
-    /// <summary>Starts three servers with empty folders below this one, and returns when all are running.</summary>
+    /// <summary>How much additional load its servers need before their code is optimized.</summary>
+    public TimeSpan JitTime => TimeSpan.Zero;
+
+    /// <summary>Creates the files that an operator provides, such as certificates. This is not part of a cold start.</summary>
+    public void Prepare(string folder)
+    {
+    }
+
+    /// <summary>Starts three servers with empty folders below a prepared one, and returns when all are running.</summary>
     public Task<IBenchmarkCluster> StartAsync(string folder, CancellationToken cancellationToken);
 }

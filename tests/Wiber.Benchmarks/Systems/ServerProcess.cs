@@ -1,9 +1,10 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 
 namespace Wiber.Benchmarks.Systems;
 
 /// <summary>A server of a peer: a child process whose output goes to a file.</summary>
-internal sealed class ServerProcess : IDisposable
+internal sealed partial class ServerProcess : IDisposable
 {
     private readonly Process _process;
 
@@ -47,6 +48,15 @@ internal sealed class ServerProcess : IDisposable
         .Select(folder => Path.Combine(folder, program))
         .FirstOrDefault(File.Exists);
 
+    /// <summary>Returns the first version number that a program prints, or null.</summary>
+    public static Version? ReadVersion(string program, string argument = "--version")
+    {
+        using Process process = Process.Start(new ProcessStartInfo(program, argument) { RedirectStandardOutput = true })!;
+        Match match = VersionPattern().Match(process.StandardOutput.ReadToEnd());
+        process.WaitForExit();
+        return match.Success ? Version.Parse(match.Value) : null;
+    }
+
     /// <summary>Runs a program to its end and answers what it printed.</summary>
     /// <exception cref="InvalidOperationException">It failed.</exception>
     public static async Task<string> RunAsync(
@@ -83,4 +93,7 @@ internal sealed class ServerProcess : IDisposable
         Kill();
         _process.Dispose();
     }
+
+    [GeneratedRegex(@"\d+\.\d+\.\d+")]
+    private static partial Regex VersionPattern();
 }

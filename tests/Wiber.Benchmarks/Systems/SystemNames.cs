@@ -5,6 +5,7 @@ internal static class SystemNames
 {
     public const string Wiber = "wiber";
     public const string WiberTls = "wiber-tls";
+    public const string WiberTrimmed = "wiber-trimmed";
     public const string WiberDistant = "wiber-2ms";
     public const string WiberHttp = "wiber-http";
     public const string WiberKafka = "wiber-kafka";
@@ -27,7 +28,7 @@ internal static class SystemNames
     /// <summary>All systems.</summary>
     public static readonly string[] All =
     [
-        Wiber, WiberTls, WiberHttp, WiberKafka, WiberArchive, WiberBaseline, KafkaMock, Kafka, Nats, NatsSync, RabbitMq, Etcd,
-        WiberDistant, NatsDistant,
+        Wiber, WiberTls, WiberTrimmed, WiberHttp, WiberKafka, WiberArchive, WiberBaseline, KafkaMock, Kafka, Nats, NatsSync, RabbitMq,
+        Etcd, WiberDistant, NatsDistant,
     ];
 }

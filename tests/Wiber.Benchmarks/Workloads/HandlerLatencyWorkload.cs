@@ -20,6 +20,11 @@ internal sealed class HandlerLatencyWorkload(int payloadBytes, double messagesPe
 
     public int PayloadBytes => payloadBytes;
 
+    public TimeSpan? WarmUp { get; init; }
+
+    /// <summary>Runs between the warm-up and the measurement, so that the warm-up cannot hide its aftereffects.</summary>
+    public Func<Task> BeforeMeasuring { get; init; } = () => Task.CompletedTask;
+
     public async Task<Measurement> RunAsync(IBenchmarkCluster cluster, IBenchmarkTopic topic, CancellationToken cancellationToken)
     {
         byte[] template = Payload.Create(payloadBytes);
@@ -32,7 +37,8 @@ internal sealed class HandlerLatencyWorkload(int payloadBytes, double messagesPe
         try
         {
             // The warm-up includes the time that the consumer needs to join.
-            await JitWarmUp.RepeatAsync(() => MeasureAsync(duration / 4), jitTimeout);
+            await JitWarmUp.RepeatAsync(() => MeasureAsync(WarmUp ?? duration / 4), jitTimeout);
+            await BeforeMeasuring();
             latencies.Clear();
             return await MeasureAsync(duration);
         }

@@ -14,7 +14,7 @@ internal sealed record LinksOptions(LinkShape Link)
     /// <summary>Returns null if the arguments are invalid.</summary>
     public static LinksOptions? Parse(string[] words) => words is ["catch-up", .. var rest]
         ? new LinksOptions(new LinkShape(4, 30)) { CatchUpMegabytes = 16 }.Apply(rest)
-        : new LinksOptions(new LinkShape(100, 30)).Apply(words);
+        : new LinksOptions(SaturatingLoad.DefaultLink).Apply(words);
 
     /// <summary>Applies <c>--rate</c>, <c>--delay</c> or <c>--loss</c>. Returns null for another option or an invalid value.</summary>
     public static LinkShape? Change(LinkShape link, string name, string value) => (name, ParseNumber(value)) switch

@@ -4,7 +4,6 @@ using System.Runtime.InteropServices;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Lifecycle;
-using Wiber.Client.Messages;
 using Wiber.Testing;
 using Wiber.Testing.Networks;
 
@@ -14,7 +13,6 @@ namespace Wiber.Trials.Links;
 internal sealed class LinksTrial(LinksOptions options, NodeNetwork network, TestCluster cluster, CancellationToken interrupted)
 {
     private const int MiB = 1 << 20;
-    private const long RetentionBytes = 32 * MiB;
     private const long MemoryBytesMax = 1024 * MiB;
     private const double GrowthMax = 1.25;
     private const long GrowthNoiseBytes = 64 * MiB;
@@ -22,9 +20,6 @@ internal sealed class LinksTrial(LinksOptions options, NodeNetwork network, Test
 
     // In a shorter run, the caches of the nodes are still filling during the first third.
     private const int GrowthMinutesMin = 10;
-
-    // Eight of these and their other fields fill the largest legal request.
-    private const int LargePayloadBytes = (MessageBatchLimits.BatchBytesMax / 8) - 96;
 
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StallMax = TimeSpan.FromMinutes(3);
@@ -74,19 +69,11 @@ internal sealed class LinksTrial(LinksOptions options, NodeNetwork network, Test
 
     private async Task SaturateAsync()
     {
-        VerifiedProducer[] producers =
-        [
-            new("largest-a", 8, LargePayloadBytes),
-            new("largest-b", 8, LargePayloadBytes),
-            new("megabyte", 1, MessageBatchLimits.PayloadBytesMax),
-            new("batches", 500, 200),
-            new("single", 1, 200),
-        ];
-        await Task.WhenAll(producers.Select(
-            producer => cluster.Client.CreateTopicAsync(new NewTopic { Topic = producer.Topic, RetentionBytes = RetentionBytes })));
+        VerifiedProducer[] producers = await SaturatingLoad.CreateAsync(cluster);
         network.ShapeNodes(options.Link);
         var clock = Stopwatch.StartNew();
-        Task load = Task.WhenAll(producers.Select(producer => CatchAsync(producer.Topic, () => ProduceAsync(producer, clock))));
+        Task load = Task.WhenAll(producers.Select(
+            producer => CatchAsync(producer.Topic, () => producer.ProduceAsync(cluster, TimeSpan.FromMinutes(options.Minutes)))));
         await WatchMemoryAsync(clock, load);
         await load.WaitAsync(StallMax, interrupted);
 
@@ -105,21 +92,6 @@ internal sealed class LinksTrial(LinksOptions options, NodeNetwork network, Test
                 await Task.WhenAll(producers.Select(each => CatchAsync($"{each.Topic} on {node}", () => each.VerifyEndAsync(client))));
             }
         }
-    }
-
-    /// <summary>Reads each batch back while the next one is published, so retention never removes an unverified message.</summary>
-    private async Task ProduceAsync(VerifiedProducer producer, Stopwatch clock)
-    {
-        using var client = new WiberClient(cluster.Config, new WiberClientOptions { Token = cluster.AdminToken });
-        Task verifying = Task.CompletedTask;
-        while (clock.Elapsed.TotalMinutes < options.Minutes)
-        {
-            long first = producer.Count;
-            await Task.WhenAll(verifying, producer.PublishAsync(client));
-            verifying = CatchAsync($"reading {producer.Topic}", () => producer.VerifyAsync(client, first, ReadConsistency.Linearizable));
-        }
-
-        await verifying;
     }
 
     private async Task WatchMemoryAsync(Stopwatch clock, Task load)

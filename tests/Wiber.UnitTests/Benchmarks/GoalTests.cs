@@ -1,99 +1,38 @@
-using Wiber.Benchmarks.Reports;
-using Wiber.Benchmarks.Systems;
-using Wiber.Benchmarks.Workloads;
+using Wiber.Benchmarks.Goals;
 
 namespace Wiber.UnitTests.Benchmarks;
 
-/// <summary>Which goals a run of the benchmarks meets. Method: made-up figures, and the lines of the table that come of them.</summary>
+/// <summary>Which goals a run of the benchmarks meets. Method: made-up rounds, and the row of the table that results.</summary>
 public sealed class GoalTests
 {
-    private readonly ResultSet _results = new();
-
     [Theory]
-    [InlineData(999, "1.00 x", "**no**")]
-    [InlineData(1_000, "1.00 x", "yes")]
-    [InlineData(2_500, "2.50 x", "yes")]
-    public void A_speed_is_compared_with_that_of_nats(int messages, string measured, string met)
-    {
-        AddSpeed("A", SystemNames.Wiber, messages);
-        AddSpeed("A", SystemNames.Nats, 1_000);
-
-        Assert.Equal(["A, 256 bytes", "speed of `wiber` / `nats`", measured, "at least 1 x", met], Rows()[0]);
-    }
-
-    [Theory]
-    [InlineData(20, "yes")]
-    [InlineData(21, "**no**")]
-    public void A_time_is_not_to_be_longer_than_its_goal(int milliseconds, string met)
-    {
-        _results.Add(
-            new WorkloadKey("E", 256, ""),
-            SystemNames.Wiber,
-            new Measurement { Times = [TimeSpan.FromMilliseconds(milliseconds)] });
-
-        Assert.Equal([$"{milliseconds}.0 ms", "at most 20 ms", met], Rows()[0][2..]);
-    }
+    [InlineData(Probe.Rate, 199, "at least 2 | **no**")]
+    [InlineData(Probe.Rate, 200, "at least 2 | yes")]
+    [InlineData(Probe.Time, 200, "at most 2 | yes")]
+    [InlineData(Probe.Time, 201, "at most 2 | **no**")]
+    public void A_rate_has_a_minimum_and_a_cost_has_a_maximum(string unit, double measured, string verdict) =>
+        Assert.EndsWith(verdict, Row(unit, (measured, 100)), StringComparison.Ordinal);
 
     [Fact]
-    public void A_goal_is_judged_only_with_all_figures_that_it_needs()
-    {
-        AddSpeed("B", SystemNames.Wiber, 80);
-        AddSpeed("B", SystemNames.Floor, 100);
-
-        Assert.Equal(["-", "-", "yes", "-", "-", "-"], Rows().Select(row => row[^1]));
-    }
+    public void Ratios_are_taken_within_rounds() => Assert.Equal(
+        "case | nats | 600 ms | 200 ms | 2.00 | 1.00 to 6.00 | at most 2 | yes", Row(Probe.Time, (600, 100), (200, 200), (800, 400)));
 
     [Fact]
-    public void Goals_for_other_sizes_of_payloads_and_other_workloads_are_left_out()
-    {
-        AddSpeed("C", SystemNames.Wiber, 60, payloadBytes: 1024);
-        AddSpeed("C", SystemNames.Nats, 10, payloadBytes: 1024);
-
-        Assert.Equal(
-            ["C, 1024 bytes", "speed of `wiber` / `nats`", "6.00 x", "at least 6 x", "yes"],
-            Assert.Single(Rows(), row => row[1].Contains(SystemNames.Nats, StringComparison.Ordinal)));
-    }
-
-    [Theory]
-    [InlineData(new[] { 95, 10, 75, 200 }, "0.85 x", "**no**")]
-    [InlineData(new[] { 95, 10, 200 }, "0.95 x", "yes")]
-    public void The_median_of_an_even_number_of_rounds_is_the_mean_of_the_middle_two(int[] rounds, string measured, string met)
-    {
-        Array.ForEach(rounds, messages => AddSpeed("A", SystemNames.Wiber, messages));
-        AddSpeed("A", SystemNames.Floor, 100);
-
-        Assert.Equal([measured, "at least 0.9 x", met], Rows(Goal.Main)[0][2..]);
-    }
+    public void A_round_without_its_baseline_is_left_out() => Assert.Equal(
+        "case | nats | 250 ms | 100 ms | 2.50 | 1.00 to 4.00 | at most 2 | **no**", Row(Probe.Time, (100, 100), (900, null), (400, 100)));
 
     [Fact]
-    public void Failover_must_be_no_slower_than_that_of_the_baseline()
+    public void A_goal_that_was_not_measured_has_a_row_but_no_verdict() =>
+        Assert.Equal("case | nats | at most 2", Row(Probe.Time, (100, null)));
+
+    private static string Row(string unit, params (double Measured, double? Baseline)[] values)
     {
-        var key = new WorkloadKey("E", 256, "");
-        _results.Add(key, SystemNames.Wiber, new Measurement { Times = [TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5)] });
-        _results.Add(key, SystemNames.WiberBaseline, new Measurement { Times = [TimeSpan.FromSeconds(4)] });
-
-        Assert.Equal(["0.75 x", "at most 1 x", "yes"], Assert.Single(Rows(Goal.Main))[2..]);
+        var wiber = new Probe("wiber", "", unit, _ => Task.FromResult(0.0));
+        Probe nats = wiber with { Subject = "nats" };
+        Dictionary<Probe, double>[] rounds = Array.ConvertAll(values, each => each.Baseline is { } baseline
+            ? new Dictionary<Probe, double> { [wiber] = each.Measured, [nats] = baseline }
+            : new Dictionary<Probe, double> { [wiber] = each.Measured });
+        string line = GoalReport.Table([new Goal("", "case", wiber, nats, 2)], rounds).Last();
+        return string.Join(" | ", line.Trim('|').Split('|', StringSplitOptions.TrimEntries));
     }
-
-    [Fact]
-    public void Memory_is_judged_by_RSS_and_by_PSS()
-    {
-        var key = new WorkloadKey("F", 0, "");
-        _results.Add(key, SystemNames.Wiber, new Measurement { Usage = new(0, 0, ResidentBytes: 120, ProportionalBytes: 45) });
-        _results.Add(key, SystemNames.Nats, new Measurement { Usage = new(0, 0, ResidentBytes: 40, ProportionalBytes: 30) });
-
-        Assert.Equal(["3.00 x **no**", "1.50 x yes", "- -", "- -"], Rows(Goal.Main).Select(row => $"{row[2]} {row[4]}"));
-    }
-
-    private void AddSpeed(string workload, string system, int messages, int payloadBytes = 256) => _results.Add(
-        new WorkloadKey(workload, payloadBytes, ""),
-        system,
-        new Measurement { MessageCount = messages, Duration = TimeSpan.FromSeconds(1) });
-
-    /// <summary>The cells of the table without its heading.</summary>
-    private string[][] Rows(IEnumerable<Goal>? goals = null) =>
-    [
-        .. GoalTable.Write(GoalTable.Rows(goals ?? Goal.Others, _results)).Skip(2)
-            .Select(line => line.Trim('|').Split('|').Select(cell => cell.Trim()).ToArray()),
-    ];
 }

@@ -9,7 +9,8 @@ internal sealed class EtcdSystem : IPauseSystem
 
     public string Name => SystemNames.Etcd;
 
-    public string Description => "one gRPC put per message, defaults. Acknowledged when synced to disk on a majority";
+    public string Description => $"etcd {ServerProcess.ReadVersion(ServerProcess.Find(Program)!)}, "
+        + "one gRPC put per message, defaults. Acknowledged when synced to disk on a majority";
 
     public string? FindObstacle() => ServerProcess.Find(Program) is null ? $"{Program} is not installed" : null;
 

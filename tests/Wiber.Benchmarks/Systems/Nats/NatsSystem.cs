@@ -1,12 +1,10 @@
-using System.Diagnostics;
-using System.Text.RegularExpressions;
 using Wiber.Benchmarks.Pauses;
 
 namespace Wiber.Benchmarks.Systems.Nats;
 
 /// <summary>NATS JetStream: three servers, a stream with three replicas in files.</summary>
 /// <param name="isSynced">Sync every write to disk before it is acknowledged; servers before 2.10 cannot.</param>
-internal sealed partial class NatsSystem(bool isSynced) : IPauseSystem, IHostedSystem
+internal sealed class NatsSystem(bool isSynced) : IPauseSystem, IHostedSystem
 {
     /// <summary>Environment variable that names the server's program.</summary>
     public const string PathVariable = "NATS_SERVER";
@@ -17,7 +15,7 @@ internal sealed partial class NatsSystem(bool isSynced) : IPauseSystem, IHostedS
 
     public string Name => isSynced ? SystemNames.NatsSync : SystemNames.Nats;
 
-    public string Description => $"NATS JetStream {ReadVersion()}, three replicas, file storage, " + (isSynced
+    public string Description => $"NATS JetStream {ServerProcess.ReadVersion(_program)}, three replicas, file storage, " + (isSynced
         ? "synced on every write (`sync_interval: always`)"
         : "defaults. Acknowledged when in memory on a majority; synced every 2 minutes. C: one publish per message. "
             + "D: stored with one replica, which does not affect reads. J: a durable pull consumer that acknowledges each message");
@@ -27,7 +25,7 @@ internal sealed partial class NatsSystem(bool isSynced) : IPauseSystem, IHostedS
 
     public string? FindObstacle() => !File.Exists(_program)
         ? $"nats-server is not installed, and {PathVariable} names none"
-        : isSynced && ReadVersion() is { } version && version < SyncAlwaysVersion
+        : isSynced && ServerProcess.ReadVersion(_program) is { } version && version < SyncAlwaysVersion
             ? $"nats-server {version} cannot sync on every write; {SyncAlwaysVersion} and later can, and {PathVariable} may name one"
             : null;
 
@@ -59,15 +57,4 @@ internal sealed partial class NatsSystem(bool isSynced) : IPauseSystem, IHostedS
             throw;
         }
     }
-
-    private Version? ReadVersion()
-    {
-        using Process process = Process.Start(new ProcessStartInfo(_program, "--version") { RedirectStandardOutput = true })!;
-        Match match = VersionPattern().Match(process.StandardOutput.ReadToEnd());
-        process.WaitForExit();
-        return match.Success ? Version.Parse(match.Value) : null;
-    }
-
-    [GeneratedRegex(@"\d+\.\d+\.\d+")]
-    private static partial Regex VersionPattern();
 }

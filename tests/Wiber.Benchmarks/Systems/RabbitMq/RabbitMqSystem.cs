@@ -7,8 +7,8 @@ internal sealed class RabbitMqSystem : IBenchmarkSystem
 {
     public string Name => SystemNames.RabbitMq;
 
-    public string Description =>
-        "a quorum queue with three members, persistent messages, publisher confirms, defaults. Confirmed when synced to disk on a "
+    public string Description => $"RabbitMQ {ServerProcess.ReadVersion(RabbitMqPrograms.Control, "version")}, "
+        + "a quorum queue with three members, persistent messages, publisher confirms, defaults. Confirmed when synced to disk on a "
         + "majority (group commit). H and J: one consumer that acknowledges each message, "
         + $"with a prefetch of {RabbitMqWorker.Prefetch:N0}";
 

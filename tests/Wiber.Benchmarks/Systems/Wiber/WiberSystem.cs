@@ -52,15 +52,19 @@ internal sealed class WiberSystem(WiberWay way, string? program = null) : IPause
 
     public string? FindObstacle() => null;
 
-    public async Task<IBenchmarkCluster> StartAsync(string folder, CancellationToken cancellationToken)
+    public void Prepare(string folder)
     {
         string file = Path.Combine(folder, ClusterConfig.DefaultFileName);
         IEnumerable<NodeConfig> nodes = FreePorts.PickNodes(3);
         nodes = way == WiberWay.Kafka ? nodes.Zip(FreePorts.Pick(3), (node, port) => node with { KafkaPort = port }) : nodes;
         var config = new ClusterConfig("benchmark", file, "data", new RaftOptions(), [.. nodes]);
         (IsSecure ? Secure(config, folder) : config).Save();
+    }
+
+    public async Task<IBenchmarkCluster> StartAsync(string folder, CancellationToken cancellationToken)
+    {
         var options = new NodeProcessOptions { ExecutablePath = _program, StartTimeout = StartTimeout };
-        var cluster = new WiberCluster(ClusterConfig.Load(file), options, way);
+        var cluster = new WiberCluster(ClusterConfig.Load(Path.Combine(folder, ClusterConfig.DefaultFileName)), options, way);
         try
         {
             await cluster.StartAsync(cancellationToken);

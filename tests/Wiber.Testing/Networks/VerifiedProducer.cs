@@ -2,13 +2,13 @@ using System.Diagnostics;
 using Wiber.Client;
 using Wiber.Client.Api;
 
-namespace Wiber.Trials.Links;
+namespace Wiber.Testing.Networks;
 
 /// <summary>
 /// The only producer of a topic. Each key is the offset that the message must get, so a lost or duplicated message shows as a
 /// wrong offset. Payloads are random, so they cannot be compressed.
 /// </summary>
-internal sealed class VerifiedProducer(string topic, int batchMessages, int payloadBytes)
+public sealed class VerifiedProducer(string topic, int batchMessages, int payloadBytes)
 {
     private const string Binary = "application/octet-stream";
 
@@ -34,6 +34,21 @@ internal sealed class VerifiedProducer(string topic, int batchMessages, int payl
             : (await client.PublishBatchAsync(topic, 0, batch)).BaseOffset;
         _slowest = clock.Elapsed > _slowest ? clock.Elapsed : _slowest;
         Count += offset == Count ? batch.Length : throw new InvalidDataException($"message {Count} was stored at offset {offset}");
+    }
+
+    /// <summary>Reads each batch back while the next one is published, so retention never removes an unverified message.</summary>
+    public async Task ProduceAsync(TestCluster cluster, TimeSpan duration)
+    {
+        using var client = new WiberClient(cluster.Config, new WiberClientOptions { Token = cluster.AdminToken });
+        Task verifying = Task.CompletedTask;
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < duration;)
+        {
+            long first = Count;
+            await Task.WhenAll(verifying, PublishAsync(client));
+            verifying = VerifyAsync(client, first, ReadConsistency.Linearizable);
+        }
+
+        await verifying;
     }
 
     /// <summary>Reads the messages from an offset up to the last one that is acknowledged now.</summary>
