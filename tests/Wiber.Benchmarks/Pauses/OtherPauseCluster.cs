@@ -15,10 +15,13 @@ internal sealed class OtherPauseCluster(IBenchmarkCluster cluster, Func<int, IBe
 
     private readonly List<IBenchmarkTopic> _clients = [];
 
-    public IReadOnlyList<int> ServerPids { get; } = cluster.ServerPids;
+    public IReadOnlyList<int> ServerPids { get; private set; } = [];
 
-    public async Task PrepareAsync(CancellationToken cancellationToken) =>
+    public async Task PrepareAsync(CancellationToken cancellationToken)
+    {
         _clients.Add(await cluster.CreateTopicAsync(IPauseCluster.Topic, cancellationToken));
+        ServerPids = cluster.ServerPids;
+    }
 
     public async Task<int> FindLeaderAsync(CancellationToken cancellationToken) =>
         ServerPids.ToList().IndexOf(await _clients[0].FindLeaderPidAsync(cancellationToken));

@@ -8,10 +8,15 @@ internal sealed class NatsCluster(ServerSite[] sites) : IBenchmarkCluster
 {
     public const int ServerCount = 3;
 
+    private const int BootstrapsMax = 4;
+
+    private static readonly TimeSpan BootstrapTimeout = TimeSpan.FromSeconds(10);
+
     /// <summary>With the client's 5 s, all producers of a steady load would soon wait for a dead server.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(1);
 
     private readonly ServerProcess?[] _servers = new ServerProcess?[ServerCount];
+    private bool _hasStream;
 
     public IReadOnlyList<int> ServerPids => [.. _servers.Where(server => server is { IsRunning: true }).Select(server => server!.Pid)];
 
@@ -53,8 +58,31 @@ internal sealed class NatsCluster(ServerSite[] sites) : IBenchmarkCluster
         }
     }
 
-    public async Task<IBenchmarkTopic> CreateTopicAsync(string name, CancellationToken cancellationToken) =>
-        await NatsTopic.CreateAsync(this, name, cancellationToken);
+    /// <summary>
+    /// About one start of NATS 2.10 in 13 leaves a route that delivers in only one direction. The metadata group then never gets its
+    /// third member, and rejects every stream with "no suitable peers for placement". Such a cluster is replaced.
+    /// </summary>
+    public async Task<IBenchmarkTopic> CreateTopicAsync(string name, CancellationToken cancellationToken)
+    {
+        for (int bootstrap = 1; ; bootstrap++)
+        {
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            timeout.CancelAfter(_hasStream ? Timeout.InfiniteTimeSpan : BootstrapTimeout);
+            try
+            {
+                NatsTopic topic = await NatsTopic.CreateAsync(this, name, timeout.Token);
+                _hasStream = true;
+                return topic;
+            }
+            catch (OperationCanceledException) when (!_hasStream && bootstrap < BootstrapsMax && !cancellationToken.IsCancellationRequested)
+            {
+                Console.WriteLine($"    NATS formed no cluster in {BootstrapTimeout.TotalSeconds} s; starting new servers");
+                Array.ForEach(_servers, server => server!.Kill());
+                Array.ForEach(sites, site => Directory.Delete(Path.Combine(site.Folder, "jetstream"), recursive: true));
+                await ReviveAsync(cancellationToken);
+            }
+        }
+    }
 
     public async Task ReviveAsync(CancellationToken cancellationToken)
     {
