@@ -391,8 +391,7 @@ Describe 'A job' {
 
 Describe 'The guide to nightly jobs' {
     It 'imports 2,000 rows, and lists and reruns the failures, in under 25 lines' {
-        $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'guides' 'jobs.md') -Raw
-        $blocks = [regex]::Matches($page, '(?ms)^```powershell\r?\n(.*?)^```').ForEach({ $_.Groups[1].Value.Trim() })
+        $blocks = Get-GuideBlock jobs.md
         ($blocks -split '\n').Count | Should -BeLessThan 25
         $workers, $install, $watch, $list, $rerun = $blocks
         $ErrorActionPreference = 'Stop'

@@ -84,7 +84,7 @@ function Read-FromNode {
 
 # Runs a script in a process of its own, as the one that runs the scenarios was started: by pwsh, or by dotnet where it is a tool of that.
 function Invoke-PowerShell {
-    param([string] $Script, [string[]] $Response, [switch] $NonInteractive, [switch] $NewProcessGroup)
+    param([string] $Script, [string[]] $Response, [switch] $NonInteractive, [switch] $NewProcessGroup, [switch] $NewNetwork)
     $program = (Get-Process -Id $PID).Path
     $start = @(if ((Split-Path $program -LeafBase) -eq 'dotnet') { Join-Path $PSHOME 'pwsh.dll' })
     $start += @(if ($NonInteractive) { '-NonInteractive' })
@@ -94,12 +94,29 @@ function Invoke-PowerShell {
         $program = 'setsid'
     }
 
+    if ($NewNetwork) {
+        $start = @('--net', '--map-root-user', 'sh', '-c', 'ip link set lo up && exec "$0" "$@"', $program) + $start
+        $program = 'unshare'
+    }
+
     if ($Response) {
         $Response | & $program @start -NoProfile -Command $Script
     }
     else {
         & $program @start -NoProfile -Command $Script
     }
+}
+
+# Returns whether Invoke-PowerShell -NewNetwork works here. In a network namespace, the default ports are free.
+function Test-NetworkNamespace {
+    [bool] ($IsLinux -and (sh -c 'unshare --net --map-root-user ip link set lo up 2>/dev/null && echo yes'))
+}
+
+# Returns the PowerShell blocks of a page in docs/guides.
+function Get-GuideBlock {
+    param([string] $Name)
+    $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'guides' $Name) -Raw
+    [regex]::Matches($page, '(?ms)^```powershell\r?\n(.*?)^```').ForEach({ $_.Groups[1].Value.Trim() })
 }
 
 # Runs a pipeline in a session of its own, so that it can be stopped as Ctrl+C does.

@@ -2,6 +2,7 @@
 
 BeforeAll {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
+    $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'tutorial.md') -Raw
 
     # Removes what differs between runs: spacing, times, and everything about a node but its state.
     function ConvertTo-StableText {
@@ -13,8 +14,18 @@ BeforeAll {
 }
 
 Describe 'The tutorial' {
+    It 'has its commands in blocks, where they are tested' {
+        $spans = [regex]::Matches(($page -replace '(?ms)^```.*?^```'), '`[^`]+`').Value
+        $spans -match '-Wiber\w+\s|wiber\s' | Should -BeNullOrEmpty
+    }
+
     It 'prints what the page shows' {
-        $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'tutorial.md') -Raw
+        # The permanent cluster takes the default ports, for which other tests would compete.
+        $isIsolated = Test-NetworkNamespace
+        if (-not $isIsolated) {
+            $page = $page -replace '(?s)## Keep a cluster.*'
+        }
+
         $blocks = [regex]::Matches($page, '(?ms)^```powershell\r?\n(?<code>.*?)^```(\r?\n```text\r?\n(?<output>.*?)^```)?')
 
         # The module under test is already built, and the monitor needs a terminal.
@@ -25,12 +36,14 @@ Describe 'The tutorial' {
         $file = Join-Path $TestDrive 'Tutorial.ps1'
         $steps | ForEach-Object { ". {`n$($_.Groups['code'].Value)} | Out-String -Width 140; '$separator'" } | Set-Content $file
         $modules = Split-Path (Split-Path (Get-ModulePath))
-        $output = Invoke-PowerShell @"
+        $output = Invoke-PowerShell -NewNetwork:$isIsolated @"
+            (Get-PSProvider FileSystem).Home = '$TestDrive'
             `$env:PSModulePath = '$modules' + [IO.Path]::PathSeparator + `$env:PSModulePath
             `$PSStyle.OutputRendering = 'PlainText'
             `$ProgressPreference = 'SilentlyContinue'
             `$ErrorActionPreference = 'Stop'
-            try { & '$file' } catch { `$_ | Out-String }
+            try { & '$file' 6>`$null } catch { `$_ | Out-String }
+            Get-Item '$TestDrive/*/cluster.toml' | ForEach-Object { Stop-WiberCluster -Config `$_.FullName -Force }
 "@
 
         $results = $output -join "`n" -split $separator

@@ -1,0 +1,135 @@
+# Checks the cmdlet calls on every page of the manual, and runs its recipes as they are printed.
+
+using namespace System.Linq.Expressions
+using namespace System.Management.Automation.Language
+using namespace System.Runtime.InteropServices
+
+BeforeAll {
+    Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
+    $cluster = Start-ScenarioCluster -Nodes 1
+    $root = Convert-Path (Join-Path $PSScriptRoot '..' '..')
+}
+
+AfterAll {
+    Get-WiberHandler | Unregister-WiberHandler
+    Stop-ScenarioCluster $cluster
+}
+
+Describe 'The cmdlet calls of the manual' {
+    BeforeAll {
+        $names = (Get-Module Wiber).ExportedCommands.Keys
+
+        # Returns the calls in Markdown that cannot bind. Prose may omit mandatory parameters, and the value of the last one.
+        function Find-InvalidCall {
+            param([string] $Markdown)
+            $found = [regex]::Matches($Markdown, '(?s)```powershell(?<block>.*?)```|```.*?```|`(?<span>[^`]+)`').Where({ $_.Value -cmatch '-Wiber' })
+            $scripts = $found.ForEach({ $_.Groups['block'].Value + ($_.Groups['span'].Value -replace '\s+', ' ' -replace '\\\|', '|') })
+            foreach ($script in $scripts | Sort-Object -Unique) {
+                $tree = [Parser]::ParseInput($script, [ref] $null, [ref] $null)
+                foreach ($call in $tree.FindAll({ $args[0] -is [CommandAst] -and $args[0].GetCommandName() -cmatch '^\w+-Wiber\w+$' }, $true)) {
+                    if ($call.GetCommandName() -notin $names) {
+                        "${call}: unknown cmdlet"
+                        continue
+                    }
+
+                    [StaticParameterBinder]::BindCommand($call).BindingExceptions.Values.BindingException |
+                        Where-Object { $_ -and $_.ErrorId -ne 'MissingArgument' } | ForEach-Object { "${call}: $($_.Message)" }
+                }
+            }
+        }
+    }
+
+    It 'name cmdlets and parameters that exist' {
+        $pages = @(Get-Item "$root/README.md") + (Get-ChildItem "$root/docs" -Recurse -Filter *.md) | Get-Content -Raw
+        (Find-InvalidCall "$pages") -join "`n" | Should -BeNullOrEmpty
+    }
+
+    It 'are reported if they are wrong' {
+        foreach ($code in '`Get-WiberNod`', '`$x \| Stop-WiberNode -Hard`', '`Get-WiberTopic a b c`', '```powershell Get-WiberNode -Hard 1```') {
+            Find-InvalidCall $code | Should -Not -BeNullOrEmpty -Because $code
+        }
+    }
+}
+
+Describe 'The outbox recipe' -Tag NotOnWine {
+    BeforeAll {
+        # PowerShell has no SQLite, so this loads the node's. The resolver is not a script block, because finalizers call it too.
+        $folder = (Get-Item "$root/Wiber.Node/bin/*/net*/Microsoft.Data.Sqlite.dll")[0].DirectoryName
+        $runtime = ($IsWindows ? 'win-' : $IsMacOS ? 'osx-' : 'linux-') + "$([RuntimeInformation]::ProcessArchitecture)".ToLowerInvariant()
+        $native = [NativeLibrary]::Load((Convert-Path "$folder/runtimes/$runtime/native/*e_sqlite3.*"))
+        $parameters = [DllImportResolver].GetMethod('Invoke').GetParameters().ForEach({ [Expression]::Parameter($_.ParameterType) })
+        $resolver = [Expression]::Lambda([DllImportResolver], [Expression]::Constant($native), [ParameterExpression[]] $parameters).Compile()
+        [NativeLibrary]::SetDllImportResolver([Reflection.Assembly]::LoadFrom("$folder/SQLitePCLRaw.provider.e_sqlite3.dll"), $resolver)
+        $null = [Reflection.Assembly]::LoadFrom("$folder/Microsoft.Data.Sqlite.dll")
+
+        $db = New-Object Microsoft.Data.Sqlite.SqliteConnection "Data Source=$TestDrive/shop.db;Pooling=False"
+        $db.Open()
+        $create, $store, $relay = Get-GuideBlock outbox.md
+        Invoke-Expression "$create`n$store"
+        $null = New-WiberTopic orders
+    }
+
+    AfterAll {
+        $db.Dispose()
+    }
+
+    It 'publishes each committed order once and in order, after a crash before or after any step' {
+        $sql = ${function:Invoke-Sql}
+        $crash = @{}
+
+        # Closing the connection discards its open transaction, and keeps finally blocks from writing.
+        function Step-Crash { if (--$crash.StepsLeft -eq 0) { $db.Close(); throw 'crash' } }
+        function Invoke-Sql { Step-Crash; & $sql @args; Step-Crash }
+        function Send-WiberMessage { Step-Crash; Wiber\Send-WiberMessage @args; Step-Crash }
+
+        for ($step = 1; $crash.StepsLeft -le 0; $step++) {
+            $crash.StepsLeft = $step
+            try {
+                Add-Order (2 * $step) ana
+                Add-Order (2 * $step + 1) ana
+                Invoke-Expression $relay
+            }
+            catch {
+                "$_" | Should -Be 'crash'
+                $db.Open()
+                Invoke-Expression $relay
+            }
+
+            $committed = & $sql 'SELECT number FROM orders ORDER BY number' | ForEach-Object { $_['number'] }
+            "$((Receive-WiberMessage orders -AsJson).Payload.number)" | Should -Be "$committed" -Because "of crash $step"
+            (& $sql 'SELECT count(*) AS n FROM outbox')['n'] | Should -Be 0
+        }
+
+        $committed.Count | Should -BeGreaterThan 20
+    }
+
+    It 'keeps a rejected message and the later ones' {
+        Add-Order 1000 ('x' * 2MB)
+        Add-Order 1001 ana
+        { Invoke-Expression $relay } | Should -Throw
+        (Invoke-Sql 'SELECT count(*) AS n FROM outbox')['n'] | Should -Be 2
+    }
+}
+
+Describe 'The recipe for a schema change' {
+    It 'books each payment once, despite an early producer, a resend and lost commits' {
+        $ErrorActionPreference = 'Stop'
+        $original, $consumer, $producer = Get-GuideBlock schemas.md
+        function Get-Ledger { (Receive-WiberMessage ledger -AsJson).ForEach({ "$($_.Payload.Cents) $($_.Payload.Currency)" }) }
+
+        $null = Invoke-Expression "$original`n$producer"
+        Wait-Until { "$((Get-WiberHandler payments).LastError)" -match 'unknown schema 2' } 'the old consumer to reject version 2'
+        Get-Ledger | Should -Be '1999 EUR'
+
+        # The producer is rolled back. It resends its last payment, and continues.
+        2, 3 | ForEach-Object { Send-WiberMessage payments @{ Number = $_; Euros = 0.29 } -Id "payment-$_" }
+        $null = Invoke-Expression $consumer
+        $null = Wait-WiberConsumerGroup booking -Timeout 60
+        Get-Ledger | Should -Be '1999 EUR', '500 CHF', '29 EUR'
+
+        # A new group receives every payment again, as after a crash before each commit.
+        $null = Invoke-Expression ($consumer -replace 'booking', 'again')
+        Wait-Until { (Get-WiberHandler payments).Handled -ge 3 } 'the redelivery'
+        Get-Ledger | Should -Be '1999 EUR', '500 CHF', '29 EUR'
+    }
+}
