@@ -48,12 +48,21 @@ internal sealed class GlobalOptions
         Recursive = true,
         CustomParser = result =>
         {
-            if (!KafkaPlace.TryParse(result.Tokens[0].Value, out KafkaPlace? place, out string problem))
+            try
             {
-                result.AddError($"--kafka: {problem}");
-            }
+                if (!KafkaPlace.TryParse(result.Tokens[0].Value, out KafkaPlace? place, out string problem))
+                {
+                    result.AddError($"--kafka: {problem}");
+                }
 
-            return place;
+                return place;
+            }
+            catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+            {
+                // Parsing precedes the command's own error handling.
+                result.AddError($"--kafka: {error.Message}");
+                return null;
+            }
         },
     };
 

@@ -36,11 +36,17 @@ public sealed partial class DocumentedCommandTests
     [InlineData("Run:\n\n    wiber topics create\n")]
     public void A_wrong_command_is_reported(string markdown) => Assert.NotEmpty(FindErrors(markdown));
 
+    [Fact]
+    public void An_example_without_its_Kafka_properties_file_is_a_usage_error() => Assert.Contains(
+        _root.Parse("topics --kafka missing.properties").Errors,
+        error => error.Message.Contains("missing.properties", StringComparison.Ordinal));
+
+    /// <summary>Skips usage lines, and "wiber is", a column of the benchmarks.</summary>
     private IEnumerable<string> FindErrors(string markdown) =>
         from code in Code().Matches(markdown.ReplaceLineEndings("\n").Replace("\\\n", " ", StringComparison.Ordinal))
         let isProse = code.Groups["span"].Success
         from call in Call().Matches(isProse ? code.Groups["span"].Value.Replace('\n', ' ') : code.Groups["block"].Value)
-        where !call.Value.EndsWith("[options]", StringComparison.Ordinal)
+        where call.Value != "wiber is" && !call.Value.EndsWith("[options]", StringComparison.Ordinal)
         from error in Parse([.. call.Groups["word"].Captures.Select(word => word.Value.Trim('"', '\'', '[', ']'))], isProse)
         select $"{call.Value}: {error}";
 
@@ -73,7 +79,7 @@ public sealed partial class DocumentedCommandTests
 
     /// <summary>A call ends at a shell operator or a comment. In help text, two spaces start a comment.</summary>
     [GeneratedRegex(
-        """(?<=(^|[|&;($]|sudo|\w=\S+) *)wiber(( | +(?=--))(?!\d>)(?<word>("[^"\n]*"|'[^'\n]*'|[^\s|&;()<>#\\])+))+""",
+        """(?<=(^|[|&;$]|\$\(|sudo|\w=\S+) *)wiber(( | +(?=--))(?!\d>)(?<word>("[^"\n]*"|'[^'\n]*'|[^\s|&;()<>#\\])+))+""",
         RegexOptions.Multiline)]
     private static partial Regex Call();
 
