@@ -26,6 +26,9 @@ internal abstract class ProcessControl
 
     /// <summary>What a process was started with, in one line; null if it ended, or this user may not know.</summary>
     public abstract string? CommandLineOf(int pid);
+
+    /// <summary>Returns the direct children of processes.</summary>
+    public abstract List<int> FindChildren(List<int> parents);
 }
 
 /// <summary>Identifies a process uniquely. A process ID alone is not enough, because IDs are reused.</summary>

@@ -78,7 +78,7 @@ internal sealed class ProcessTree : IDisposable
         {
             found.ForEach(pid => _ = UnixProcessControl.kill(pid, UnixProcessControl.SignalStop));
             suspended.AddRange(found);
-            UnixProcessControl.FindChildren(suspended).ForEach(Add);
+            ProcessControl.Current.FindChildren(suspended).ForEach(Add);
         }
 
         suspended.ForEach(pid => _ = UnixProcessControl.kill(pid, UnixProcessControl.SignalTerminate));

@@ -16,8 +16,7 @@ internal sealed class UnixProcessControl : ProcessControl
     public static readonly int SignalStop = OperatingSystem.IsLinux() ? 19 : 17;
     public static readonly int SignalContinue = OperatingSystem.IsLinux() ? 18 : 19;
 
-    /// <summary>Returns the direct children of processes.</summary>
-    public static List<int> FindChildren(List<int> parents)
+    public override List<int> FindChildren(List<int> parents)
     {
         var children = new List<int>();
         string[] entries = OperatingSystem.IsLinux()

@@ -13,6 +13,7 @@ namespace Wiber.Client.Processes;
 internal sealed class WindowsProcessControl : ProcessControl
 {
     private const int ProcessCommandLineInformation = 60;
+    private const int SnapshotOfProcesses = 2;
 
     public override void RequestStop(NodePidFile process)
     {
@@ -58,6 +59,25 @@ internal sealed class WindowsProcessControl : ProcessControl
         }
     }
 
+    public override List<int> FindChildren(List<int> parents)
+    {
+        // PROCESSENTRY32W: its size, the process ID at byte 8, and the parent's after a pointer and two more fields.
+        (int size, int parent) = Environment.Is64BitProcess ? (568, 32) : (556, 24);
+        byte[] entry = new byte[size];
+        BitConverter.GetBytes(size).CopyTo(entry, 0);
+        var children = new List<int>();
+        using SafeFileHandle snapshot = CreateToolhelp32Snapshot(SnapshotOfProcesses, 0);
+        for (bool hasEntry = Process32FirstW(snapshot, entry); hasEntry; hasEntry = Process32NextW(snapshot, entry))
+        {
+            if (parents.Contains(BitConverter.ToInt32(entry, parent)))
+            {
+                children.Add(BitConverter.ToInt32(entry, 8));
+            }
+        }
+
+        return children;
+    }
+
     private static void WithProcess(NodePidFile process, Action<Process> action)
     {
         try
@@ -92,4 +112,13 @@ internal sealed class WindowsProcessControl : ProcessControl
 
     [DllImport("ntdll.dll")]
     private static extern int RtlNtStatusToDosError(int status);
+
+    [DllImport("kernel32")]
+    private static extern SafeFileHandle CreateToolhelp32Snapshot(int flags, int pid);
+
+    [DllImport("kernel32")]
+    private static extern bool Process32FirstW(SafeFileHandle snapshot, [In, Out] byte[] entry);
+
+    [DllImport("kernel32")]
+    private static extern bool Process32NextW(SafeFileHandle snapshot, [In, Out] byte[] entry);
 }

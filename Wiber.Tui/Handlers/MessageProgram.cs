@@ -47,10 +47,18 @@ internal sealed class MessageProgram(
         cancellationToken.ThrowIfCancellationRequested();
         using var postponement = new PostponeFile();
         int mark = Signals?.Mark() ?? 0;
-        using RunningProgram program = Start(message, postponement);
+        byte[] input = takesJson ? Encoding.UTF8.GetBytes(JsonLine.Of(message) + "\n") : message.GetBytes();
+        using GatedInput? gated = SuspendLines.Find(input) is [_, ..] gates ? new GatedInput(input, gates) : null;
+        using RunningProgram program = Start(message, postponement, input, gated);
         var lastWords = new LastText();
         Task listening = ListenAsync(program.Error, lastWords);
         var output = new CapturedOutput(program.Output);
+        if (gated is not null && !await gated.FeedAsync(program.Exit, () => !PowerShellPrompts.ArePossibleUnder(program.Id), cancellationToken))
+        {
+            await program.StopAsync(() => TimeSpan.Zero);
+            throw new MessageFailedException(PowerShellPrompts.Reason);
+        }
+
         await ((Task)program.Exit).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool isStopped = !program.Exit.IsCompleted;
         if (isStopped)
@@ -92,10 +100,9 @@ internal sealed class MessageProgram(
     /// <summary>SIGHUP, SIGINT, SIGTERM, or STATUS_CONTROL_C_EXIT.</summary>
     private static bool IsInterrupted(int exitCode) => exitCode is 129 or 130 or 143 or unchecked((int)0xC000013A);
 
-    private RunningProgram Start(Message message, PostponeFile postponement)
+    private RunningProgram Start(Message message, PostponeFile postponement, byte[] input, GatedInput? gated)
     {
-        byte[] input = takesJson ? Encoding.UTF8.GetBytes(JsonLine.Of(message) + "\n") : message.GetBytes();
-        var start = new ProcessStartInfo(command[0], PowerShellPrompts.GuardArguments(command, input))
+        var start = new ProcessStartInfo(command[0], gated is null ? command.Skip(1) : PowerShellPrompts.Disable(command))
         {
             RedirectStandardError = true,
             RedirectStandardOutput = answers || KeepsOutput,
@@ -104,11 +111,14 @@ internal sealed class MessageProgram(
         start.Environment[PostponeFile.Variable] = postponement.Location;
         try
         {
-            return RunningProgram.Start(start, input, UsesTerminal);
+            return RunningProgram.Start(start, () => gated?.Open() ?? ProgramStarter.Fill(input), UsesTerminal);
         }
         catch (Exception fault) when (fault is Win32Exception or IOException or UnauthorizedAccessException)
         {
-            throw new CommandException(ExitCode.Usage, $"cannot start {command[0]}: {fault.Message}");
+            string hint = fault is Win32Exception && command[0].EndsWith(".ps1", StringComparison.OrdinalIgnoreCase)
+                ? $"; specify its interpreter first, as in: pwsh -NonInteractive -File {command[0]}"
+                : "";
+            throw new CommandException(ExitCode.Usage, $"cannot start {command[0]}: {fault.Message}{hint}");
         }
     }
 

@@ -1,24 +1,63 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+using Wiber.Client.Processes;
+
 namespace Wiber.Tui.Handlers;
 
 /// <summary>
 /// PowerShell reads the response to a prompt from its standard input. One line of a payload can choose "Suspend" at a confirmation,
-/// and the following lines then run as commands.
+/// and the following lines then run as commands. Only -NonInteractive prevents that; no environment variable does.
 /// </summary>
-internal static class PowerShellPrompts
+internal static partial class PowerShellPrompts
 {
-    /// <summary>
-    /// Returns a command's arguments, with -NonInteractive if PowerShell gets several lines. A script can still read a single line
-    /// with Read-Host.
-    /// </summary>
-    public static IEnumerable<string> GuardArguments(IReadOnlyList<string> command, ReadOnlySpan<byte> input) =>
-        Path.GetFileName(command[0]).ToLowerInvariant() is "pwsh" or "pwsh.exe" or "pwsh-preview" or "powershell" or "powershell.exe"
-        && input.TrimEnd("\r\n"u8).ContainsAny("\r\n"u8)
-            ? Insert([.. command.Skip(1)])
-            : command.Skip(1);
+    public const string Reason =
+        "the job was stopped, because a line of its payload could choose Suspend at a PowerShell prompt, which executes the following "
+        + "lines; start PowerShell with -NonInteractive";
 
-    /// <summary>-Login is valid only as the first argument.</summary>
-    private static string[] Insert(string[] arguments) =>
-        arguments is [{ Length: > 1 } first, .. var rest] && "-login".StartsWith(first, StringComparison.OrdinalIgnoreCase)
-            ? [first, "-NonInteractive", .. rest]
-            : ["-NonInteractive", .. arguments];
+    public static bool IsPowerShell(string program) =>
+        Path.GetFileName(program).ToLowerInvariant() is "pwsh" or "pwsh.exe" or "pwsh-preview" or "pwsh-lts" or "powershell" or "powershell.exe";
+
+    /// <summary>Returns a command's arguments, with -NonInteractive if it is PowerShell itself. -Login must stay the first.</summary>
+    public static IEnumerable<string> Disable(IReadOnlyList<string> command) =>
+        !IsPowerShell(command[0]) ? command.Skip(1)
+        : command is [_, { Length: > 1 } first, ..] && "-login".StartsWith(first, StringComparison.OrdinalIgnoreCase)
+            ? [first, "-NonInteractive", .. command.Skip(2)]
+            : ["-NonInteractive", .. command.Skip(1)];
+
+    /// <summary>Whether a process or one of its descendants is a PowerShell that can prompt.</summary>
+    public static bool ArePossibleUnder(int root)
+    {
+        List<int> tree = [root];
+        while (ProcessControl.Current.FindChildren(tree).Except(tree).ToList() is [_, ..] found)
+        {
+            tree.AddRange(found);
+        }
+
+        return tree.Any(CanPrompt);
+    }
+
+    /// <summary>A process has the name of its script after a #! line, and the .NET tool runs in dotnet.</summary>
+    public static bool CanPrompt(string name, string commandLine) =>
+        (IsPowerShell(name) || IsPowerShell(commandLine.Split(' ')[0]) || commandLine.Contains("pwsh.dll", StringComparison.OrdinalIgnoreCase))
+        && !OptionOrScript().Match(commandLine).Groups["option"].Success;
+
+    private static bool CanPrompt(int pid)
+    {
+        try
+        {
+            using var process = Process.GetProcessById(pid);
+
+            // A process that is exiting has an empty command line. One that cannot be read counts as having no options.
+            return ProcessControl.Current.CommandLineOf(pid) is not "" and var line && CanPrompt(process.ProcessName, line ?? "");
+        }
+        catch (Exception error) when (error is ArgumentException or InvalidOperationException or Win32Exception)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>An option after the script belongs to the script. Start-Job uses -s, with a standard input of its own.</summary>
+    [GeneratedRegex("""(\s"?(--?|/)((?<option>noni[a-z]*|s(?= -NoLogo))|f(ile?)?|c(om[a-z]*|wa)?)|\.ps1)"?(\s|$)""", RegexOptions.IgnoreCase)]
+    private static partial Regex OptionOrScript();
 }

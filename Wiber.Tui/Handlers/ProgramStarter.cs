@@ -8,7 +8,7 @@ namespace Wiber.Tui.Handlers;
 
 /// <summary>
 /// Starts a program whose standard input is complete before it runs. If the input were streamed and this process were killed halfway,
-/// the program would see an ordinary end of file and process a truncated payload.
+/// the program would see an ordinary end of file and process a truncated payload. <see cref="GatedInput"/> is the exception.
 /// <para>
 /// <see cref="Process"/> cannot redirect from a handle, so the program inherits one: this process replaces its own standard input for
 /// the duration of the start.
@@ -54,7 +54,7 @@ internal static partial class ProgramStarter
     /// <exception cref="Win32Exception">The program cannot be started.</exception>
     /// <exception cref="IOException">The input cannot be stored.</exception>
     /// <exception cref="UnauthorizedAccessException">The input needs a temporary file, which cannot be created.</exception>
-    public static Process Start(ProcessStartInfo start, byte[] input)
+    public static Process Start(ProcessStartInfo start, Func<SafeHandle> openInput)
     {
         if (Original is not { } original)
         {
@@ -65,7 +65,7 @@ internal static partial class ProgramStarter
 
         lock (Gate)
         {
-            using SafeHandle filled = Fill(input);
+            using SafeHandle filled = openInput();
             SetStandardInput(filled.DangerousGetHandle());
             try
             {

@@ -17,6 +17,8 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
 
     private readonly ProcessTree _tree = new() { EndsWithOwner = true };
 
+    public int Id => pid;
+
     public Task<int> Exit => exit;
 
     public StreamReader Error => error;
@@ -25,11 +27,14 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
 
     public static bool SharesProcessGroup(bool usesTerminal) => !OperatingSystem.IsWindows() && (usesTerminal || !SessionStarter.IsNeeded);
 
+    /// <summary>Returns the encoding of a new console on Windows.</summary>
+    public static Encoding GetConsoleEncoding() => CodePagesEncodingProvider.Instance.GetEncoding(GetOEMCP()) ?? Encoding.UTF8;
+
     /// <summary>Starts a program.</summary>
     /// <param name="start">The program.</param>
-    /// <param name="input">Its standard input.</param>
+    /// <param name="openInput">Opens its standard input.</param>
     /// <param name="usesTerminal">Whether the program may prompt on a Unix terminal, and therefore also receives its Ctrl+C.</param>
-    public static RunningProgram Start(ProcessStartInfo start, byte[] input, bool usesTerminal)
+    public static RunningProgram Start(ProcessStartInfo start, Func<SafeHandle> openInput, bool usesTerminal)
     {
         bool isOutputRead = start.RedirectStandardOutput;
         if (OperatingSystem.IsWindows())
@@ -40,15 +45,15 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
             start.RedirectStandardOutput |= !Console.IsOutputRedirected;
 
             // A new console has the system's code page, whereas Process would decode with that of the worker's.
-            start.StandardErrorEncoding = CodePagesEncodingProvider.Instance.GetEncoding(GetOEMCP()) ?? Encoding.UTF8;
+            start.StandardErrorEncoding = GetConsoleEncoding();
             start.StandardOutputEncoding = start.RedirectStandardOutput ? start.StandardErrorEncoding : null;
         }
         else if (!SharesProcessGroup(usesTerminal))
         {
-            return SessionStarter.Start(start, input);
+            return SessionStarter.Start(start, openInput);
         }
 
-        Process process = ProgramStarter.Start(start, input);
+        Process process = ProgramStarter.Start(start, openInput);
         (int id, StreamReader errors) = (process.Id, process.StandardError);
         Stream? reply = isOutputRead ? process.StandardOutput.BaseStream : null;
         Task relay = start.RedirectStandardOutput && !isOutputRead ? RelayAsync(process.StandardOutput) : Task.CompletedTask;

@@ -24,7 +24,7 @@ internal static partial class SessionStarter
     private const int ErrorInterrupted = 4;
 
     /// <exception cref="Win32Exception">The program cannot be started.</exception>
-    public static RunningProgram Start(ProcessStartInfo start, byte[] input)
+    public static RunningProgram Start(ProcessStartInfo start, Func<SafeHandle> openInput)
     {
         AnonymousPipeServerStream? error = null;
         AnonymousPipeServerStream? output = null;
@@ -34,7 +34,7 @@ internal static partial class SessionStarter
         {
             try
             {
-                using SafeHandle filled = ProgramStarter.Fill(input);
+                using SafeHandle filled = openInput();
                 error = new AnonymousPipeServerStream(PipeDirection.In);
                 output = start.RedirectStandardOutput ? new AnonymousPipeServerStream(PipeDirection.In) : null;
                 using SafeHandle errorEnd = error.ClientSafePipeHandle;

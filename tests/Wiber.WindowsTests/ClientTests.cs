@@ -98,6 +98,23 @@ public sealed class ClientTests(WindowsBuild windows) : IAsyncLifetime
     }
 
     [WindowsFact]
+    public async Task A_confirmation_behind_a_batch_file_does_not_execute_the_payload()
+    {
+        const string Payload = "S\r\nSet-Content executed ''\r\n";
+        const string Run = "wiber run jobs --max 1 --attempts 1 --timeout 100";
+        await _cluster.Client.PublishAsync("jobs", OutgoingMessage.Text(Payload));
+        Directory.CreateDirectory(Path.Combine(_folder, "full", "folder"));
+        Write("job.cmd", $"@\"{windows.PowerShell}\" -NoProfile -File job.ps1\r\n");
+        Write("job.ps1", "Remove-Item full");
+
+        WindowsRun run = await windows.BatchAsync(_folder, $"{Login}\n{Run} --queue q -- .\\job.cmd\n{Run} --queue other -- findstr S > lines");
+
+        Assert.False(File.Exists(Path.Combine(_folder, "executed")), "the payload was executed");
+        Assert.Contains("start PowerShell with -NonInteractive", run.ToString(), StringComparison.Ordinal);
+        Assert.Contains("Set-Content executed ''", await File.ReadAllTextAsync(Path.Combine(_folder, "lines")), StringComparison.Ordinal);
+    }
+
+    [WindowsFact]
     public async Task Another_CA_of_the_same_name_is_rejected()
     {
         CertificateMaker.Open(Path.Combine(_folder, "other"), _cluster.Config.Name).Dispose();

@@ -191,7 +191,8 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     public async Task A_program_in_its_own_session_is_killed_if_it_ignores_the_notification()
     {
         using RunningProgram program = SessionStarter.Start(
-            new ProcessStartInfo("sh", ["-c", "trap '' TERM; kill -0 -$$ && cat >&2; sleep 60"]), "leads a group\n"u8.ToArray());
+            new ProcessStartInfo("sh", ["-c", "trap '' TERM; kill -0 -$$ && cat >&2; sleep 60"]),
+            () => ProgramStarter.Fill("leads a group\n"u8.ToArray()));
         using StreamReader error = program.Error;
         Assert.Equal("leads a group", await error.ReadLineAsync());
 
@@ -444,7 +445,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         byte[] input = RandomNumberGenerator.GetBytes(length);
         var start = new ProcessStartInfo(Dotnet, [Steps, $"read-once|{Out}"]);
 
-        using Process program = ProgramStarter.Start(start, input);
+        using Process program = ProgramStarter.Start(start, () => ProgramStarter.Fill(input));
         await program.WaitForExitAsync();
 
         Assert.Equal(input, await File.ReadAllBytesAsync(Out));

@@ -1,0 +1,124 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.IO.Pipes;
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+using Wiber.Client.Processes;
+
+namespace Wiber.Tui.Handlers;
+
+/// <summary>A standard input that pauses at given offsets. When the pipe has been read, its reader is running and can be checked.</summary>
+internal sealed partial class GatedInput(byte[] input, List<int> gates) : IDisposable
+{
+    private const int PollMs = 10;
+    private const short Readable = 1;
+
+    private AnonymousPipeServerStream? _pipe;
+    private Process? _holder;
+    private Task _writing = Task.CompletedTask;
+
+    /// <summary>Returns the handle for the program to inherit. Hold <see cref="ProgramStarter.Gate"/>.</summary>
+    public SafeHandle Open()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            _pipe = new AnonymousPipeServerStream(PipeDirection.Out, HandleInheritability.Inheritable);
+            return _pipe.ClientSafePipeHandle;
+        }
+
+        _pipe = new AnonymousPipeServerStream(PipeDirection.Out);
+        try
+        {
+            // On Unix, a program outlives a killed worker. A second owner of the write end makes it wait instead of seeing a truncated input.
+            var sleep = new ProcessStartInfo(SystemProgram.Locate("sleep"), $"{int.MaxValue}")
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            };
+            _holder = ProgramStarter.Start(sleep, () => Borrow(_pipe.SafePipeHandle));
+        }
+        catch (Win32Exception)
+        {
+            // Only a minimal container lacks sleep, and its programs end with the worker.
+        }
+
+        return Borrow(_pipe.ClientSafePipeHandle);
+    }
+
+    /// <summary>Writes the input. Returns false if the check fails; stop the program then, before disposal ends its input.</summary>
+    public async Task<bool> FeedAsync(Task<int> exit, Func<bool> mayContinue, CancellationToken cancellationToken)
+    {
+        int written = 0;
+        foreach (int gate in gates)
+        {
+            Write(written..gate, WaitUntilRead);
+            written = gate;
+            await ((Task)Task.WhenAny(_writing, exit)).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!mayContinue() && !cancellationToken.IsCancellationRequested)
+            {
+                return false;
+            }
+
+            // A wrapper that was killed may have left its reader behind, where the check does not find it.
+            if (cancellationToken.IsCancellationRequested || (exit.IsCompleted && await exit != 0))
+            {
+                return true;
+            }
+        }
+
+        Write(written.., Dispose);
+        return true;
+    }
+
+    public void Dispose()
+    {
+        using Process? holder = Interlocked.Exchange(ref _holder, null);
+        holder?.Kill();
+        holder?.StandardOutput.Dispose();
+        holder?.StandardError.Dispose();
+
+        // A pending write fails when the last reader is gone.
+        _pipe?.DisposeLocalCopyOfClientHandle();
+        _ = _writing.ContinueWith(_ => _pipe?.Dispose(), TaskScheduler.Default);
+    }
+
+    private static SafeFileHandle Borrow(SafeHandle handle) => new(handle.DangerousGetHandle(), ownsHandle: false);
+
+    private void Write(Range range, Action then) => _writing = _writing.ContinueWith(
+        _ =>
+        {
+            try
+            {
+                _pipe!.Write(input.AsSpan(range));
+                then();
+            }
+            catch (IOException)
+            {
+                // A program does not have to read its input.
+            }
+        },
+        CancellationToken.None,
+        TaskContinuationOptions.LongRunning,
+        TaskScheduler.Default);
+
+    private void WaitUntilRead()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            _pipe!.WaitForPipeDrain();
+            return;
+        }
+
+        SafeHandle reader = _pipe!.ClientSafePipeHandle;
+        var request = new PollRequest((int)reader.DangerousGetHandle(), Readable, 0);
+        while (!reader.IsClosed && Poll(ref request, 1, 0) != 0)
+        {
+            Thread.Sleep(PollMs);
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "poll")]
+    private static partial int Poll(ref PollRequest request, nuint count, int timeoutMs);
+
+    private readonly record struct PollRequest(int Descriptor, short Events, short Returned);
+}

@@ -1,0 +1,60 @@
+# A payload that chooses Suspend at a confirmation is not executed. The wrappers need Unix; Wiber.WindowsTests has the batch file.
+
+Describe 'wiber run' -Skip:$IsWindows {
+    BeforeAll {
+        Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
+        $cluster = Start-ScenarioCluster -Nodes 1
+        $start = [Wiber.Client.Processes.ConsoleExecutable]::CreateStart()
+        $program, $prefix = $env:WIBER_CONSOLE ? ($env:WIBER_CONSOLE, @()) : ($start.FileName, @($start.ArgumentList))
+        $self = (Get-Process -Id $PID).Path
+        $shell = (Split-Path $self -Leaf) -eq 'dotnet' ? "'$self' '$PSHOME/pwsh.dll'" : "'$self'"
+        Push-Location $TestDrive
+        $null = New-Item full/file -Force
+        Set-Content pwsh '#!/bin/sh', "exec $shell -NoProfile `"`$@`""
+        Set-Content job.ps1 '#!/usr/bin/env ./pwsh', '$ErrorActionPreference = "Stop"', 'Remove-Item full'
+        chmod +x pwsh job.ps1
+
+        function Invoke-Job {
+            param([string] $Payload, [string[]] $Command)
+            $name = "p$(New-Guid)"
+            $sent = Send-WiberMessage $name $Payload -PassThru
+            $null = & $program @prefix run $name --queue $name --max 1 --attempts 1 --timeout 60 --config $cluster.Config '--' @Command 2>&1
+            $sent | Wait-WiberJob $name -Timeout 60
+        }
+    }
+
+    AfterAll {
+        Pop-Location
+        Stop-ScenarioCluster $cluster
+    }
+
+    It 'does not execute a payload in PowerShell that <Starter> starts' -ForEach @(
+        @{ Starter = 'the worker'; Command = './pwsh', 'job.ps1'; Reason = 'exit code 1' }
+        @{ Starter = 'a shebang line'; Command = './job.ps1'; Reason = 'start PowerShell with -NonInteractive' }
+        @{ Starter = 'a wrapper'; Command = 'sh', '-c', 'read first; ./pwsh job.ps1; true'; Reason = 'start PowerShell with -NonInteractive' }
+    ) {
+        $job = Invoke-Job "S`nS`nSet-Content '$Starter' ''`n" $Command
+
+        $Starter | Should -Not -Exist
+        $job.LastError | Should -Match $Reason
+    }
+
+    It 'passes all of such a payload to <Reader>' -ForEach @(
+        @{ Reader = 'another program'; Script = 'cat' }
+        @{ Reader = 'a PowerShell that cannot prompt'; Script = './pwsh -NonInteractive -Command "[Console]::Write([Console]::In.ReadToEnd())"' }
+    ) {
+        $payload = "S`n$('x' * 100000)`n" * 2
+
+        (Invoke-Job $payload 'sh', '-c', "$Script > copy").State | Should -Be Done
+        (Get-Content copy -Raw) -ceq $payload | Should -BeTrue
+    }
+
+    It 'does not require a program to read such a payload' {
+        (Invoke-Job "S`n$('x' * 100000)" true).State | Should -Be Done
+    }
+
+    It 'lets Read-Host read the lines of another payload' {
+        (Invoke-Job "one`ntwo`n" './pwsh', '-Command', 'Set-Content lines (Read-Host), (Read-Host)').State | Should -Be Done
+        Get-Content lines | Should -Be 'one', 'two'
+    }
+}
