@@ -60,7 +60,21 @@ internal sealed class BackupSchedule(ServiceManager services)
             start.FileName, .. start.ArgumentList, "backup", folder, "--keep", keep.ToString(CultureInfo.InvariantCulture),
             "--config", services.Config.FilePath, .. login, "--scheduled",
         ];
-        await Job.InstallAsync(command, time, folder, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await Job.InstallAsync(command, time, folder, cancellationToken).ConfigureAwait(false);
+        }
+        catch
+        {
+            // Without a schedule, nothing would use or remove the administrator's token.
+            if (!await Job.ExistsAsync(CancellationToken.None).ConfigureAwait(false))
+            {
+                File.Delete(TokenPath);
+                StagedProgram.Delete(Job.Programs);
+            }
+
+            throw;
+        }
     }
 
     /// <summary>Removes the schedule, and keeps the backups. Returns false if there was none.</summary>

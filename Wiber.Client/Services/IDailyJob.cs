@@ -16,4 +16,6 @@ internal interface IDailyJob
 
     /// <summary>Removes the job, and returns false if there was none.</summary>
     public Task<bool> RemoveAsync(CancellationToken cancellationToken);
+
+    public Task<bool> ExistsAsync(CancellationToken cancellationToken);
 }

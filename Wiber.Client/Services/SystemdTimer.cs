@@ -57,9 +57,11 @@ internal sealed class SystemdTimer(SystemdPlace place, string name) : IDailyJob
         }
     }
 
+    public Task<bool> ExistsAsync(CancellationToken cancellationToken) => Task.FromResult(File.Exists(Path.Combine(place.Folder, Timer)));
+
     public async Task<bool> RemoveAsync(CancellationToken cancellationToken)
     {
-        if (!File.Exists(Path.Combine(place.Folder, Timer)))
+        if (!await ExistsAsync(cancellationToken).ConfigureAwait(false))
         {
             return false;
         }

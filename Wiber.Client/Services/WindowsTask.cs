@@ -34,9 +34,12 @@ internal sealed class WindowsTask(string name) : IDailyJob
             .ConfigureAwait(false);
     }
 
+    public async Task<bool> ExistsAsync(CancellationToken cancellationToken) =>
+        (await ServiceTool.RunAsync(Scheduler, ["/query", "/tn", name], cancellationToken).ConfigureAwait(false)).ExitCode == 0;
+
     public async Task<bool> RemoveAsync(CancellationToken cancellationToken)
     {
-        if ((await ServiceTool.RunAsync(Scheduler, ["/query", "/tn", name], cancellationToken).ConfigureAwait(false)).ExitCode != 0)
+        if (!await ExistsAsync(cancellationToken).ConfigureAwait(false))
         {
             return false;
         }

@@ -123,7 +123,7 @@ internal static class RunVerb
             var grace = TimeSpan.FromMilliseconds(arguments.GetValue(shutdownGrace) ?? GraceMsDefault);
             if (ServiceLink.IsOpen)
             {
-                ProgramCheck.Require(arguments.GetRequiredValue(program)[0]);
+                ProgramCheck.Require(arguments.GetRequiredValue(program));
             }
 
             bool usesTerminal = arguments.GetValue(shutdownGrace) is null or 0;

@@ -27,7 +27,7 @@ internal static class WorkerInstallVerb
             """);
         Bind(runner, verb, context =>
         {
-            ProgramCheck.Require(context.Arguments.GetRequiredValue<string[]>("PROGRAM")[0]);
+            ProgramCheck.Require(context.Arguments.GetRequiredValue<string[]>("PROGRAM"));
             return (ListRunArguments(context.Arguments), null);
         });
 

@@ -9,11 +9,11 @@ namespace Wiber.Tui.Workers;
 /// </summary>
 internal static class WorkerCommand
 {
-    /// <exception cref="IOException">The worker's PowerShell is gone, and there is no other.</exception>
+    /// <exception cref="IOException">The worker's PowerShell is inaccessible, or it is gone and there is no other.</exception>
     public static ProcessStartInfo Resolve(WorkerDefinition worker, Action<string> log)
     {
         string[] shell = worker.Start[..worker.PowerShellWords];
-        if (shell.FirstOrDefault(file => !File.Exists(file)) is not { } missing)
+        if (shell.FirstOrDefault(IsGone) is not { } missing)
         {
             return new ProcessStartInfo(worker.Start[0], worker.Start.Skip(1));
         }
@@ -35,5 +35,25 @@ internal static class WorkerCommand
         }
 
         return start;
+    }
+
+    /// <summary>File.Exists is also false for a file in another user's profile, which is no reason to use a different PowerShell.</summary>
+    private static bool IsGone(string file)
+    {
+        try
+        {
+            _ = File.GetAttributes(file);
+        }
+        catch (UnauthorizedAccessException error)
+        {
+            throw new IOException(
+                $"{Environment.UserName} cannot access {file}; install PowerShell for all users, and install the worker again from it", error);
+        }
+        catch (IOException)
+        {
+            return true;
+        }
+
+        return !File.Exists(file);
     }
 }

@@ -23,7 +23,10 @@ public sealed class ServiceProgramTests : IDisposable
         string found = SystemProgram.Locate(stray, $".{Path.PathSeparator}");
 
         Assert.False(File.Exists(found), found);
-        Assert.Equal(Create(stray), SystemProgram.Locate(stray, $".{Path.PathSeparator}{_folder}"));
+        string tool = Create(stray);
+        Assert.Equal(OperatingSystem.IsWindows() ? tool : found, SystemProgram.Locate(stray, _folder));
+        Assert.True(OperatingSystem.IsWindows() || ProgramFile.LetExecute(tool));
+        Assert.Equal(tool, SystemProgram.Locate(stray, $".{Path.PathSeparator}{_folder}"));
     }
 
     [Fact]
@@ -34,6 +37,17 @@ public sealed class ServiceProgramTests : IDisposable
 
         Assert.Contains("interpreter", Assert.Throws<CommandException>(() => ProgramCheck.Require(script)).Message, StringComparison.Ordinal);
         ProgramCheck.Require(Environment.ProcessPath!);
+    }
+
+    [Fact]
+    public void The_script_of_PowerShell_must_exist()
+    {
+        string pwsh = Path.Combine(_folder, Pwsh);
+        File.Copy(Environment.ProcessPath!, pwsh);
+
+        Assert.Throws<CommandException>(() => ProgramCheck.Require(pwsh, "-NoProfile", "-File", "missing.ps1"));
+        ProgramCheck.Require(pwsh, "-f", Create("job.ps1"), "-File", "missing.ps1");
+        ProgramCheck.Require(pwsh, "-Command", "Get-ChildItem", "-File", "missing.ps1");
     }
 
     [Fact]
