@@ -9,6 +9,7 @@ BeforeDiscovery {
     }
 }
 
+# Some rows start sh, and Blocks.json holds the results of pwsh on Unix.
 Describe 'A handler, three times in a row and three times in parallel' -Skip:$IsWindows {
     BeforeAll {
         Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force

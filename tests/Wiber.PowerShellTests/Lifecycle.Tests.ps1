@@ -75,7 +75,7 @@ Describe 'A cluster of its own file' {
 }
 
 Describe 'A folder whose ports another cluster has' {
-    # On Wine, the other cluster is rejected, but its process is not found. The cause is unknown.
+    # Wine 10 lacks ProcessCommandLineInformation, so the other cluster's process is not found.
     It 'is told whose they are, and works on nothing of it' -Tag NotOnWine {
         $folder = (New-Item (Join-Path $TestDrive 'second') -ItemType Directory).FullName
         $file = Join-Path $folder 'cluster.toml'
