@@ -279,8 +279,9 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.AddOnDedicatedThread(new SpaceReleaseJob(deleted), new JobSignal());
         _jobs.AddOnDedicatedThread(_archiving, _archiving.Signal);
         _jobs.AddOnDedicatedThread(new StateShrinkJob(_brokerStore), new JobSignal());
-        var memoryTrim = new MemoryTrimJob(archive.View.Cache, TrimNativeMemory, MemoryTrimJob.CollectInBackground);
-        _jobs.AddOnDedicatedThread(memoryTrim, new JobSignal());
+        var cacheExpiry = new CacheExpiryJob(
+            BufferPool.Shared.Expire, archive.View.Cache.Expire, () => _brokerStore.ExpireCache(), MallocArenas.Trim);
+        _jobs.AddOnDedicatedThread(cacheExpiry, new JobSignal());
         _jobs.Add([new PacedJob(Context.Usage, () => broker.PartitionCount)]);
         _jobs.Add([new GroupSessionWatch(broker, groupSessions, () => Loop.Status, _logger)]);
         _jobs.Add([transactions]);
@@ -521,10 +522,4 @@ internal sealed class NodeServices : IAsyncDisposable
     };
 
     private static int Ticks(int milliseconds) => Math.Max(1, milliseconds / TickMs);
-
-    private void TrimNativeMemory()
-    {
-        _brokerStore.ClearCache();
-        MallocArenas.Trim();
-    }
 }

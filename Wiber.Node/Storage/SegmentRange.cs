@@ -1,4 +1,3 @@
-using System.Buffers;
 using Wiber.Client;
 using Wiber.Node.Raft;
 
@@ -37,8 +36,8 @@ internal readonly record struct SegmentRange(SegmentSpan Span, LogIndex Previous
     /// <summary>The position of the first corrupt record in a file, 0 for a corrupt segment header, or null.</summary>
     public long? FindCorruption(IDiskFile file)
     {
-        using IMemoryOwner<byte> rented = MemoryPool<byte>.Shared.Rent(Math.Max(Bytes, SegmentHeader.Bytes));
-        Span<byte> rest = rented.Memory.Span;
+        using BufferPool.Lease rented = BufferPool.Shared.Borrow(Math.Max(Bytes, SegmentHeader.Bytes));
+        Span<byte> rest = rented.Span;
         if (!rest[..file.Read(rest[..SegmentHeader.Bytes], 0)].SequenceEqual(Span.Segment.Header.ToBytes()))
         {
             return 0;

@@ -4,6 +4,7 @@ using System.IO.Pipelines;
 using Wiber.Client.Measuring;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Security;
+using Wiber.Node.Storage;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -20,7 +21,7 @@ internal sealed class KafkaRequest : IDisposable
     public KafkaRequest(ReadOnlySequence<byte> request)
     {
         _bytes = (int)request.Length;
-        _buffer = ArrayPool<byte>.Shared.Rent(_bytes);
+        _buffer = BufferPool.Shared.Rent(_bytes);
         request.CopyTo(_buffer);
     }
 
@@ -40,7 +41,7 @@ internal sealed class KafkaRequest : IDisposable
     {
         if (Fault is null)
         {
-            ArrayPool<byte>.Shared.Return(_buffer);
+            BufferPool.Shared.Return(_buffer);
         }
     }
 }

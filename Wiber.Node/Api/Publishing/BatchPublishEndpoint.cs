@@ -34,6 +34,7 @@ internal sealed class BatchPublishEndpoint(NodeContext node, Publisher publisher
         await node.Leadership.RequireAsync(request);
         using RequestBody body = await RequestBody.ReadAsync(request, node.Limits.RequestBytes, context.RequestAborted);
         List<BatchTarget> targets = ReadTargets(body.Span);
+        body.ReturnBuffer();
         var caller = Caller.Of(request);
         ILookup<string, int> positions = Enumerable.Range(0, targets.Count).ToLookup(i => targets[i].Topic);
 

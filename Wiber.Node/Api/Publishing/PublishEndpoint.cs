@@ -48,6 +48,7 @@ internal sealed class PublishEndpoint(
             : await publisher.FindConditionalTopicAsync(name, context.RequestAborted);
         RoutedBatch batch = publisher.Begin(topic, partition, identity);
         AnswerShape shape = ReadMessages(body.Span, isEncoded, isLines, batch);
+        body.ReturnBuffer();
         if (batch.Count == 0 && expectedOffset is null)
         {
             await PublishAnswer.WriteEmptyAsync(context.Response, shape);

@@ -3,15 +3,16 @@ using System.IO.Pipelines;
 using Wiber.Client.Measuring;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Storage;
 
 namespace Wiber.Node.Api.Publishing;
 
 /// <summary>A request body in one piece, in pooled memory.</summary>
-internal readonly struct RequestBody : IDisposable
+internal sealed class RequestBody : IDisposable
 {
     private readonly ResourceLimit _budget;
-    private readonly byte[] _buffer;
     private readonly int _bytes;
+    private byte[] _buffer;
 
     private RequestBody(ResourceLimit budget, byte[] buffer, int bytes)
     {
@@ -66,9 +67,16 @@ internal readonly struct RequestBody : IDisposable
         }
     }
 
+    /// <summary>Frees a body that was copied into log records. It stays charged to the budget, in place of the records.</summary>
+    public void ReturnBuffer()
+    {
+        BufferPool.Shared.Return(_buffer);
+        _buffer = [];
+    }
+
     public void Dispose()
     {
-        ArrayPool<byte>.Shared.Return(_buffer);
+        ReturnBuffer();
         _budget.Return(_bytes);
     }
 
@@ -80,7 +88,7 @@ internal readonly struct RequestBody : IDisposable
     private static RequestBody Take(PipeReader reader, ResourceLimit budget, ReadOnlySequence<byte> body)
     {
         int bytes = checked((int)body.Length);
-        byte[] buffer = ArrayPool<byte>.Shared.Rent(Math.Max(bytes, 1));
+        byte[] buffer = BufferPool.Shared.Rent(Math.Max(bytes, 1));
         body.CopyTo(buffer);
         reader.AdvanceTo(body.End);
         return new RequestBody(budget, buffer, bytes);

@@ -44,7 +44,8 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
             return;
         }
 
-        TopicReadResult result = await ReadAsync(query, context);
+        using var memory = new RentedMemory();
+        TopicReadResult result = await ReadAsync(query, memory, context);
         switch (result.Status)
         {
             case ReadStatus.UnknownTopic:
@@ -83,7 +84,7 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
         }
     }
 
-    private async Task<TopicReadResult> ReadAsync(FetchQuery query, HttpContext context)
+    private async Task<TopicReadResult> ReadAsync(FetchQuery query, RentedMemory memory, HttpContext context)
     {
         var read = new TopicRead
         {
@@ -93,6 +94,7 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
             SkipsCopy = SentBackRule.Choose(context.Request, node.Broker),
             MessagesMax = query.Last ?? query.Limit,
             BytesMax = query.BytesMax,
+            Memory = memory,
         };
         if (query.Last is not null)
         {

@@ -36,6 +36,7 @@ internal sealed class TransactionalPublishEndpoint(NodeContext node, Publisher p
         RequestContentType.Require(request.ContentType, BatchFrame.MediaType);
         using RequestBody body = await RequestBody.ReadAsync(request, node.Limits.RequestBytes, context.RequestAborted);
         List<BatchTarget> targets = BatchPublishEndpoint.ReadTargets(body.Span);
+        body.ReturnBuffer();
         if (producer == ProducerEpoch.None || targets.Count == 0)
         {
             throw new ProblemException(Problem.InvalidArgument(

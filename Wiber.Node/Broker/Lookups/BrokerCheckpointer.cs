@@ -9,11 +9,6 @@ internal sealed class BrokerCheckpointer : IDisposable
 {
     private const int PartitionsPerInterval = 5_000;
 
-    /// <summary>The approximate size of the objects that a checkpoint allocates for a partition.</summary>
-    private const long GarbageBytesPerPartition = 256;
-
-    private const int GarbageDivisor = 16;
-
     private readonly MessageBroker _broker;
     private readonly IBrokerStore _store;
     private readonly BrokerCheckpointerOptions _options;
@@ -22,7 +17,6 @@ internal sealed class BrokerCheckpointer : IDisposable
     private readonly AutoResetEvent _due = new(false);
     private readonly ManualResetEventSlim _stopping = new(false);
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private long _garbageBytes;
 
     /// <summary>Starts the thread.</summary>
     /// <param name="broker">Whose changes to write. It has no other checkpointer.</param>
@@ -73,9 +67,7 @@ internal sealed class BrokerCheckpointer : IDisposable
             while (isWritten && !_stopping.IsSet)
             {
                 WaitUntilDue();
-                int partitions = _broker.ChangedPartitionCount;
                 isWritten = Checkpoint();
-                CollectGarbage(partitions);
             }
 
             if (isWritten)
@@ -106,25 +98,6 @@ internal sealed class BrokerCheckpointer : IDisposable
         while (!_due.WaitOne(_options.IntervalMs) && intervals <= _broker.ChangedPartitionCount / PartitionsPerInterval)
         {
             intervals++;
-        }
-    }
-
-    /// <summary>
-    /// The objects of a checkpoint live long enough to reach generation 2, which the GC lets double before it collects. With many
-    /// partitions, a background collection therefore starts when they take a sixteenth of the heap.
-    /// </summary>
-    private void CollectGarbage(int partitions)
-    {
-        if (partitions < PartitionsPerInterval)
-        {
-            return;
-        }
-
-        _garbageBytes += partitions * GarbageBytesPerPartition;
-        if (_garbageBytes >= GC.GetTotalMemory(forceFullCollection: false) / GarbageDivisor)
-        {
-            _garbageBytes = 0;
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
         }
     }
 

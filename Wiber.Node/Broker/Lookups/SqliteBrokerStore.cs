@@ -177,8 +177,8 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         }
     }
 
-    /// <inheritdoc cref="SqliteSession.ClearCache"/>
-    public int ClearCache() => Use(session => session.ClearCache());
+    /// <inheritdoc cref="SqliteSession.ExpireCache"/>
+    public int ExpireCache() => Use(session => session.ExpireCache());
 
     public long CopyBytes => Use(session => session.UsedBytes);
 

@@ -1,4 +1,3 @@
-using System.Buffers;
 using Microsoft.Data.Sqlite;
 using Microsoft.Win32.SafeHandles;
 using SQLitePCL;
@@ -365,8 +364,8 @@ internal sealed class SqliteBrokerSnapshot : ISqliteSnapshot
         int count = (int)Math.Clamp(Length - offset, 0, buffer.Length);
         int skipped = (int)(offset % Page);
         int bytes = count == 0 ? 0 : (skipped + count + Page - 1) / Page * Page;
-        using IMemoryOwner<byte> rented = MemoryPool<byte>.Shared.Rent(bytes + Page);
-        Span<byte> pages = rented.Memory.Span;
+        using BufferPool.Lease rented = BufferPool.Shared.Borrow(bytes + Page);
+        Span<byte> pages = rented.Span;
         try
         {
             int total = 0;

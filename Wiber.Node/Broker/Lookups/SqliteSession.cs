@@ -39,6 +39,7 @@ internal sealed class SqliteSession : IDisposable
     private readonly SqliteBlockLookup _blocks;
     private readonly string _path;
     private long _walBytesMax;
+    private long _largestWritePages;
 
     // The ADO.NET layer looks for SQLite by the names of types, which native code does not have.
     static SqliteSession()
@@ -195,12 +196,17 @@ internal sealed class SqliteSession : IDisposable
         }
     }
 
-    /// <summary>Empties the writer's page cache, which keeps every page that it has written until it is full.</summary>
+    /// <summary>
+    /// Evicts the writer's least recently used pages, down to twice the largest write since the previous call. SQLite itself
+    /// keeps every page until the cache is full.
+    /// </summary>
     /// <returns>The number of bytes freed.</returns>
-    public int ClearCache()
+    public int ExpireCache()
     {
         int before = MeasureCache();
-        _connection.Execute("PRAGMA shrink_memory");
+        _connection.Execute(string.Create(
+            CultureInfo.InvariantCulture, $"PRAGMA cache_size = {2 * _largestWritePages}; PRAGMA cache_size = -{CacheKiB}"));
+        _largestWritePages = 0;
         return before - MeasureCache();
     }
 
@@ -233,6 +239,8 @@ internal sealed class SqliteSession : IDisposable
         _lookup.Pin();
         _writer.Write(delta);
         _lookup.Refresh(_writer.WrittenKeys, _writer.WrittenIds);
+        raw.sqlite3_db_status(_connection.Handle, raw.SQLITE_DBSTATUS_CACHE_WRITE, out int pages, out _, resetFlg: 1);
+        _largestWritePages = Math.Max(_largestWritePages, pages);
     }
 
     /// <summary>

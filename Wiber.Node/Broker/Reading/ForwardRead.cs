@@ -49,7 +49,7 @@ internal sealed class ForwardRead
 
         // What matches of a filtered read is copied (EntryMatcher), the rest is only passed over.
         _scanner = read.Filter.IsNone
-            ? new LogScanner(log, cursors, last, PieceBytes(read.BytesMax))
+            ? new LogScanner(log, cursors, last, PieceBytes(read.BytesMax), read.Memory is { } memory ? memory.Take : null)
             : new LogScanner(
                 log, cursors, last, FilteredReadBytes, new ReusedMemory().Take, _skippers is null ? null : SkipBlocks);
     }
@@ -75,6 +75,10 @@ internal sealed class ForwardRead
         {
             // The next read starts at the corrupt block, and reports it.
             return true;
+        }
+        finally
+        {
+            _read.Memory?.ReturnLast();
         }
     }
 
@@ -147,6 +151,7 @@ internal sealed class ForwardRead
         }
 
         _messages.Add(message);
+        _read.Memory?.Keep();
         _bytesLeft -= message.Bytes;
         return true;
     }

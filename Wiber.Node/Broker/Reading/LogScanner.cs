@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Filters;
@@ -426,7 +425,7 @@ internal sealed class RentedMemory : IDisposable
     public byte[] Take(int bytes)
     {
         ReturnLast();
-        return _last = ArrayPool<byte>.Shared.Rent(bytes);
+        return _last = BufferPool.Shared.Rent(bytes);
     }
 
     /// <summary>Keeps what was taken last.</summary>
@@ -444,7 +443,7 @@ internal sealed class RentedMemory : IDisposable
     {
         if (_last is not null)
         {
-            ArrayPool<byte>.Shared.Return(_last);
+            BufferPool.Shared.Return(_last);
             _last = null;
         }
     }
@@ -453,7 +452,7 @@ internal sealed class RentedMemory : IDisposable
     public void Dispose()
     {
         Keep();
-        _kept.ForEach(piece => ArrayPool<byte>.Shared.Return(piece));
+        _kept.ForEach(piece => BufferPool.Shared.Return(piece));
         _kept.Clear();
     }
 }

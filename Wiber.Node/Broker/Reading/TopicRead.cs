@@ -25,6 +25,9 @@ internal sealed record TopicRead
     /// <summary>Set by the broker; see <see cref="MessageBroker.SkipsTransactions"/>.</summary>
     public bool SkipsTransactions { get; init; }
 
+    /// <summary>Buffers for an unfiltered forward read. If it is set, the messages are valid only until it is disposed.</summary>
+    public RentedMemory? Memory { get; init; }
+
     /// <summary>1 to <see cref="BrokerLimits.ReadMessagesMax"/>.</summary>
     public required int MessagesMax { get; init; }
 

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using Wiber.Client;
 using Wiber.Node.Raft;
@@ -144,8 +143,8 @@ internal sealed class ArchiveFile : IDisposable
         Memory<byte> raw = allocate(block.RawBytes).AsMemory(0, block.RawBytes);
         if (block.IsCompressed)
         {
-            using IMemoryOwner<byte> rented = MemoryPool<byte>.Shared.Rent(block.StoredBytes);
-            Span<byte> stored = ReadStored(slot, rented.Memory.Span);
+            using BufferPool.Lease rented = BufferPool.Shared.Borrow(block.StoredBytes);
+            Span<byte> stored = ReadStored(slot, rented.Span);
             Require(block.TryDecompress(stored, raw.Span), slot, "cannot be decompressed");
         }
         else
@@ -164,8 +163,8 @@ internal sealed class ArchiveFile : IDisposable
     /// <exception cref="ArchiveCorruptException">The block is corrupt.</exception>
     public void Verify(int slot, IDiskFile? reopened = null)
     {
-        using IMemoryOwner<byte> rented = MemoryPool<byte>.Shared.Rent(_blocks[slot].StoredBytes);
-        ReadStored(slot, rented.Memory.Span, reopened);
+        using BufferPool.Lease rented = BufferPool.Shared.Borrow(_blocks[slot].StoredBytes);
+        ReadStored(slot, rented.Span, reopened);
     }
 
     /// <summary>Checks the index on disk, which is otherwise read only at startup, and sets <see cref="Corruption"/>.</summary>

@@ -44,10 +44,13 @@ internal sealed class ArchiveWriter(
     {
         Invariant.Require(Accepts(block), "an archive block is out of order");
         _blocks.Add(block);
-        _buffer.Write(stored);
-        if (_buffer.WrittenCount >= WriteBytes)
+        for (int start = 0; start < stored.Length; start += WriteBytes)
         {
-            Flush();
+            _buffer.Write(stored.Slice(start, Math.Min(WriteBytes, stored.Length - start)));
+            if (_buffer.WrittenCount >= WriteBytes)
+            {
+                Flush();
+            }
         }
 
         pace();

@@ -11,7 +11,6 @@ internal sealed class BlockBuilder(BlockSink sink)
     private const int SavingDivisor = 8;
 
     private readonly ArrayBufferWriter<byte> _raw = new();
-    private readonly ArrayBufferWriter<byte> _compressed = new();
     private ArchiveBlock _block;
 
     /// <summary>The encoded size of all entries so far, before compression.</summary>
@@ -63,7 +62,8 @@ internal sealed class BlockBuilder(BlockSink sink)
             return;
         }
 
-        Span<byte> compressed = _compressed.GetSpan(LZ4Codec.MaximumOutputSize(raw.Length));
+        using BufferPool.Lease rented = BufferPool.Shared.Borrow(LZ4Codec.MaximumOutputSize(raw.Length));
+        Span<byte> compressed = rented.Span;
         int bytes = LZ4Codec.Encode(raw, compressed);
         ReadOnlySpan<byte> stored = bytes > 0 && bytes < raw.Length - (raw.Length / SavingDivisor) ? compressed[..bytes] : raw;
         sink(_block with { StoredBytes = stored.Length, RawBytes = raw.Length, Checksum = Crc32C.Compute(stored) }, stored);

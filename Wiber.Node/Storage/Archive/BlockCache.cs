@@ -12,6 +12,7 @@ internal sealed class BlockCache
     private readonly Dictionary<BlockLocation, List<ArchivedEntry>> _blocks = [];
     private readonly Queue<BlockLocation> _order = new();
     private long _bytes;
+    private long _recentBytes;
 
     /// <summary>Returns the entries of a block, and reads it if it is not cached.</summary>
     public IReadOnlyList<ArchivedEntry> Read(BlockLocation location)
@@ -31,26 +32,32 @@ internal sealed class BlockCache
             {
                 _order.Enqueue(location);
                 _bytes += location.Block.RawBytes;
+                _recentBytes += location.Block.RawBytes;
             }
 
-            while (_bytes > BytesMax)
-            {
-                BlockLocation oldest = _order.Dequeue();
-                _blocks.Remove(oldest);
-                _bytes -= oldest.Block.RawBytes;
-            }
+            EvictDownTo(BytesMax);
         }
 
         return entries;
     }
 
-    public void Clear()
+    /// <summary>Evicts the blocks that were decoded before the previous call.</summary>
+    public void Expire()
     {
         lock (_gate)
         {
-            _blocks.Clear();
-            _order.Clear();
-            _bytes = 0;
+            EvictDownTo(_recentBytes);
+            _recentBytes = 0;
+        }
+    }
+
+    private void EvictDownTo(long bytes)
+    {
+        while (_bytes > bytes)
+        {
+            BlockLocation oldest = _order.Dequeue();
+            _blocks.Remove(oldest);
+            _bytes -= oldest.Block.RawBytes;
         }
     }
 }

@@ -1,6 +1,6 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using Wiber.Client;
+using Wiber.Node.Storage;
 
 namespace Wiber.Node.Api.Kafka.Records;
 
@@ -184,7 +184,7 @@ internal sealed class RecordBatchWriter(int capacityBytes = 0) : IDisposable
         Clear();
         byte[] buffer = _buffer;
         _buffer = [];
-        ArrayPool<byte>.Shared.Return(buffer);
+        BufferPool.Shared.Return(buffer);
     }
 
     private static int MeasureField(ReadOnlySpan<byte> field, bool isPresent) =>
@@ -236,10 +236,10 @@ internal sealed class RecordBatchWriter(int capacityBytes = 0) : IDisposable
         int needed = checked(_end + bytes);
         if (needed > _buffer.Length)
         {
-            byte[] grown = ArrayPool<byte>.Shared.Rent(
+            byte[] grown = BufferPool.Shared.Rent(
                 Math.Max(Math.Max(needed, capacityBytes), (int)Math.Min(2L * _buffer.Length, Array.MaxLength)));
             _buffer.AsSpan(0, _end).CopyTo(grown);
-            ArrayPool<byte>.Shared.Return(_buffer);
+            BufferPool.Shared.Return(_buffer);
             _buffer = grown;
         }
 

@@ -23,7 +23,7 @@ public sealed class SqliteBrokerStoreTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
-    public void Clearing_the_cache_frees_the_written_pages_and_keeps_the_state()
+    public void Written_pages_stay_cached_until_a_period_without_writes()
     {
         RandomWorkload.Append(_log, seed: 4, entries: 600);
         using SqliteBrokerStore store = Open();
@@ -31,7 +31,8 @@ public sealed class SqliteBrokerStoreTests : IDisposable
         broker.ApplyAll(_log);
         broker.Checkpoint(store);
 
-        Assert.InRange(store.ClearCache(), store.CopyBytes / 2, long.MaxValue);
+        Assert.Equal(0, store.ExpireCache());
+        Assert.InRange(store.ExpireCache(), store.CopyBytes / 2, long.MaxValue);
         Assert.Equal(broker.Describe(), TestBroker.Open(store, _log).Describe());
     }
 

@@ -36,7 +36,10 @@ public sealed class StateReadErrorTests : IDisposable
     {
         Reopen(FileAccess.Write);
         FailScrubs(2 * ReadRetries.FailuresMax);
-        _store.ClearCache();
+
+        // Two periods without a write empty the cache.
+        _store.ExpireCache();
+        _store.ExpireCache();
         Assert.True(Assert.Throws<BrokerStoreException>(_store.Load).IsCorrupt);
         _store.Dispose();
 

@@ -1,5 +1,6 @@
 using System.Buffers;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Storage;
 
 namespace Wiber.Node.Api.Kafka.Records.Packing;
 
@@ -9,7 +10,7 @@ namespace Wiber.Node.Api.Kafka.Records.Packing;
 /// <param name="budget">Is charged for the records as they grow.</param>
 internal sealed class UnpackedRecords(int bytesMax, int bytesExpected, IMemoryBudget? budget) : IBufferWriter<byte>, IDisposable
 {
-    private byte[] _buffer = ArrayPool<byte>.Shared.Rent(Math.Min(bytesExpected, bytesMax));
+    private byte[] _buffer = BufferPool.Shared.Rent(Math.Min(bytesExpected, bytesMax));
     private int _bytes;
     private int _reservedBytes;
 
@@ -46,9 +47,9 @@ internal sealed class UnpackedRecords(int bytesMax, int bytesExpected, IMemoryBu
         if (needed > _buffer.Length)
         {
             Reserve(Math.Min(needed, bytesMax));
-            byte[] grown = ArrayPool<byte>.Shared.Rent(Math.Max(needed, Math.Min(2 * _buffer.Length, bytesMax)));
+            byte[] grown = BufferPool.Shared.Rent(Math.Max(needed, Math.Min(2 * _buffer.Length, bytesMax)));
             _buffer.AsSpan(0, _bytes).CopyTo(grown);
-            ArrayPool<byte>.Shared.Return(_buffer);
+            BufferPool.Shared.Return(_buffer);
             _buffer = grown;
         }
 
@@ -62,7 +63,7 @@ internal sealed class UnpackedRecords(int bytesMax, int bytesExpected, IMemoryBu
         byte[] buffer = _buffer;
         _buffer = [];
         _bytes = 0;
-        ArrayPool<byte>.Shared.Return(buffer);
+        BufferPool.Shared.Return(buffer);
     }
 
     private void Reserve(int totalBytes)
