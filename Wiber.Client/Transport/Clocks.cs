@@ -23,7 +23,7 @@ internal sealed class LinkedTimeout : CancellationTokenSource
         : base(Timeout.InfiniteTimeSpan, time) =>
         _link = parent.UnsafeRegister(static source => ((LinkedTimeout)source!).Cancel(), this);
 
-    /// <summary>Replaces <c>CancelAfter</c>, which is banned because the analyzer cannot see which clock a token source uses.</summary>
+    /// <summary>Replaces <c>CancelAfter</c>, which is banned because a static check cannot see which clock a token source uses.</summary>
     public void Restart(TimeSpan timeout) => CancelAfter(timeout);
 
     protected override void Dispose(bool disposing)

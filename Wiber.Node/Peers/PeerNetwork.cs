@@ -238,9 +238,8 @@ internal sealed class PeerNetwork : IAsyncDisposable
                 link.Ping();
             }
 
-#pragma warning disable RS0030 // A timer needs the thread pool, and a busy pool must not make this node look silent.
+            // A timer needs the thread pool, and a busy pool must not make this node look silent.
             Thread.Sleep(Liveness.PingInterval);
-#pragma warning restore RS0030
         }
     }
 
