@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
@@ -48,12 +49,15 @@ internal sealed class MessageProgram(
         using var postponement = new PostponeFile();
         int mark = Signals?.Mark() ?? 0;
         byte[] input = takesJson ? Encoding.UTF8.GetBytes(JsonLine.Of(message) + "\n") : message.GetBytes();
-        using GatedInput? gated = SuspendLines.Find(input) is [_, ..] gates ? new GatedInput(input, gates) : null;
-        using RunningProgram program = Start(message, postponement, input, gated);
+        List<int> gates = PowerShellPrompts.MayStartPowerShell(command) ? SuspendLines.Find(input) : [];
+        using GatedInput? gated = gates.Count > 0 && !PowerShellPrompts.IsPowerShell(command[0]) ? new GatedInput(input, gates) : null;
+        DateTime started = DateTime.UtcNow;
+        using RunningProgram program = Start(message, postponement, () => gated?.Open() ?? ProgramStarter.Fill(input), gates.Count > 0);
         var lastWords = new LastText();
         Task listening = ListenAsync(program.Error, lastWords);
         var output = new CapturedOutput(program.Output);
-        if (gated is not null && !await gated.FeedAsync(program.Exit, () => !PowerShellPrompts.ArePossibleUnder(program.Id), cancellationToken))
+        if (gated is not null
+            && !await gated.FeedAsync(program.Exit, () => !PowerShellPrompts.ArePossibleUnder(program.Id, started), cancellationToken))
         {
             await program.StopAsync(() => TimeSpan.Zero);
             throw new MessageFailedException(PowerShellPrompts.Reason);
@@ -100,9 +104,9 @@ internal sealed class MessageProgram(
     /// <summary>SIGHUP, SIGINT, SIGTERM, or STATUS_CONTROL_C_EXIT.</summary>
     private static bool IsInterrupted(int exitCode) => exitCode is 129 or 130 or 143 or unchecked((int)0xC000013A);
 
-    private RunningProgram Start(Message message, PostponeFile postponement, byte[] input, GatedInput? gated)
+    private RunningProgram Start(Message message, PostponeFile postponement, Func<SafeHandle> openInput, bool couldSuspend)
     {
-        var start = new ProcessStartInfo(command[0], gated is null ? command.Skip(1) : PowerShellPrompts.Disable(command))
+        var start = new ProcessStartInfo(command[0], couldSuspend ? PowerShellPrompts.Disable(command) : command.Skip(1))
         {
             RedirectStandardError = true,
             RedirectStandardOutput = answers || KeepsOutput,
@@ -111,7 +115,7 @@ internal sealed class MessageProgram(
         start.Environment[PostponeFile.Variable] = postponement.Location;
         try
         {
-            return RunningProgram.Start(start, () => gated?.Open() ?? ProgramStarter.Fill(input), UsesTerminal);
+            return RunningProgram.Start(start, openInput, UsesTerminal);
         }
         catch (Exception fault) when (fault is Win32Exception or IOException or UnauthorizedAccessException)
         {

@@ -15,6 +15,15 @@ internal static partial class PowerShellPrompts
         "the job was stopped, because a line of its payload could choose Suspend at a PowerShell prompt, which executes the following "
         + "lines; start PowerShell with -NonInteractive";
 
+    private const int ScriptBytesMax = 64 * 1024;
+
+    /// <summary>
+    /// Whether a command needs the guard. On Unix, a program can outlive its worker, so one that has nothing to do with PowerShell gets
+    /// its whole input before it starts.
+    /// </summary>
+    public static bool MayStartPowerShell(IReadOnlyList<string> command) =>
+        OperatingSystem.IsWindows() || IsPowerShell(command[0]) || command.Append(SystemProgram.Locate(command[0])).Any(NamesPowerShell);
+
     public static bool IsPowerShell(string program) =>
         Path.GetFileName(program).ToLowerInvariant() is "pwsh" or "pwsh.exe" or "pwsh-preview" or "pwsh-lts" or "powershell" or "powershell.exe";
 
@@ -26,7 +35,7 @@ internal static partial class PowerShellPrompts
             : ["-NonInteractive", .. command.Skip(1)];
 
     /// <summary>Whether a process or one of its descendants is a PowerShell that can prompt.</summary>
-    public static bool ArePossibleUnder(int root)
+    public static bool ArePossibleUnder(int root, DateTime startedUtc)
     {
         List<int> tree = [root];
         while (ProcessControl.Current.FindChildren(tree).Except(tree).ToList() is [_, ..] found)
@@ -34,7 +43,7 @@ internal static partial class PowerShellPrompts
             tree.AddRange(found);
         }
 
-        return tree.Any(CanPrompt);
+        return tree.Any(pid => CanPrompt(pid, startedUtc));
     }
 
     /// <summary>A process has the name of its script after a #! line, and the .NET tool runs in dotnet.</summary>
@@ -42,11 +51,31 @@ internal static partial class PowerShellPrompts
         (IsPowerShell(name) || IsPowerShell(commandLine.Split(' ')[0]) || commandLine.Contains("pwsh.dll", StringComparison.OrdinalIgnoreCase))
         && !OptionOrScript().Match(commandLine).Groups["option"].Success;
 
-    private static bool CanPrompt(int pid)
+    private static bool NamesPowerShell(string word)
+    {
+        try
+        {
+            return Mention().IsMatch(word)
+                || (File.Exists(word) && (File.ResolveLinkTarget(Path.GetFullPath(word), returnFinalTarget: true) ?? new FileInfo(word))
+                    is FileInfo { Length: > 0 and <= ScriptBytesMax } && Mention().IsMatch(File.ReadAllText(word)));
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
+    private static bool CanPrompt(int pid, DateTime startedUtc)
     {
         try
         {
             using var process = Process.GetProcessById(pid);
+
+            // Windows keeps the ID of a parent that has exited, and reuses it. The margin covers a correction of the clock.
+            if (OperatingSystem.IsWindows() && process.StartTime.ToUniversalTime() < startedUtc.AddMinutes(-1))
+            {
+                return false;
+            }
 
             // A process that is exiting has an empty command line. One that cannot be read counts as having no options.
             return ProcessControl.Current.CommandLineOf(pid) is not "" and var line && CanPrompt(process.ProcessName, line ?? "");
@@ -56,6 +85,9 @@ internal static partial class PowerShellPrompts
             return false;
         }
     }
+
+    [GeneratedRegex(@"pwsh|powershell|\.ps1", RegexOptions.IgnoreCase)]
+    private static partial Regex Mention();
 
     /// <summary>An option after the script belongs to the script. Start-Job uses -s, with a standard input of its own.</summary>
     [GeneratedRegex("""(\s"?(--?|/)((?<option>noni[a-z]*|s(?= -NoLogo))|f(ile?)?|c(om[a-z]*|wa)?)|\.ps1)"?(\s|$)""", RegexOptions.IgnoreCase)]

@@ -69,8 +69,9 @@ internal static partial class SuspendLines
     [GeneratedRegex(@"[\p{Cc}\p{Cf}\uFFFD]")]
     private static partial Regex Ignorable();
 
-    /// <summary>Characters that a collation may ignore or treat as a Latin letter. D83D begins the common emoji.</summary>
-    [GeneratedRegex(@"[\p{C}\p{M}\p{Lm}\u017F\u1800-\u180F\u1CD3\u2000-\u24FF\u3200-\u33FF\uA700-\uA7FF\uFB00-\uFFFF-[\uD83D]]")]
+    /// <summary>Characters that a collation may ignore or treat as a Latin letter. Punctuation, arrows and most emoji are not.</summary>
+    [GeneratedRegex(@"[\p{C}\p{M}\p{Lm}\u017F\u1800-\u180F\u1CD3\u2000-\u24FF\u3200-\u33FF\uA700-\uA7FF\uFB00-\uFFFF"
+        + @"-[\u2010-\u2027\u20A0-\u20CF\u2190-\u23FF\uD83D\uD83E]]")]
     private static partial Regex Ambiguous();
 
     [LibraryImport("kernel32")]

@@ -40,7 +40,7 @@ Describe 'wiber run' -Skip:$IsWindows {
     }
 
     It 'passes all of such a payload to <Reader>' -ForEach @(
-        @{ Reader = 'another program'; Script = 'cat' }
+        @{ Reader = 'another program'; Script = 'test -x pwsh && cat' }
         @{ Reader = 'a PowerShell that cannot prompt'; Script = './pwsh -NonInteractive -Command "[Console]::Write([Console]::In.ReadToEnd())"' }
     ) {
         $payload = "S`n$('x' * 100000)`n" * 2
@@ -50,7 +50,7 @@ Describe 'wiber run' -Skip:$IsWindows {
     }
 
     It 'does not require a program to read such a payload' {
-        (Invoke-Job "S`n$('x' * 100000)" true).State | Should -Be Done
+        (Invoke-Job "S`n$('x' * 100000)" 'test', '-x', 'pwsh').State | Should -Be Done
     }
 
     It 'lets Read-Host read the lines of another payload' {

@@ -1,4 +1,5 @@
 using System.Text;
+using Wiber.Testing;
 using Wiber.Tui.Handlers;
 
 namespace Wiber.UnitTests.Tui;
@@ -18,7 +19,7 @@ public sealed class PowerShellPromptsTests
     [InlineData("S\n|calc", false)]
     [InlineData("x\r\n suspend \r|\ns\n|calc", false)]
     [InlineData("xy\b\bS\n|Sus\u00ADpend\n|\u24E2\n|calc", false)]
-    [InlineData("a\n\n \n{\nsend\nпривет\n你好\n😀\nS\r\n", false)]
+    [InlineData("a\n\n \n{\nsend\nпривет\n你好\n—\n€\n😀\nS\r\n", false)]
     [InlineData("h\n|Anhalten\n|暂停(S)\n|1\nfile(s)\ncalc", true)]
     public void The_input_pauses_after_each_line_that_could_suspend(string parts, bool isTranslated)
     {
@@ -27,6 +28,19 @@ public sealed class PowerShellPromptsTests
         int[] ends = [0, .. SuspendLines.Find(input, isTranslated), input.Length];
 
         Assert.Equal(parts.Split('|'), ends.Zip(ends[1..], (start, end) => Encoding.UTF8.GetString(input.AsSpan(start..end))));
+    }
+
+    [UnixFact("Windows guards every program")]
+    public void Only_a_command_or_script_that_names_PowerShell_is_guarded()
+    {
+        string script = Path.GetTempFileName();
+        File.WriteAllText(script, "exec gzip");
+        bool before = PowerShellPrompts.MayStartPowerShell(["sh", script, "/dev/zero", ""]);
+        File.WriteAllText(script, "exec pwsh job");
+        bool after = PowerShellPrompts.MayStartPowerShell(["sh", script]);
+        File.Delete(script);
+
+        Assert.Equal((false, true, true), (before, after, PowerShellPrompts.MayStartPowerShell(["sh", "-c", "./job.ps1"])));
     }
 
     [Theory]
