@@ -3,6 +3,7 @@ using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 using Wiber.Client.Telemetry;
 using Wiber.Client.Transport;
+using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client;
 
@@ -50,7 +51,14 @@ public sealed partial class WiberClient
             return (await PublishCoreAsync(topic, [message], acks, partition, cancellationToken).ConfigureAwait(false))[0];
         }
 
-        if (TryBegin(topic, message, acks, partition, cancellationToken) is not { } begun)
+        BegunPublish? pipelined = TryBegin(topic, message, acks, partition, cancellationToken);
+        if (pipelined is null && FindHandshake() is { } handshake)
+        {
+            await handshake.WaitAtMost(Timing.StepMs, _options.Time, cancellationToken);
+            pipelined = TryBegin(topic, message, acks, partition, cancellationToken);
+        }
+
+        if (pipelined is not { } begun)
         {
             IReadOnlyList<OutgoingMessage> corrected = await CorrectAsync([message], cancellationToken).ConfigureAwait(false);
             PublishBody body = PublishBody.Of(corrected[0]);
@@ -109,6 +117,16 @@ public sealed partial class WiberClient
         window.Close(identity.Sequence);
         return null;
     }
+
+    /// <summary>
+    /// Returns the opening of a publish connection that is worth a short wait: each concurrent caller would otherwise pay for a TLS
+    /// handshake to send one message. A caller with a deadline does not wait.
+    /// </summary>
+    private Task? FindHandshake() =>
+        _options.Deadline is null && _window.HasInFlight
+        && _sender.Policy.Run(static policy => policy.Links.Preferred) is { Scheme: "https" } node
+            ? _publishing?.FindOpening(node)
+            : null;
 
     private static PublishAnswer ReadSingle(Attempt answer) => Read(answer.Answer, WiberJsonContext.Default.PublishAnswer);
 

@@ -50,6 +50,9 @@ internal sealed class PublishConnections(RequestSender sender, WiberClientOption
         return connection;
     }
 
+    /// <summary>Returns the task that is opening the connection to a node, or null.</summary>
+    public Task? FindOpening(Uri node) => _slots.GetValueOrDefault(node)?.Opening is { IsCompleted: false } opening ? opening : null;
+
     public void Dispose()
     {
         _isDisposed = true;
@@ -85,17 +88,30 @@ internal sealed class PublishConnections(RequestSender sender, WiberClientOption
     {
         private long _lastWanted = Timing.Never;
         private long _notBefore = Timing.Never;
+        private volatile TaskCompletionSource? _opened;
 
         public PublishConnection? Connection { get; private set; }
 
+        public Task? Opening => _opened?.Task;
+
         /// <summary>Returns whether the caller is to open a connection.</summary>
-        public bool TryBegin(long now) => now - Interlocked.Exchange(ref _lastWanted, now) < Timing.ConnectionIdleMs
-            && Volatile.Read(ref _notBefore) is var notBefore && now >= notBefore
-            && Interlocked.CompareExchange(ref _notBefore, Timing.Forever, notBefore) == notBefore;
+        public bool TryBegin(long now)
+        {
+            bool isFirst = now - Interlocked.Exchange(ref _lastWanted, now) < Timing.ConnectionIdleMs
+                && Volatile.Read(ref _notBefore) is var notBefore && now >= notBefore
+                && Interlocked.CompareExchange(ref _notBefore, Timing.Forever, notBefore) == notBefore;
+            if (isFirst)
+            {
+                _opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            }
+
+            return isFirst;
+        }
 
         public void End(PublishConnection? connection, long notBefore)
         {
             Connection = connection;
+            _opened!.SetResult();
             Interlocked.Exchange(ref _notBefore, notBefore);
         }
     }

@@ -23,6 +23,8 @@ internal sealed class PublishWindow : IDisposable
     /// <summary>Random, never 0.</summary>
     public ulong ProducerId { get; } = NewProducerId();
 
+    public bool HasInFlight => _free.CurrentCount < Size;
+
     /// <summary>
     /// Takes the next number, and waits if the window is full. Returns null if the producer was retired meanwhile.
     /// </summary>

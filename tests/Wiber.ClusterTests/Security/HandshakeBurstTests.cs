@@ -1,4 +1,5 @@
 using System.Diagnostics.Tracing;
+using System.Reflection;
 using Wiber.Client;
 using Wiber.Testing;
 using Xunit.Abstractions;
@@ -29,6 +30,29 @@ public sealed class HandshakeBurstTests(ITestOutputHelper output)
         Assert.Equal(Enumerable.Range(1, Clients).Select(offset => (long?)offset), offsets.Order());
         output.WriteLine($"{connections.Count} connections");
         Assert.InRange(connections.Count, Clients, Clients * ConnectionsPerClientMax);
+    }
+
+    [Fact]
+    public async Task The_first_concurrent_publishes_of_a_client_wait_for_one_connection()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1);
+        await cluster.Client.PublishAsync("burst", "first");
+        var options = new WiberClientOptions { Token = cluster.AdminToken };
+        typeof(WiberClientOptions).GetProperty("Time", BindingFlags.Instance | BindingFlags.NonPublic)!.SetValue(options, new SlowClock());
+        using var client = new WiberClient(cluster.Config, options);
+        await client.PublishAsync("burst", "second");
+        using var connections = new ConnectionCounter([cluster.Config.Nodes[0].Port]);
+
+        await Task.WhenAll(Enumerable.Range(0, Clients).Select(_ => client.PublishAsync("burst", "next")));
+
+        Assert.InRange(connections.Count, 0, ConnectionsPerClientMax);
+    }
+
+    /// <summary>Keeps the wait for a connection from timing out on a busy machine.</summary>
+    private sealed class SlowClock : TimeProvider
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback, state, dueTime > TimeSpan.Zero ? dueTime * 100 : dueTime, period);
     }
 
     /// <summary>Counts the connections that this process begins to some ports, including those that it abandons.</summary>
