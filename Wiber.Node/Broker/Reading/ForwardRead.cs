@@ -50,6 +50,9 @@ internal sealed class ForwardRead
         // What matches of a filtered read is copied (EntryMatcher), the rest is only passed over.
         _scanner = read.Filter.IsNone
             ? new LogScanner(log, cursors, last, PieceBytes(read.BytesMax), read.Memory is { } memory ? memory.Take : null)
+            {
+                CachesBlocks = true,
+            }
             : new LogScanner(
                 log, cursors, last, FilteredReadBytes, new ReusedMemory().Take, _skippers is null ? null : SkipBlocks);
     }

@@ -77,6 +77,9 @@ internal sealed class LogScanner
     /// <summary>Bytes of all entries looked at.</summary>
     public long BytesScanned { get; private set; }
 
+    /// <summary>Whether archive blocks always come from the cache, because the next small read is likely to need the same one.</summary>
+    public bool CachesBlocks { private get; init; }
+
     /// <summary>The scan ended before its end, because what it was about to read was removed.</summary>
     public bool IsCutShort { get; private set; }
 
@@ -132,7 +135,9 @@ internal sealed class LogScanner
 
     /// <summary>Several cursors have several blocks open at once, which the caller's single buffer cannot hold.</summary>
     private IReadOnlyList<ArchivedEntry> ReadBlock(ArchiveView archive, BlockLocation block) =>
-        _cursors.Count == 1 && _allocate is not null ? block.File.ReadEntries(block.Slot, _allocate) : archive.Cache.Read(block);
+        _cursors.Count == 1 && _allocate is not null && !CachesBlocks
+            ? block.File.ReadEntries(block.Slot, _allocate)
+            : archive.Cache.Read(block);
 
     private bool MoveNextInArchive()
     {
