@@ -44,6 +44,7 @@ internal sealed class BackupSchedule(ServiceManager services)
         string program = ConsoleExecutable.Locate();
         await RequireAccessAsync(options, cancellationToken).ConfigureAwait(false);
         DaemonFiles.CreateFolder(folder);
+        bool isFirst = !Directory.Exists(Job.Programs);
         StagedProgram.Create(program, Job.Programs).Commit();
 
         // The job is privileged, so it must not read a secret through a path that another user controls.
@@ -67,7 +68,7 @@ internal sealed class BackupSchedule(ServiceManager services)
         catch
         {
             // Without a schedule, nothing would use or remove the administrator's token.
-            if (!await Job.ExistsAsync(CancellationToken.None).ConfigureAwait(false))
+            if (isFirst && !await Job.ExistsAsync(CancellationToken.None).ConfigureAwait(false))
             {
                 File.Delete(TokenPath);
                 StagedProgram.Delete(Job.Programs);
@@ -106,7 +107,8 @@ internal sealed class BackupSchedule(ServiceManager services)
         if (Directory.Exists(Job.Programs) && ConsoleExecutable.Locate() is var program
             && File.Exists(Path.Combine(Job.Programs, Path.GetFileName(program))))
         {
-            StagedProgram.Create(program, Job.Programs).Commit();
+            bool isFirst = !Directory.Exists(Job.Programs);
+        StagedProgram.Create(program, Job.Programs).Commit();
         }
     }
 
