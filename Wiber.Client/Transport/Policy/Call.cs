@@ -35,6 +35,7 @@ internal sealed partial class Call
     private Route _route;
     private Attempt? _attempt;
     private int _attemptsInRound;
+    private int _attemptsSinceRedirect;
     private int _rounds;
 
     /// <param name="policy">The client's policy.</param>
@@ -81,6 +82,7 @@ internal sealed partial class Call
     private CallStep FailOver(Attempt attempt, CallBudget budget)
     {
         _sends = 0;
+        _attemptsSinceRedirect++;
         budget.NoteAttempt(Request, attempt, _links[Node]);
         _errors.IsUnconfirmed |= attempt.Outcome == AttemptOutcome.Unknown;
         switch (attempt.Outcome)
@@ -89,8 +91,9 @@ internal sealed partial class Call
                 _policy.Backoff.NoteSuccess();
                 return attempt.Error is { } rejection ? Reject(attempt, rejection) : Succeed(attempt);
             case AttemptOutcome.Redirected:
-                _leader = attempt.Leader!;
-                bool isToForward = !Request.IsToForward && _links.IsUnreachable(_leader);
+                bool isNamedAgain = _leader == attempt.Leader && _attemptsSinceRedirect <= _links.ListNodes().Length + 1;
+                (_leader, _attemptsSinceRedirect) = (attempt.Leader!, 0);
+                bool isToForward = !Request.IsToForward && _links.IsUnreachable(_leader, isNamedAgain);
                 Node = isToForward ? Node : _leader;
                 return Retry(attempt, budget, isToForward);
             case AttemptOutcome.NotDone when attempt.Error!.Code == WiberErrorCodes.NotLeader && !Request.IsToForward:

@@ -33,7 +33,11 @@ internal sealed partial class LinkTable
     public Uri ChooseAfter(Uri position, Uri justFailed) => SkipSilent(Next(position, justFailed), justFailed);
 
     /// <summary>Whether requests for the leader have to go through a follower. A health check ends that.</summary>
-    public bool IsUnreachable(Uri leader)
+    /// <param name="leader">The node that a follower has named.</param>
+    /// <param name="isNamedAgain">
+    /// Whether the call has just followed the same redirect. Earlier refusals prove nothing, because the node may have restarted since.
+    /// </param>
+    public bool IsUnreachable(Uri leader, bool isNamedAgain)
     {
         NodeLink link = this[leader];
         if (View is not null && link is { IsKnown: false } or { HasResponded: false, State: not LinkState.Silent, FailingForMs: not null })
@@ -41,7 +45,7 @@ internal sealed partial class LinkTable
             return true;
         }
 
-        if (link.FailingForMs >= Timing.ForwardAfterMs)
+        if (link.FailingForMs >= Timing.ForwardAfterMs && (isNamedAgain || link.State == LinkState.Silent))
         {
             link.Check();
             return true;

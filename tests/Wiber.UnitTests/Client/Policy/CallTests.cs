@@ -24,6 +24,21 @@ public sealed class CallTests
         Assert.InRange(_bench.Now, 1_000, 1_500);
     }
 
+    /// <summary>Each duration of the outage ends it at another point of the call's round.</summary>
+    [Fact]
+    public void A_leader_that_has_restarted_gets_its_requests_directly() => Assert.All(Enumerable.Range(0, 10), i =>
+    {
+        var bench = new PolicyBench();
+        Array.ForEach([0, 1, 2], host => bench.Change(host, HostCondition.Down));
+        SimulatedCall call = bench.Write((host, request) =>
+            bench.After(0, host.Number == 0 || request.IsToForward ? null : bench.RedirectTo(0)));
+        bench.Advance(2_000 + (i * 100));
+
+        Array.ForEach([0, 1, 2], host => bench.Change(host, HostCondition.Healthy));
+
+        Assert.Equal(0, PolicyBench.HostsOf(bench.Finish(call)).Last());
+    });
+
     [Fact]
     public void If_followers_do_not_forward_the_error_names_the_unreachable_leader()
     {
