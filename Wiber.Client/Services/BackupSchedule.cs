@@ -107,8 +107,7 @@ internal sealed class BackupSchedule(ServiceManager services)
         if (Directory.Exists(Job.Programs) && ConsoleExecutable.Locate() is var program
             && File.Exists(Path.Combine(Job.Programs, Path.GetFileName(program))))
         {
-            bool isFirst = !Directory.Exists(Job.Programs);
-        StagedProgram.Create(program, Job.Programs).Commit();
+            StagedProgram.Create(program, Job.Programs).Commit();
         }
     }
 

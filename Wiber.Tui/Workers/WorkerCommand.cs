@@ -9,7 +9,7 @@ namespace Wiber.Tui.Workers;
 /// </summary>
 internal static class WorkerCommand
 {
-    /// <exception cref="IOException">The worker's PowerShell is inaccessible, or it is gone and there is no other.</exception>
+    /// <exception cref="IOException">The worker's PowerShell is inaccessible, or it was removed and no replacement was found.</exception>
     public static ProcessStartInfo Resolve(WorkerDefinition worker, Action<string> log)
     {
         string[] shell = worker.Start[..worker.PowerShellWords];

@@ -50,8 +50,9 @@ internal sealed class DeletedFiles
     /// <summary>Frees one step, and everything that exceeds <see cref="BytesMax"/>.</summary>
     public void Release()
     {
-        long target = Bytes == 0 ? 0 : Math.Min(BytesMax(), Bytes - Math.Max(StepBytesMin, Bytes / BacklogDivisor));
-        for (long due = Bytes - target; due > 0 && _files.TryPeek(out DeletedFile? file);)
+        long backlog = Bytes;
+        long target = backlog == 0 ? 0 : Math.Min(BytesMax(), backlog - Math.Max(StepBytesMin, backlog / BacklogDivisor));
+        for (long due = backlog - target; due > 0 && _files.TryPeek(out DeletedFile? file);)
         {
             long freed = file.Bytes > due && TryTruncate(file.Handle, file.Bytes - due) ? due : file.Bytes;
             file.Bytes -= freed;
