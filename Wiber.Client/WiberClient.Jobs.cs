@@ -199,5 +199,12 @@ public sealed partial class WiberClient
         {
             throw NeedsUpgrade(error, "managing jobs");
         }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup)
+        {
+            throw new WiberApiException(error.Code, error.Status, $"queue \"{queue}\" does not exist", error)
+            {
+                MayBeStored = error.MayBeStored,
+            };
+        }
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
@@ -43,16 +44,33 @@ internal static class JobsVerb
         verb.Arguments.Add(queue);
         var selection = new JobSelection(verb);
         verb.Options.Add(max);
-        runner.Bind(verb, context => ListAsync(context, selection, context.Arguments.GetValue(queue), context.Arguments.GetValue(max)));
+        runner.Bind(verb, context =>
+        {
+            string? name = context.Arguments.GetValue(queue);
+            return RunAsync(context, name, client => ListAsync(context, client, selection, name, context.Arguments.GetValue(max)));
+        });
         AddShow(runner, verb);
         AddChanges(runner, verb);
         AddWait(runner, verb);
         return verb;
     }
 
-    private static async Task<int> ListAsync(CommandContext context, JobSelection selection, string? queue, long? max)
+    private static async Task<int> RunAsync(CommandContext context, string? queue, Func<WiberClient, Task<int>> run)
     {
         using WiberClient client = await context.ConnectToLeaderAsync();
+        try
+        {
+            return await run(client);
+        }
+        catch (WiberApiException error) when (queue is not null && error.Code == WiberErrorCodes.UnknownGroup)
+        {
+            string hint = await QueueHint.FindAsync(client, queue, context.CancellationToken);
+            throw new WiberApiException(error.Code, error.Status, $"{error.Detail}; {hint}", error);
+        }
+    }
+
+    private static async Task<int> ListAsync(CommandContext context, WiberClient client, JobSelection selection, string? queue, long? max)
+    {
         string[] queues = queue is null or CommandNames.List
             ? [.. (await client.GetGroupsAsync(context.CancellationToken)).Where(each => each.Kind == "queue").Select(each => each.Group)]
             : [queue];
@@ -230,11 +248,10 @@ internal static class JobsVerb
                 result.AddError($"specify the queue and the filters after \"{verb.Name}\"");
             }
         });
-        runner.Bind(verb, async context =>
+        runner.Bind(verb, context =>
         {
             string name = context.Arguments.GetRequiredValue(queue);
-            using WiberClient client = await context.ConnectToLeaderAsync();
-            return await run(context, client, name, selection);
+            return RunAsync(context, name, client => run(context, client, name, selection));
         });
         parent.Subcommands.Add(verb);
     }

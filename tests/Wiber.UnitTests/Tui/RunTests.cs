@@ -376,6 +376,28 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     }
 
     [Fact]
+    public async Task A_topic_in_place_of_a_queue_is_reported_with_its_queues()
+    {
+        async Task FailsAsync(string hint, params string[] args)
+        {
+            ConsoleRun run = await ConsoleRun.OfAsync(["jobs", .. args, "-c", _config]);
+            Assert.Equal(ExitCode.Failed, run.ExitCode);
+            Assert.Contains($"queue \"clips\" does not exist; {hint} (unknown_group)", run.Error, StringComparison.Ordinal);
+        }
+
+        await FailsAsync("`wiber groups` lists the queues", "clips");
+
+        await _client.PublishAsync("clips", OutgoingMessage.Text("intro"));
+        await _client.PublishAsync("stills", OutgoingMessage.Text("poster"));
+        await SucceedAsync("receive", "stills", "--queue", "resize", "--max", "1");
+        await FailsAsync("clips is a topic, and its first worker creates a queue", "clips");
+
+        await SucceedAsync("receive", "clips", "--queue", "encode", "--max", "1");
+        await FailsAsync("clips is a topic, so specify one of its queues: encode", "clips");
+        await FailsAsync("clips is a topic, so specify one of its queues: encode", "cancel", "clips", "clips@0");
+    }
+
+    [Fact]
     public async Task A_wait_ends_if_its_queue_or_topic_is_missing()
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
