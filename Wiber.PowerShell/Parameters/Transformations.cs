@@ -54,6 +54,26 @@ public sealed class DurationTransformationAttribute : ArgumentTransformationAttr
     }
 }
 
+/// <summary>Takes a duration, but keeps an ambiguous number unconverted, so that the cmdlet can warn about it.</summary>
+[AttributeUsage(AttributeTargets.Property)]
+internal sealed class AgeTransformationAttribute : ArgumentTransformationAttribute
+{
+    private const double SecondsPerHour = 3_600;
+
+    /// <inheritdoc/>
+    public override object Transform(EngineIntrinsics engineIntrinsics, object inputData)
+    {
+        object? value = Argument.Unwrap(inputData);
+        return value is not null && IsAmbiguous(value) ? value : DurationTransformationAttribute.Read(value);
+    }
+
+    /// <summary>Whether a value is a number without a unit, and so small that the user may have meant days or hours.</summary>
+    internal static bool IsAmbiguous(object? value) =>
+        double.TryParse(Convert.ToString(value, CultureInfo.InvariantCulture), NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
+        && number is > 0 and < SecondsPerHour
+        && DurationTransformationAttribute.TryRead(value, out _);
+}
+
 /// <summary>Converts a rate such as 10mbit, or a number, to bits per second.</summary>
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class RateTransformationAttribute : ArgumentTransformationAttribute

@@ -1,6 +1,7 @@
 using System.Management.Automation;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Text;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -11,6 +12,8 @@ namespace Wiber.PowerShell.Topics;
 /// <summary>A cmdlet that says how topics are kept.</summary>
 public abstract class TopicSettingsCommand : ClusterCommand
 {
+    private readonly HashSet<(string Name, long Ms)> _warned = [];
+
     /// <summary>
     /// Specifies the number of partitions. Messages are distributed by key. The number can be increased later, but not decreased. Default:
     /// unchanged, or for a new topic the value in cluster.toml (initially 1).
@@ -25,7 +28,7 @@ public abstract class TopicSettingsCommand : ClusterCommand
     /// new topic.
     /// </summary>
     [Parameter]
-    [DurationTransformation]
+    [AgeTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
     public object? Retention { get; set; }
 
@@ -74,7 +77,7 @@ public abstract class TopicSettingsCommand : ClusterCommand
     /// Keeps the tombstones of a compacted topic for at least this long. Default: unchanged, or 1d for a new topic.
     /// </summary>
     [Parameter]
-    [DurationTransformation]
+    [AgeTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
     public object? TombstoneRetention { get; set; }
 
@@ -82,7 +85,7 @@ public abstract class TopicSettingsCommand : ClusterCommand
     /// Keeps every message of a compacted topic for at least this long. Default: unchanged, or 0 for a new topic.
     /// </summary>
     [Parameter]
-    [DurationTransformation]
+    [AgeTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
     public object? CompactionLag { get; set; }
 
@@ -104,21 +107,36 @@ public abstract class TopicSettingsCommand : ClusterCommand
         {
             Partitions = Partitions ?? ReadPartitions(),
             CleanupPolicy = FindColumn(nameof(WiberTopic.CleanupPolicy))?.ToString(),
-            RetentionMs = (long?)((TimeSpan?)Retention ?? ReadColumn<TimeSpan>(nameof(Retention)))?.TotalMilliseconds,
+            RetentionMs = ReadAgeMs(nameof(Retention), Retention),
             RetentionBytes = RetentionBytes ?? ReadColumn<long>(nameof(RetentionBytes)),
             RetentionMessages = RetentionMessages ?? ReadColumn<long>(nameof(RetentionMessages)),
             MessageBytesMax = MessageBytesMax ?? ReadColumn<int>(nameof(MessageBytesMax)),
             Acks = (Acks ?? ReadColumn<Acks>(nameof(Acks)))?.ToString().ToLowerInvariant(),
             KeyHash = (KeyHash ?? ReadColumn<KeyHashKind>(nameof(KeyHash)))?.ToString().ToLowerInvariant(),
             DeleteFinished = ReadSwitch(nameof(DeleteFinished), DeleteFinished),
-            TombstoneRetentionMs =
-                (long?)((TimeSpan?)TombstoneRetention ?? ReadColumn<TimeSpan>(nameof(TombstoneRetention)))?.TotalMilliseconds,
-            CompactionLagMs =
-                (long?)((TimeSpan?)CompactionLag ?? ReadColumn<TimeSpan>(nameof(CompactionLag)))?.TotalMilliseconds,
+            TombstoneRetentionMs = ReadAgeMs(nameof(TombstoneRetention), TombstoneRetention),
+            CompactionLagMs = ReadAgeMs(nameof(CompactionLag), CompactionLag),
         };
         return ReadSwitch(nameof(Compact), Compact) is { } isCompact
             ? settings with { CleanupPolicy = isCompact ? CleanupPolicies.CompactWith(settings) : CleanupPolicies.Delete }
             : settings;
+    }
+
+    private long? ReadAgeMs(string name, object? argument)
+    {
+        TimeSpan? age = argument is null ? ReadColumn<TimeSpan>(name) : DurationTransformationAttribute.Read(argument);
+        if (age is null)
+        {
+            return null;
+        }
+
+        long ms = (long)age.Value.TotalMilliseconds;
+        if (AgeTransformationAttribute.IsAmbiguous(argument ?? FindColumn(name)) && _warned.Add((name, ms)))
+        {
+            WriteWarning($"{name} is {Quantity.Time(ms)}, because a number without a unit means seconds. Add a unit, as in '90s' or '7d'.");
+        }
+
+        return ms;
     }
 
     private bool? ReadSwitch(string name, bool isPresent) =>
@@ -280,7 +298,8 @@ public sealed class SetWiberTopicCommand : TopicSettingsCommand
 
     private bool MayDropMessages(ClusterConnection connection, string name)
     {
-        bool dropsMessages = (TimeSpan?)Retention > TimeSpan.Zero || RetentionBytes > 0 || RetentionMessages > 0
+        bool dropsMessages = (Retention is not null && DurationTransformationAttribute.Read(Retention) > TimeSpan.Zero)
+            || RetentionBytes > 0 || RetentionMessages > 0
             || ((Compact || DeleteFinished) && Await(token => connection.Client.GetTopicAsync(name, token)) is
                 { MessageCount: > 0, CleanupPolicy: CleanupPolicies.Delete, DeleteFinished: false });
         return !dropsMessages || Force || MayLoseData(

@@ -76,6 +76,7 @@ internal static class CmdletReader
     /// <summary>The type that the parameter's transformation returns, or else its declared type.</summary>
     private static Type ReadType(PropertyInfo property) =>
         FindAttribute(property, "DurationTransformationAttribute") is not null ? typeof(TimeSpan)
+        : FindAttribute(property, "AgeTransformationAttribute") is not null ? typeof(TimeSpan)
         : FindAttribute(property, "InstantTransformationAttribute") is not null ? typeof(DateTimeOffset)
         : FindAttribute(property, "FetchStartTransformationAttribute") is not null ? typeof(FetchStart)
         : FindAttribute(property, "RateTransformationAttribute") is not null ? typeof(long)

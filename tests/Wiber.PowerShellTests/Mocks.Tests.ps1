@@ -59,6 +59,7 @@ Describe 'A mocked cmdlet' {
     It 'accepts every form of every transformed parameter' {
         $forms = @{
             DurationTransformationAttribute = '5', '500ms', '90s', '12h', '7d', '([timespan]::FromSeconds(1))'
+            AgeTransformationAttribute = '5', '500ms', '90s', '12h', '7d', '([timespan]::FromSeconds(1))'
             InstantTransformationAttribute = '90s', '2h', '7d', '2026-01-31T12:00:00Z', '([datetime]::Now)'
             FetchStartTransformationAttribute = 'Earliest', 'Latest', '42'
             TextTransformationAttribute = '([datetime]::Now)'
