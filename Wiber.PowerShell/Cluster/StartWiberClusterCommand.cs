@@ -231,9 +231,18 @@ public sealed class StartWiberClusterCommand : ClusterCommand
             return Await(token => control.WaitOnHostAsync(connection.Client, (TimeSpan)Timeout, token));
         }
 
-        bool hasMajority = nodes.Count(node => node.Error is null) > nodes.Count / 2;
+        string[] failed = [.. nodes.Where(node => node.Error is not null).Select(node => node.Node.Id)];
+        if (nodes.Count - failed.Length <= nodes.Count / 2)
+        {
+            // Waiting would only delay the error. A leader can exist anyway, if the failed nodes are not voters.
+            ClusterStatus status = Await(token => ClusterControl.WaitForLeaderAsync(connection.Client, TimeSpan.Zero, token));
+            return status.Leader is not null
+                ? status
+                : throw new TimeoutException($"the cluster has no leader, because {string.Join(", ", failed)} did not start");
+        }
+
         var wait = new ClusterWait(
             connection.Client, missing => Progress($"Starting cluster {connection.Config!.Name}", missing));
-        return Await(token => wait.ForLeaderAsync(hasMajority ? (TimeSpan)Timeout : TimeSpan.Zero, token));
+        return Await(token => wait.ForLeaderAsync((TimeSpan)Timeout, token));
     }
 }

@@ -74,6 +74,22 @@ Describe 'A cluster of its own file' {
     }
 }
 
+Describe 'A cluster whose nodes do not start' {
+    It 'names them as the reason why it has no leader' {
+        $usual = $env:WIBER_NODE
+        $env:WIBER_NODE = $IsWindows ? $env:ComSpec : (Get-Command true -CommandType Application | Select-Object -First 1).Source
+        try {
+            $errors = Start-WiberCluster -Ephemeral -ErrorAction Continue 2>&1
+            "$($errors[-1])" | Should -BeLike '*no leader, because n1, n2, n3 did not start*'
+            $errors[-1].FullyQualifiedErrorId | Should -BeLike 'Timeout,*'
+        }
+        finally {
+            $env:WIBER_NODE = $usual
+            Connect-WiberCluster -Config $cluster.Config
+        }
+    }
+}
+
 Describe 'A folder whose ports another cluster has' {
     # Wine 10 lacks ProcessCommandLineInformation, so the other cluster's process is not found.
     It 'is told whose they are, and works on nothing of it' -Tag NotOnWine {
