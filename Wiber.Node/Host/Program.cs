@@ -6,7 +6,6 @@ using Wiber.Node;
 using Wiber.Node.Host;
 
 MallocArenas.Limit();
-SystemCertificates.Hide();
 StandardText.UseUnicode();
 OpenFileLimit.Raise();
 

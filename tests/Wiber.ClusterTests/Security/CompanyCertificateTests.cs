@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.Versioning;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Wiber.Client;
@@ -7,6 +8,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
+using Wiber.UnitTests.Client.Processes;
 
 namespace Wiber.ClusterTests.Security;
 
@@ -39,6 +41,36 @@ public sealed class CompanyCertificateTests : IDisposable
             await client.PublishAsync("t", OutgoingMessage.Text("x"));
 
             Assert.False(_issuerServer.Pending());
+        }
+        finally
+        {
+            await Task.WhenAll(nodes.Select(node => node.KillAsync()));
+        }
+    }
+
+    [LinuxFact("only OpenSSL reads SSL_CERT_FILE")]
+    [SupportedOSPlatform("linux")]
+    public async Task An_intermediate_certificate_is_found_in_the_store_of_the_system()
+    {
+        ClusterConfig config = Configure();
+        (string store, string program) = (Path.Combine(_folder.Path, "system.pem"), Path.Combine(_folder.Path, "node.sh"));
+        foreach (string file in config.Nodes.Select(node => config.CertificateFilesOf(node).Certificate))
+        {
+            var chain = new X509Certificate2Collection();
+            chain.ImportFromPemFile(file);
+            await File.WriteAllTextAsync(file, chain[0].ExportCertificatePem());
+            await File.WriteAllTextAsync(store, chain[1].ExportCertificatePem());
+        }
+
+        await File.WriteAllTextAsync(program, $"#!/bin/sh\nSSL_CERT_FILE='{store}' exec '{NodeExecutable.Locate()}' \"$@\"\n");
+        File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        NodeProcess[] nodes = [.. config.Nodes.Select(node => new NodeProcess(config, node, new() { ExecutablePath = program }))];
+        try
+        {
+            await Task.WhenAll(nodes.Select(node => node.StartAsync()));
+            using var client = new WiberClient(config, new WiberClientOptions { CallTimeout = TimeSpan.FromMinutes(1) });
+
+            Assert.Equal(0, (await client.PublishAsync("t", OutgoingMessage.Text("x"))).Offset);
         }
         finally
         {
