@@ -25,8 +25,7 @@ internal sealed class ArchiveJob : IJob
         _loop = loop;
         _peers = peers;
         _stopping = stopping;
-        _pacer = new ArchivePacer(
-            () => NodeActivity.Of(parts.Broker, parts.Log), () => Archiver!.IsUrgent ? null : Archiver.BacklogBytes, stopping);
+        _pacer = new ArchivePacer(() => NodeActivity.Of(parts.Broker, parts.Log), () => Archiver!.Backlog, stopping);
         Archiver = new Archiver(parts with { Fetch = Fetch, Pace = _pacer.Pace });
     }
 

@@ -4,9 +4,9 @@ namespace Wiber.Node.Jobs.Archiving;
 
 /// <summary>Slows archiving down while clients keep the node busy, by sleeping for a multiple of the time that it worked.</summary>
 /// <param name="findActivity">Returns the work that clients have caused so far.</param>
-/// <param name="findBacklog">Returns the size of the log that waits to be archived; null if the work must not wait.</param>
+/// <param name="findBacklog">Returns the waiting work; null if it must not wait.</param>
 /// <param name="stop">Cancels the work.</param>
-internal sealed class ArchivePacer(Func<NodeActivity> findActivity, Func<long?> findBacklog, CancellationToken stop)
+internal sealed class ArchivePacer(Func<NodeActivity> findActivity, Func<ArchiveBacklog?> findBacklog, CancellationToken stop)
 {
     /// <summary>Above this factor the pauses are longer than the timer resolution of Windows, even after a short slice.</summary>
     private const double ShortSliceFactor = 16;

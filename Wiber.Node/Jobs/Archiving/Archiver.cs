@@ -55,8 +55,10 @@ internal sealed class Archiver
     public long LargestFileBytes =>
         _parts.Log.Segments.Select(segment => segment.Bytes).Concat(_parts.Archive.View.Files.Select(file => file.Listed.Bytes)).Max();
 
-    /// <summary>Whether slowing the work down would cost space or leave the node without data.</summary>
-    public bool IsUrgent => IsReclaiming || _parts.IsSpaceLow || !Status.IsComplete || _cleaner.IsMostlyDead || _log.IsMostlyDead;
+    /// <summary>The waiting work; null if pauses would keep the disk low or leave the node without data.</summary>
+    public ArchiveBacklog? Backlog => _parts.IsSpaceLow || !Status.IsComplete
+        ? null
+        : new ArchiveBacklog(BacklogBytes, IsReclaiming || _cleaner.IsMostlyDead || _log.IsMostlyDead);
 
     public ArchiveStatus Status
     {

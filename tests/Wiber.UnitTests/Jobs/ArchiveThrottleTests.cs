@@ -49,12 +49,28 @@ public sealed class ArchiveThrottleTests
         Assert.Equal(factor, AfterOneSecond(LongTail, bytes, backlog: backlog));
     }
 
+    [Theory]
+    [InlineData(100_000, 4)]
+    [InlineData(64 << 20, 0.0625)]
+    public void Reclaiming_pauses_for_clients_but_outpaces_the_growth_of_the_log(long bytes, double factor)
+    {
+        Assert.Equal(4, AfterOneSecond(LongTail, bytes: 64 << 20, isReclaiming: true));
+        Assert.Equal(factor, AfterOneSecond(LongTail, bytes, isReclaiming: true));
+    }
+
+    [Fact]
+    public void Reclaiming_is_never_slower_than_archiving() =>
+        Assert.Equal(1, AfterOneSecond(LongTail, bytes: 2_000_000, backlog: 1L << 40, isReclaiming: true));
+
+    [Fact]
+    public void An_idle_node_reclaims_at_its_usual_pace() => Assert.Equal(1, AfterOneSecond(NoSyncs, isReclaiming: true));
+
     private double[] Delay() => [.. Enumerable.Range(0, 9).Select(_ => AfterOneSecond(LongTail))];
 
-    private double AfterOneSecond(long[] syncs, long bytes = 0, long operations = 0, long? backlog = 0)
+    private double AfterOneSecond(long[] syncs, long bytes = 0, long operations = 0, long? backlog = 0, bool isReclaiming = false)
     {
         _totals = new NodeActivity(
             _totals.LogBytes + bytes, _totals.Operations + operations, [.. _totals.Syncs.Zip(syncs, (total, added) => total + added)]);
-        return _throttle.Update(_totals, TimeSpan.FromSeconds(1), backlog);
+        return _throttle.Update(_totals, TimeSpan.FromSeconds(1), backlog is { } size ? new ArchiveBacklog(size, isReclaiming) : null);
     }
 }
