@@ -27,7 +27,6 @@ internal sealed class MessageCopier(ILogReader log, Func<LogIndex> findUnavailab
     private const int BlockBytesPerTopic = 4 * 1024 * 1024;
 
     private readonly BlockBuilder _blocks = new(sink);
-    private readonly ReusedMemory _memory = new();
     private CopyPosition _position;
 
     private bool IsFull => _blocks.AddedBytes >= bytesMax;
@@ -114,7 +113,8 @@ internal sealed class MessageCopier(ILogReader log, Func<LogIndex> findUnavailab
 
         var cursor = new PartitionCursor(partition, partition.StartAtFirst(findUnavailable()));
         cursor.SkipTo(_position.After.Next);
-        var scanner = new LogScanner(log, [cursor], LogIndex.Min(through, cursor.Bounds.LastIndex), ReadBytes, _memory.Take);
+        using var memory = new RentedMemory();
+        var scanner = new LogScanner(log, [cursor], LogIndex.Min(through, cursor.Bounds.LastIndex), ReadBytes, memory.Take);
         while (!IsFull && scanner.MoveNext())
         {
             _blocks.Add(partition.ArchiveKey, ToArchived(scanner.Entry, scanner.OpenBatch(), scanner.Messages), blockBytes);
