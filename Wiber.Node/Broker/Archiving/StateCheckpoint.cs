@@ -203,6 +203,10 @@ internal sealed class StateCheckpoint
             Invariant.Require(read > 0);
             file.Write([buffer.AsMemory(0, read)], SnapshotHeader.Bytes + offset);
             offset += read;
+            if (offset % IDiskFile.SyncStepBytes < read)
+            {
+                file.Sync();
+            }
         }
 
         file.Sync();

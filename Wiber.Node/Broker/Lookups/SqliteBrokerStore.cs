@@ -306,7 +306,8 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         _files.DeleteNext();
         try
         {
-            using (var file = new FileStream(_files.Next, FileMode.CreateNew))
+            using (var file = new FileStream(
+                _files.Next, FileMode.CreateNew, FileAccess.Write, FileShare.Read, IDiskFile.SyncStepBytes, FileOptions.WriteThrough))
             {
                 header.CopyContent(content, file);
                 file.Flush();

@@ -129,7 +129,7 @@ internal sealed class SqliteFiles(string path, Action? verifyFolder = null)
         }
 
         _folder.SyncFolder("");
-        SharedFile.Move(Next, Main, overwrite: true);
+        Deleted.Unlink(Main, main => SharedFile.Move(Next, main, overwrite: true));
         _folder.SyncFolder("");
     }
 

@@ -16,9 +16,6 @@ internal sealed class ArchiveWriter(
     /// <summary>Small, because the buffer can grow to twice this size and survives garbage collections in a paced merge.</summary>
     private const int WriteBytes = 128 * 1024;
 
-    /// <summary>Syncing a large file at once would delay the syncs of the log on the same disk.</summary>
-    private const long SyncBytes = 4 * 1024 * 1024;
-
     private readonly ArrayBufferWriter<byte> _buffer = new();
     private readonly List<ArchiveBlock> _blocks = [];
 
@@ -130,7 +127,7 @@ internal sealed class ArchiveWriter(
         _output.Write([_buffer.WrittenMemory], Listed.Bytes);
         Listed = Listed with { Bytes = Listed.Bytes + _buffer.WrittenCount };
         _buffer.ResetWrittenCount();
-        if (Listed.Bytes - _syncedBytes >= SyncBytes)
+        if (Listed.Bytes - _syncedBytes >= IDiskFile.SyncStepBytes)
         {
             Sync();
         }

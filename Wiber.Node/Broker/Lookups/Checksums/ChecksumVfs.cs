@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using System.Runtime.InteropServices.Marshalling;
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
+using Wiber.Node.Storage;
 
 namespace Wiber.Node.Broker.Lookups.Checksums;
 
@@ -22,6 +23,7 @@ internal static unsafe partial class ChecksumVfs
     private const int JournalControl = 28;
     private const int ReserveBytesControl = 38;
     private const int SubpageReadCapability = 0x8000;
+    private const int NormalSync = 2;
 
     /// <summary>The backoff doubles from 10 ms to this, so a read is retried for about 2.5 s.</summary>
     private const int BackoffMsMax = 1_280;
@@ -30,6 +32,7 @@ internal static unsafe partial class ChecksumVfs
     private const int ReadSlot = 2;
     private const int WriteSlot = 3;
     private const int TruncateSlot = 4;
+    private const int SyncSlot = 5;
     private const int CapabilitiesSlot = 12;
 
     private static Vfs* s_default;
@@ -110,6 +113,7 @@ internal static unsafe partial class ChecksumVfs
             state->IsWal = (flags & raw.SQLITE_OPEN_WAL) != 0;
             state->Database = state->IsWal ? *FindDatabase(name) : state;
             state->Verifier = 0;
+            state->StepBytes = 0;
 
             // A new database gets its header last.
             state->HasChecksums = !state->IsWal;
@@ -189,7 +193,20 @@ internal static unsafe partial class ChecksumVfs
             known.Record(index, result == raw.SQLITE_OK && count == PageChecksum.PageBytes ? ChecksumOf(*file, page, position) : null);
         }
 
-        return result;
+        return result == raw.SQLITE_OK && !(*file)->IsWal ? SyncInSteps(file, count) : result;
+    }
+
+    /// <summary>SQLite would sync a whole copy or checkpoint at its end. See <see cref="IDiskFile.SyncStepBytes"/>.</summary>
+    private static int SyncInSteps(FileState** file, int writtenBytes)
+    {
+        (*file)->StepBytes += writtenBytes;
+        if ((*file)->StepBytes < IDiskFile.SyncStepBytes)
+        {
+            return raw.SQLITE_OK;
+        }
+
+        (*file)->StepBytes = 0;
+        return ((delegate* unmanaged<FileState**, int, int>)(*file)->DefaultMethods[SyncSlot])(file, NormalSync);
     }
 
     [UnmanagedCallersOnly]
@@ -251,6 +268,7 @@ internal static unsafe partial class ChecksumVfs
         public void** DefaultMethods;
         public FileState* Database;
         public int Verifier;
+        public int StepBytes;
         public bool IsWal;
         public bool HasChecksums;
     }

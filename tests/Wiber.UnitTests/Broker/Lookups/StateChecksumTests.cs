@@ -69,6 +69,25 @@ public sealed class StateChecksumTests : IDisposable
     }
 
     [Fact]
+    public void A_large_checkpoint_is_synced_in_steps()
+    {
+        using SqliteBrokerStore store = Open();
+        var space = new SpaceLedger(() => new Volume(1L << 30, 1L << 31), () => 0);
+        var counters = new StorageCounters();
+        var checkpoint = new StateCheckpoint(new MeteredDisk(new PhysicalDisk(_folder.FullName), counters));
+        checkpoint.Save(store, space);
+        long syncsOfSmall = counters.Syncs;
+        using (SqliteConnection connection = SqliteSession.Connect(FilePath, SqliteOpenMode.ReadWrite))
+        {
+            connection.Execute($"CREATE TABLE padding AS SELECT zeroblob({3 * IDiskFile.SyncStepBytes})");
+        }
+
+        checkpoint.Save(store, space);
+
+        Assert.Equal((2 * syncsOfSmall) + 3, counters.Syncs);
+    }
+
+    [Fact]
     public void A_flipped_bit_in_the_loaded_state_is_found_at_startup()
     {
         FlipTopicName();
