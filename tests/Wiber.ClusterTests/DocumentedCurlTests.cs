@@ -18,7 +18,7 @@ public sealed partial class DocumentedCurlTests(ITestOutputHelper output)
     private static readonly string[] Pages =
     [
         "reference/messages.md", "reference/group-api.md", "reference/administration.md", "reference/queue-api.md",
-        "reference/schedules.md", "guides/http.md",
+        "reference/schedules.md", "guides/http.md", "guides/delays.md",
     ];
 
     [NewUserTheory]

@@ -1,4 +1,4 @@
-# Checks the cmdlet calls on every page of the manual, and runs its recipes as they are printed.
+# Checks the cmdlet calls on every page of the manual, and runs the README, inline commands and recipes as they are printed.
 
 using namespace System.Linq.Expressions
 using namespace System.Management.Automation.Language
@@ -8,6 +8,12 @@ BeforeAll {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
     $cluster = Start-ScenarioCluster -Nodes 1
     $root = Convert-Path (Join-Path $PSScriptRoot '..' '..')
+
+    # Returns the CLI's program, followed by its leading arguments.
+    function Get-CliCommand {
+        $start = [Wiber.Client.Processes.ConsoleExecutable]::CreateStart()
+        $env:WIBER_CONSOLE ? $env:WIBER_CONSOLE : @($start.FileName) + $start.ArgumentList
+    }
 }
 
 AfterAll {
@@ -47,6 +53,79 @@ Describe 'The cmdlet calls of the manual' {
     It 'are reported if they are wrong' {
         foreach ($code in '`Get-WiberNod`', '`$x \| Stop-WiberNode -Hard`', '`Get-WiberTopic a b c`', '```powershell Get-WiberNode -Hard 1```') {
             Find-InvalidCall $code | Should -Not -BeNullOrEmpty -Because $code
+        }
+    }
+}
+
+# Each block starts its own cluster. The programs under test are already built, and the monitor needs a terminal.
+Describe 'The README' -Tag NotOnWine {
+    It 'has a PowerShell block that runs' {
+        (Get-GuideBlock ../../README.md) -replace '(?m)^(\./build\.ps1|Show-WiberMonitor)\b.*' | Set-Content "$TestDrive/Readme.ps1"
+        $output = Invoke-PowerShell -NonInteractive @"
+            Import-Module '$(Get-ModulePath)'
+            `$ErrorActionPreference = 'Stop'
+            try { & '$TestDrive/Readme.ps1' | ForEach-Object { [string] `$_.State } } catch { `$_ | Out-String; exit 1 }
+"@
+        $LASTEXITCODE | Should -Be 0 -Because "$output"
+
+        # The message count is not compared, because a read during the election can reach a follower that lags.
+        $output -eq 'Done' | Should -HaveCount 2 -Because "$output"
+    }
+
+    It 'has a block for other shells that runs' {
+        if (-not (Test-NetworkNamespace)) {
+            Set-ItResult -Skipped -Because 'the default ports need a network namespace'
+        }
+
+        $block = [regex]::Match((Get-Content "$root/README.md" -Raw), '(?s)## Other shells.*?```sh(.*?)```').Groups[1].Value
+        $folder = New-Item "$TestDrive/shell" -ItemType Directory
+        Set-Content "$TestDrive/readme.sh" @"
+            cd '$folder'
+            unset WIBER_CONFIG
+            wiber() { '$((Get-CliCommand) -join "' '")' "`$@" 2>&1 || exit; }
+            trap 'wiber down' EXIT
+            $($block -replace '(?m)^dotnet build .*')
+"@
+        $output = Invoke-PowerShell -NewNetwork "sh -e '$TestDrive/readme.sh'"
+        $LASTEXITCODE | Should -Be 0 -Because "$output"
+        "$output" | Should -Match 'hello'
+    }
+}
+
+Describe 'The inline commands' -Tag NotOnWine {
+    BeforeAll {
+        # Some commands need a cluster with tokens.
+        Push-Location $TestDrive
+        $file = "$TestDrive/cluster.toml"
+        New-ConfigFile $file
+        (Get-Content $file).Replace('"only"', '"n1"') + '[security]', 'tokens = "api-tokens"' | Set-Content $file
+        $previous, $env:WIBER_TOKEN = $env:WIBER_TOKEN, [Wiber.Client.Security.TokenFile]::Add("$TestDrive/api-tokens", 'me', 'Admin')
+        Start-WiberCluster -Config $file -Timeout 60
+
+        function wiber {
+            $program, $arguments = @(Get-CliCommand) + $args
+            $output = & $program $arguments --config $file 2>&1
+            $LASTEXITCODE | Should -Be 0 -Because "wiber $args printed $output"
+        }
+    }
+
+    AfterAll {
+        Pop-Location
+        Stop-WiberCluster -Config $file -Force
+        $env:WIBER_TOKEN = $previous
+        Connect-WiberCluster -Config $cluster.Config
+    }
+
+    It 'of the concepts and troubleshooting pages run' {
+        $ErrorActionPreference = 'Stop'
+
+        # The first three are named without their arguments. The last needs the machine's service manager.
+        $skipped = 'Get-WiberJob', 'wiber groups describe', 'wiber jobs show', 'wiber worker status'
+        $commands = 'concepts.md', 'troubleshooting.md' | ForEach-Object { Get-InlineCode $_ } | Select-Object -Unique |
+            Where-Object { $_ -cmatch '^wiber |\w-Wiber' -and $_ -cnotmatch '\b[A-Z]+\b' -and $_ -notin $skipped }
+        $commands | Should -Contain 'wiber doctor'
+        foreach ($command in $commands) {
+            $null = Invoke-Expression $command
         }
     }
 }

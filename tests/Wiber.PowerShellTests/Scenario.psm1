@@ -119,6 +119,13 @@ function Get-GuideBlock {
     [regex]::Matches($page, '(?ms)^```powershell\r?\n(.*?)^```').ForEach({ $_.Groups[1].Value.Trim() })
 }
 
+# Returns the code spans in the prose of a page in docs.
+function Get-InlineCode {
+    param([string] $Name)
+    $prose = (Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' $Name) -Raw) -replace '(?ms)^```.*?^```'
+    [regex]::Matches($prose, '`([^`]+)`').ForEach({ $_.Groups[1].Value -replace '\s+', ' ' })
+}
+
 # Runs a pipeline in a session of its own, so that it can be stopped as Ctrl+C does.
 function Start-Pipeline {
     param([string] $Config, [string] $Script)

@@ -3,6 +3,7 @@
 BeforeAll {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
     $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'tutorial.md') -Raw
+    $blockPattern = '(?ms)^```powershell\r?\n(?<code>.*?)^```(\r?\n```text\r?\n(?<output>.*?)^```)?'
 
     # Removes what differs between runs: spacing, times, and everything about a node but its state.
     function ConvertTo-StableText {
@@ -15,8 +16,10 @@ BeforeAll {
 
 Describe 'The tutorial' {
     It 'has its commands in blocks, where they are tested' {
-        $spans = [regex]::Matches(($page -replace '(?ms)^```.*?^```'), '`[^`]+`').Value
-        $spans -match '-Wiber\w+\s|wiber\s' | Should -BeNullOrEmpty
+        # Even a bare name can be an instruction. The first two precede the session, and the last describes a block.
+        (Get-InlineCode tutorial.md) -match '\s|\w-\w|^(wiber|pwsh)$|\.ps1' |
+            Should -Be 'dotnet tool install --global PowerShell', 'pwsh', 'Send-WiberMessage'
+        $page -replace $blockPattern -split '\n' -match '```|^ {4}' | Should -BeNullOrEmpty -Because 'only PowerShell blocks are run'
     }
 
     It 'prints what the page shows' {
@@ -26,7 +29,7 @@ Describe 'The tutorial' {
             $page = $page -replace '(?s)## Keep a cluster.*'
         }
 
-        $blocks = [regex]::Matches($page, '(?ms)^```powershell\r?\n(?<code>.*?)^```(\r?\n```text\r?\n(?<output>.*?)^```)?')
+        $blocks = [regex]::Matches($page, $blockPattern)
 
         # The module under test is already built, and the monitor needs a terminal.
         $steps = $blocks | Where-Object { $_.Groups['code'].Value.Trim() -notmatch '^(\./build\.ps1 .*|Show-WiberMonitor)$' }
