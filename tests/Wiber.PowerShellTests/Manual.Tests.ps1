@@ -64,11 +64,10 @@ Describe 'The README' -Tag NotOnWine {
         $output = Invoke-PowerShell -NonInteractive @"
             Import-Module '$(Get-ModulePath)'
             `$ErrorActionPreference = 'Stop'
-            try { & '$TestDrive/Readme.ps1' | ForEach-Object { [string] `$_.State } } catch { `$_ | Out-String; exit 1 }
+            try { & '$TestDrive/Readme.ps1' | ForEach-Object { [string] (`$_.State ?? `$_) } } catch { `$_ | Out-String; exit 1 }
 "@
         $LASTEXITCODE | Should -Be 0 -Because "$output"
-
-        # The message count is not compared, because a read during the election can reach a follower that lags.
+        $output | Should -Contain '1000'
         $output -eq 'Done' | Should -HaveCount 2 -Because "$output"
     }
 
