@@ -44,7 +44,11 @@ internal static class GoalReport
             $"| cold start | F, the median of {ClusterProbes.ColdStarts} starts per round; certificates and tokens already exist |",
             .. others.Select(system => $"| {system.Name} | {system.Description} |"),
             "",
+            "[Contributing](../../CONTRIBUTING.md) shows how to build the programs. [Bottlenecks](../internals/tuning.md#bottlenecks) "
+                + "explains the misses.",
+            "",
             "```sh",
+            "export WIBER_TRIMMED_NODE=$PWD/out/trimmed/wiber-node NATS_SERVER=/path/to/nats-server",
             PageSection.Command(commandLine, isNative),
             "```",
         ];
