@@ -63,6 +63,7 @@ internal interface IDiskFile : IDisposable
 {
     /// <summary>A large file is synced in steps of this size. Syncing it at once would delay the log's syncs on the same disk.</summary>
     public const int SyncStepBytes = 4 * 1024 * 1024;
+
     /// <summary>The length in bytes.</summary>
     public long Length { get; }
 

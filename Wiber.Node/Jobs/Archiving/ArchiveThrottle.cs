@@ -45,6 +45,7 @@ internal sealed class ArchiveThrottle
             : syncs.Sum() < SyncsMin ? Math.Max(_factor / Math.Pow(2, elapsed / HalfLife), factorMin)
             : Math.Clamp(HasLongTail(syncs) ? _factor * 2 : _factor / 2, factorMin, DelayedFactorMax);
         _previous = activity;
+
         // Space must be freed faster than the log grows. Growth from before the deletion does not predict that rate.
         bool isReclaiming = backlog is { IsReclaiming: true };
         double reclaimingMax = ReclaimingFactorMax / (_wasReclaiming ? Math.Max(growth, 1) : 1);
