@@ -67,6 +67,9 @@ internal sealed class Progress(NodeId id, MemberRole role, LogIndex next)
 
     public int InflightCount => _inflight.Count;
 
+    /// <summary>The size of the oldest unacknowledged request; 0 if there is none.</summary>
+    public long OldestInflightBytes => _inflight.TryPeek(out (LogIndex Last, long Bytes) oldest) ? oldest.Bytes : 0;
+
     /// <summary>The tick of the last reply that shows that the path of the entries works.</summary>
     public long ReachedTick { get; set; }
 

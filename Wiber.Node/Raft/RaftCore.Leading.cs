@@ -225,11 +225,7 @@ public sealed partial class RaftCore
             return;
         }
 
-        while (follower.Next <= _log.LastIndex
-            && !IsBehindLog(follower)
-            && !follower.IsLoading
-            && follower.InflightCount < _options.InflightMax
-            && follower.InflightBytes < _options.InflightBytesMax)
+        while (follower.Next <= _log.LastIndex && !IsBehindLog(follower) && !follower.IsLoading && IsWindowOpen(follower))
         {
             if (!_log.IsInTail(follower.Next))
             {
@@ -241,6 +237,14 @@ public sealed partial class RaftCore
             SendAppend(follower, _log.TakeFromTail(follower.Next, _log.LastIndex, _options.AppendBytesMax));
         }
     }
+
+    /// <summary>
+    /// One large entry can fill the window, which leaves the link idle for a round trip. A lagging follower would also wait for a disk
+    /// read, and so fall further behind a follower that shares the leader's link. Its oldest request therefore does not count.
+    /// </summary>
+    private bool IsWindowOpen(Progress follower) =>
+        follower.InflightCount < _options.InflightMax
+        && follower.InflightBytes - (_log.IsInTail(follower.Next) ? 0 : follower.OldestInflightBytes) < _options.InflightBytesMax;
 
     private void SendAppend(Progress follower, IReadOnlyList<LogEntry> entries)
     {

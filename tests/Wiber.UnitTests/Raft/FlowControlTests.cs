@@ -150,6 +150,25 @@ public sealed class FlowControlTests
     }
 
     [Fact]
+    public void A_lagging_follower_has_two_requests_in_flight_if_each_fills_the_window()
+    {
+        RaftGroup group = Group(
+            options => options with { AppendBytesMax = RecordBytes, InflightBytesMax = RecordBytes, TailBytesMax = RecordBytes });
+        group.Isolate(3);
+        ProposeMany(group, 10);
+        group.Settle();
+        group[1].LoadsAtOnce = false;
+        group.Heal().Tick(2 * RaftGroup.HeartbeatTicks);
+
+        while (group[1].LoadsWaiting.Count > 0)
+        {
+            group[1].CompleteLoad();
+        }
+
+        Assert.Equal(2, group.Network.TakeAll<AppendEntries>(1, 3).Count);
+    }
+
+    [Fact]
     public void A_load_that_gave_nothing_is_asked_for_again()
     {
         RaftGroup group = Behind();
