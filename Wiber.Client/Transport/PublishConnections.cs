@@ -64,23 +64,34 @@ internal sealed class PublishConnections(RequestSender sender, WiberClientOption
 
     private async Task OpenAsync(Uri node, Slot slot)
     {
-        // The connection keeps its route for life, so it should not be forwarded if the node is reachable.
-        await sender.Policy.WaitAsync(policy => !policy.Links[node].IsVerifying(Timing.DiscoveryWaitMs), CancellationToken.None)
-            .ConfigureAwait(false);
-        Attempt? attempt = await sender.TryInBackgroundAsync(Upgrade, node).ConfigureAwait(false);
-        if (attempt is not { Response: { StatusCode: HttpStatusCode.SwitchingProtocols } response, Connection: var (route, meter) })
+        PublishConnection? connection = null;
+        long notBefore = Timing.Never;
+        try
         {
-            // Messages use ordinary requests meanwhile. A node that has declined is not asked again at once.
-            attempt?.Response?.Dispose();
-            slot.End(null, attempt?.Origin is null ? Timing.Never : options.Time.NowMs() + Timing.SetupMsMax);
-            return;
+            // The connection keeps its route for life, so it should not be forwarded if the node is reachable.
+            await sender.Policy.WaitAsync(policy => !policy.Links[node].IsVerifying(Timing.DiscoveryWaitMs), CancellationToken.None)
+                .ConfigureAwait(false);
+            Attempt? attempt = await sender.TryInBackgroundAsync(Upgrade, node).ConfigureAwait(false);
+            if (attempt is { Response: { StatusCode: HttpStatusCode.SwitchingProtocols } response, Connection: var (route, meter) })
+            {
+                Stream stream = await response.Content.ReadAsStreamAsync().ConfigureAwait(false);
+                connection = new PublishConnection(stream, meter, node, route, sender.Policy, options);
+            }
+            else
+            {
+                // Messages use ordinary requests meanwhile. A node that has declined is not asked again at once.
+                attempt?.Response?.Dispose();
+                notBefore = attempt?.Origin is null ? Timing.Never : options.Time.NowMs() + Timing.SetupMsMax;
+            }
+        }
+        finally
+        {
+            slot.End(connection, notBefore);
         }
 
-        Stream stream = await response.Content.ReadAsStreamAsync().ConfigureAwait(false);
-        slot.End(new PublishConnection(stream, meter, node, route, sender.Policy, options), Timing.Never);
         if (_isDisposed)
         {
-            slot.Connection?.Dispose();
+            connection?.Dispose();
         }
     }
 
