@@ -1,4 +1,4 @@
-# Checks the cmdlet calls on every page of the manual, and runs the README, inline commands and recipes as they are printed.
+# Checks the cmdlet calls on every page of the manual, and runs the README and the recipes as they are printed.
 
 using namespace System.Linq.Expressions
 using namespace System.Management.Automation.Language
@@ -8,12 +8,6 @@ BeforeAll {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
     $cluster = Start-ScenarioCluster -Nodes 1
     $root = Convert-Path (Join-Path $PSScriptRoot '..' '..')
-
-    # Returns the CLI's program, followed by its leading arguments.
-    function Get-CliCommand {
-        $start = [Wiber.Client.Processes.ConsoleExecutable]::CreateStart()
-        $env:WIBER_CONSOLE ? $env:WIBER_CONSOLE : @($start.FileName) + $start.ArgumentList
-    }
 }
 
 AfterAll {
@@ -88,44 +82,6 @@ Describe 'The README' -Tag NotOnWine {
         $output = Invoke-PowerShell -NewNetwork "sh -e '$TestDrive/readme.sh'"
         $LASTEXITCODE | Should -Be 0 -Because "$output"
         "$output" | Should -Match 'hello'
-    }
-}
-
-Describe 'The inline commands' -Tag NotOnWine {
-    BeforeAll {
-        # Some commands need a cluster with tokens.
-        Push-Location $TestDrive
-        $file = "$TestDrive/cluster.toml"
-        New-ConfigFile $file
-        (Get-Content $file).Replace('"only"', '"n1"') + '[security]', 'tokens = "api-tokens"' | Set-Content $file
-        $previous, $env:WIBER_TOKEN = $env:WIBER_TOKEN, [Wiber.Client.Security.TokenFile]::Add("$TestDrive/api-tokens", 'me', 'Admin')
-        Start-WiberCluster -Config $file -Timeout 60
-
-        function wiber {
-            $program, $arguments = @(Get-CliCommand) + $args
-            $output = & $program $arguments --config $file 2>&1
-            $LASTEXITCODE | Should -Be 0 -Because "wiber $args printed $output"
-        }
-    }
-
-    AfterAll {
-        Pop-Location
-        Stop-WiberCluster -Config $file -Force
-        $env:WIBER_TOKEN = $previous
-        Connect-WiberCluster -Config $cluster.Config
-    }
-
-    It 'of the concepts and troubleshooting pages run' {
-        $ErrorActionPreference = 'Stop'
-
-        # The first three are named without their arguments. The last needs the machine's service manager.
-        $skipped = 'Get-WiberJob', 'wiber groups describe', 'wiber jobs show', 'wiber worker status'
-        $commands = 'concepts.md', 'troubleshooting.md' | ForEach-Object { Get-InlineCode $_ } | Select-Object -Unique |
-            Where-Object { $_ -cmatch '^wiber |\w-Wiber' -and $_ -cnotmatch '\b[A-Z]+\b' -and $_ -notin $skipped }
-        $commands | Should -Contain 'wiber doctor'
-        foreach ($command in $commands) {
-            $null = Invoke-Expression $command
-        }
     }
 }
 

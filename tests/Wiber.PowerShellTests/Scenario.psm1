@@ -15,6 +15,12 @@ function Get-ModulePath {
     Join-Path $newest.FullName 'Wiber.psd1'
 }
 
+# Returns the CLI's program, followed by its leading arguments.
+function Get-CliCommand {
+    $start = [Wiber.Client.Processes.ConsoleExecutable]::CreateStart()
+    $env:WIBER_CONSOLE ? $env:WIBER_CONSOLE : @($start.FileName) + $start.ArgumentList
+}
+
 # Starts a cluster that ends with the scenario, and connects the session to it.
 function Start-ScenarioCluster {
     param([int] $Nodes = 3)

@@ -1,0 +1,264 @@
+# Runs the commands of each guide in page order, on a new cluster. Guides.Tests.ps1 starts it in a network namespace.
+# Prints one line for each command: ran, mention, listed or FAILED.
+param([Parameter(Mandatory)] [string] $Folder, [string] $PagePattern)
+
+Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1')
+Import-Module (Get-ModulePath)
+$ErrorActionPreference, $ConfirmPreference, $ProgressPreference = 'Stop', 'None', 'SilentlyContinue'
+$docs = Convert-Path "$PSScriptRoot/../../docs"
+
+# Blocks names the test that runs the page's blocks instead. Fill replaces placeholders. A cluster has one node by default.
+$pages = @{
+    backup          = @{ Blocks = 'Wiber.GuestTests'; Nodes = 3; Fill = @{ FILE = './' } }
+    console         = @{ Nodes = 3; Setup = { Add-DeadJob orders audit } }
+    delays          = @{ Setup = { Add-Csv } }
+    'disk-space'    = @{ Fill = @{ NAME = 'orders'; NODE = 'n1' }; Setup = { New-WiberTopic orders } }
+    gateway         = @{ Fill = @{ NAME = 'localhost' } }
+    groups          = @{ Setup = { Add-DeadJob orders audit } }
+    http            = @{ Blocks = 'DocumentedCurlTests' }
+    installation    = @{ Nodes = 3; Fill = @{ ID = 'n1' } }
+    jobs            = @{ Blocks = 'Queues.Tests.ps1' }
+    observability   = @{ Setup = { Enable-Token } }
+    operations      = @{ Blocks = 'Wiber.GuestTests'; Fill = @{ NAME = 'render' }; Setup = { Add-DeadJob videos render } }
+    outbox          = @{ Blocks = 'Manual.Tests.ps1' }
+    powershell      = @{
+        Fill  = @{ NAME = 'Get-WiberNode'; '10.0.0.1' = '127.0.0.1'; broker1 = '127.0.0.1'; PSScriptRoot = 'PWD' }
+        Setup = { Add-Csv; Add-DeadJob orders audit; 'a', 'logs' | ForEach-Object { Send-WiberMessage $_ tea }; $currency = 'EUR' }
+    }
+    production      = @{ Blocks = 'ProductionGuideTests'; Nodes = 3 }
+    queues          = @{ Setup = { Add-DeadJob videos render intro }; Fill = @{ 'videos@41' = 'videos@0' } }
+    recovery        = @{ Fill = @{ FILE = './'; ID = 'n1' } }
+    scaling         = @{ Fill = @{ 'broker1:9092' = '127.0.0.1:9093' }; Setup = { Start-Target; Send-WiberMessage moved tea } }
+    schemas         = @{ Blocks = 'Manual.Tests.ps1' }
+    security        = @{ Nodes = 3; Fill = @{ NAME = 'localhost'; ROLE = 'read'; '[--expires-in 90d]' = '--expires-in 90d' } }
+    testing         = @{ Blocks = 'Testing.Tests.ps1 and Mocks.Tests.ps1'; Nodes = 3 }
+    troubleshooting = @{
+        Fill  = @{ NAME = 'render'; QUEUE = 'render'; KEY = 'ana' }
+        Setup = { Enable-Token; Add-DeadJob render render; New-WiberSchedule render '0 2 * * *' render start }
+    }
+    upgrades        = @{ Blocks = 'Wiber.GuestTests'; Nodes = 3 }
+}
+
+# The first pattern that matches "page: command" applies. Its value is the reason not to run the command, or a script that
+# creates the situation which the page describes. Any other command runs as printed.
+$rules = [ordered]@{
+    ': sudo '                                                 = 'changes the machine'
+    ': wiber (service|worker|install|backup schedule)'        = 'needs the service manager'
+    '-Wiber(Service|Worker)|egister-WiberBackup'              = 'needs the service manager'
+    ': (dotnet|git|\./build\.ps1|Expand-Archive) |PSResource' = 'builds or installs software'
+    ': docker '                                               = 'needs Docker'
+    ': wiber (up --)?monitor$|: Show-WiberMonitor'            = 'needs a terminal'
+    ': Show-WiberDashboard$'                                  = 'opens a browser'
+    '^powershell: .*-Secret'                                  = 'needs a vault; Tokens.Tests.ps1 has a stub'
+    '^services: curl '                                        = 'needs the running sample'
+    '^observability: param'                                   = 'Problems.Tests.ps1 runs it'
+    ': wiber node accept-loss ID'                             = 'needs a node that has lost data'
+    ': wiber transactions abort '                             = 'needs a Kafka producer with an open transaction'
+    ': pwsh -File( workers.ps1)?$|: echo 5m '                 = "belongs to the reader's worker"
+    ': wiber (run --reply|bundle --host|topics alter NAME)$'  = 'is a fragment'
+    ': wiber (mirror|token|dead)$'                            = 'is a fragment'
+    ': \S+ -(Nodes|Queue|First|Parallel 8)$|: Import-Csv \|'  = 'is a fragment'
+
+    ': wiber init'                                            = { Stop-Cluster; Remove-Item * -Recurse; Invoke-Step; Start-Cluster }
+    'kcat -'                                                  = (Get-Command kcat -ErrorAction Ignore) ? { Invoke-Step } : 'needs kcat'
+    'wiber down$|: Stop-WiberCluster$'                        = { Invoke-Step; Start-Cluster }
+    ' --offline '                                             = { Stop-Cluster; Remove-Item *.wiberbackup; Invoke-Step; Start-Cluster }
+    ': wiber-node --id'                                       = { Stop-Cluster; Invoke-Step -Until 'n1'; Start-Cluster }
+    ': wiber-node --log-format'                               = { Stop-Cluster; Invoke-Step "$code --id n1" -Until '\{"'; Start-Cluster }
+    ': wiber (topics delete|quotas release) '                 = { Invoke-Step "$code --yes" }
+    ': wiber bench$'                                          = { Invoke-Step "$code --count 100" }
+    ': Measure-WiberCluster$'                                 = { Invoke-Step "$code -Count 100" }
+    ': wiber (gateway|up --web)'                              = { Invoke-Step -Until ':8080' }
+    'wiber logs n1 --follow'                                  = { Invoke-Step -Until '\d\d:\d\d:\d\d' }
+    ': wiber receive chat --follow'                           = { Invoke-Step -Until 'tea' -Feed chat }
+    ': wiber receive orders --group '                         = { Invoke-Step -Until 'total|hello' }
+    ': wiber run prices '                                     = { Invoke-Beside $code 'wiber request prices tea --within 1m' }
+    ': wiber run \w'                                          = { Invoke-Step -Until 'handled' -Feed (-split $code)[2] }
+    ': \(Invoke-WiberRequest '                                = { Invoke-Step; Unregister-WiberHandler prices }
+    ': wiber request '                                        = { Invoke-Beside 'wiber run prices --group clerks --reply -- ./price' $code }
+    ': Receive-WiberMessage prices .*-Wait'                   = { Invoke-Endless { Invoke-WiberRequest prices tea -TimeoutSeconds 60 } }
+    ': Receive-WiberMessage orders .*-Wait'                   = { Invoke-Endless { Send-WiberMessage orders tea; $pipeline.Output.Count } }
+    ': Receive-WiberMessage a -Wait'                          = { Invoke-Endless { Send-WiberMessage a tea; Get-WiberTopic b* } }
+    ': Register-WiberHandler staff '                          = { Invoke-Endless { Send-WiberMessage staff ana; Get-WiberTopic account* } }
+    ' -ManualCommit '                                         = { Send-WiberMessage (-split $code)[1] tea; Invoke-Step }
+    ': wiber topics create wiber.replies'                     = { Remove-WiberTopic wiber.replies; Invoke-Step }
+    '^(gateway: wiber cert|production: wiber bundle)'         = { Enable-Tls; Invoke-Step }
+    '^security: wiber cert --write'                           = { Invoke-Step; Stop-Cluster }
+    '^security: wiber token create me '                       = { Enable-Token $code }
+    '^security: mv new-ca'                                    = { Stop-Cluster; Start-Cluster; Invoke-Step }
+    '^security: export '                                      = { Invoke-Step "$code; wiber token list | grep rescue" }
+    '^powershell: Get-WiberNode$'                             = { Invoke-Step; Stop-WiberCluster -Force; Start-Cluster }
+    '^powershell: Connect-WiberCluster -'                     = { Invoke-Step; Start-Cluster }
+    '^powershell: (Start-WiberCluster -N|New-WiberCluster)'   = { Use-OtherFolder { Invoke-Step } }
+    '^powershell: Move-WiberLeader'                           = { Use-OtherFolder { Start-Cluster; Invoke-Step } }
+    '^powershell: (New-WiberBundle|Update-WiberCertificate)'  = { Use-OtherFolder { Enable-Tls; Invoke-Step } }
+    '^powershell: .*other\.toml'                              = { Copy-Item cluster.toml other.toml; Invoke-Step; Start-Cluster }
+    '^queues: \$jobs \| (Stop|Restart)'                       = { $jobs = Add-DeadJob clips cut; Invoke-Step }
+    '^queues: \$jobs \| Wait'                                 = { $jobs = Get-WiberJob render -State Done; Invoke-Step }
+    '^queues: wiber groups reset '                            = { Unregister-WiberHandler videos; Invoke-Step }
+    '^scaling: Connect-WiberCluster '                         = { Invoke-Step ($code -replace ', broker2.*') }
+    '^scaling: Get-WiberConsumerGroup '                       = { Invoke-Step; Start-Cluster }
+    '^scaling: move='                                         = { $env:move = Invoke-Step "$code; printf %s `"`$move`"" }
+    '^scaling: .* --follow'                                   = {
+        Invoke-Beside $code 'wiber send moved late; until wiber receive moved -c other/cluster.toml | grep late; do kill -0 $!; done'
+    }
+}
+
+function Start-Cluster { Start-WiberCluster -Config cluster.toml -Timeout 60 }
+function Stop-Cluster { Get-ChildItem -Recurse -Depth 1 -Filter cluster.toml | ForEach-Object { Stop-WiberCluster -Config $_.FullName -Force } }
+
+function Use-OtherFolder([scriptblock] $Action) {
+    Push-Location (New-Item other -ItemType Directory -Force)
+    try { & $Action } finally { Pop-Location }
+    Start-Cluster
+}
+
+# The Kafka port of a second cluster stands in for Apache Kafka.
+function Start-Target {
+    Use-OtherFolder { Start-WiberCluster -Nodes 1 -Kafka -Timeout 60 }
+    Set-Content client.properties 'bootstrap.servers=127.0.0.1:9093'
+}
+
+function Enable-Tls {
+    Stop-Cluster
+    if (-not (Test-Path tls)) { Invoke-Step 'wiber cert --write' -Language sh }
+    Start-Cluster
+}
+
+function Enable-Token([string] $Create = 'wiber token create me --role admin --in-file') {
+    Stop-Cluster
+    Add-Content cluster.toml '[security]', 'tokens = "api-tokens"'
+    Invoke-Step "umask 077; token=`$($Create); echo `$token > login.token" -Language sh
+    Start-Cluster
+}
+
+function Add-DeadJob([string] $Topic, [string] $Queue, [string] $Id = (New-Guid)) {
+    Send-WiberMessage $Topic tea -Key ana -Id $Id
+    $null = Invoke-Step "wiber run $Topic --queue $Queue --attempts 1 --max 1 -- false" -Language sh
+    Get-WiberJob $Queue -State Dead
+}
+
+function Add-Csv {
+    Set-Content app.log, orders.csv, plan.csv 'Customer,Number,Due', "ana,1,$([datetime]::UtcNow.AddHours(1).ToString('o'))"
+    Set-Content rows.csv 'Topic,Payload', 'rows,tea'
+    Set-Content topics.csv 'Topic,Partitions,Retention', 'imported,2,7d'
+    Set-Content Accounts.psm1 'function New-Account($Name) { Send-WiberMessage accounts $Name }'
+}
+
+# Runs the current command. A shell command that does not exit is stopped when its output matches Until. Feed is its input topic.
+function Invoke-Step([string] $Script = $code, [string] $Until, [string] $Feed, [string] $Language = $step.Language) {
+    if ($Language -eq 'powershell') {
+        return Invoke-Expression $Script
+    }
+
+    $log = New-TemporaryFile
+    $arguments = 'bash', '-eo', 'pipefail', '-c', "cd '$PWD'; exec </dev/null >'$log' 2>&1; trap wait TERM; $Script"
+    $process = [Diagnostics.Process]::Start('setsid', [string[]] $arguments)
+    try {
+        Wait-Until -For $Script {
+            if ($Feed) { Send-WiberMessage $Feed tea }
+            $process.WaitForExit(200) -or ($Until -and (Select-String $Until $log))
+        }
+        if ($process.HasExited -and ($Until -or $process.ExitCode)) { throw "exit code $($process.ExitCode)" }
+        Get-Content $log
+    }
+    catch { throw "${_}: $(Get-Content $log -Tail 30)" }
+    finally {
+        bash -c "kill -- -$($process.Id) 2>/dev/null; true"
+        if (-not $process.WaitForExit(30000)) { $process.Kill($true) }
+    }
+}
+
+function Invoke-Beside([string] $Background, [string] $Foreground) { Invoke-Step "$Background & $Foreground; kill `$!; wait" }
+
+# Runs the current pipeline, which waits indefinitely, until it has had an effect.
+function Invoke-Endless([scriptblock] $HasEffect) {
+    $pipeline = Start-Pipeline "$PWD/cluster.toml" "Set-Location '$PWD'; `$ErrorActionPreference = 'Stop'; $code"
+    try {
+        Wait-Until { $pipeline.Running.IsCompleted -or (& $HasEffect) } $code
+        if ($pipeline.Running.IsCompleted) { throw "the pipeline ended: $($pipeline.Shell.InvocationStateInfo.Reason.Message)" }
+    }
+    finally { $null = Stop-Pipeline $pipeline }
+}
+
+# Returns the statements of the blocks, and each code span that is a command and new on its page.
+function Get-Step([string] $Markdown, [bool] $SkipBlocks) {
+    $seen = [Collections.Generic.HashSet[string]]::new()
+    foreach ($match in [regex]::Matches($Markdown, '(?s)```(\w*)(.*?)```|`([^`]+)`')) {
+        $language, $block, $span = $match.Groups[1..3].Value
+        $texts = if ($span) {
+            $language = switch -Regex -CaseSensitive ($span) {
+                '^(wiber|wiber-node|sudo|dotnet|docker|git|pwsh|curl|kcat|openssl|ulimit|mv|echo|\./\S+)\s' { 'sh'; break }
+                '[a-z]-Wiber[A-Z]|^[A-Z][a-z]+-[A-Z]\w+\s' { 'powershell' }
+            }
+            $span -replace '\s+', ' ' -replace '\\\|', '|' | Where-Object { $language -and -not $seen.Contains($_) }
+        }
+        elseif ($SkipBlocks) { continue }
+        elseif ($language -eq 'sh') { $block -replace '\\\r?\n' -split '\n' -replace '(^|\s)#.*' -match '\S' }
+        elseif ($language -eq 'powershell') {
+            $tree = [scriptblock]::Create($block).Ast
+            $tree.ParamBlock ? $block : $tree.EndBlock.Statements.Extent.Text
+        }
+
+        foreach ($text in $texts) {
+            $null = $seen.Add($text.Trim())
+            @{ Text = $text.Trim(); Language = $language; IsInline = [bool] $span }
+        }
+    }
+}
+
+function Set-Program([string[]] $Path, [string] $Script) {
+    Set-Content $Path '#!/bin/sh', $Script
+    chmod +x $Path
+}
+
+$bin = New-Item "$Folder/bin" -ItemType Directory
+Set-Program $bin/wiber "exec '$((Get-CliCommand) -join "' '")' `"`$@`""
+Set-Program $bin/wiber-node "exec '$([Wiber.Client.Processes.NodeExecutable]::Locate())' `"`$@`""
+Set-Program $bin/python3 'echo handled'
+$env:PATH, $env:TMPDIR = "${bin}:$env:PATH", $Folder
+$env:WIBER_KAFKA ??= Get-Item "$docs/../extensions/KafkaBridge/bin/*/net*/wiber-kafka" | Sort-Object LastWriteTime -Bottom 1
+$env:WIBER_CONFIG = $env:WIBER_TOKEN = $env:WIBER_TOKEN_FILE = $null
+$usages = (Select-String '^(wiber[a-z -]+) [A-Z].*\[options\]$' "$docs/reference/commands.md" -CaseSensitive).Matches
+$needArguments = $usages.ForEach({ $_.Groups[1].Value })
+$unused = [Collections.Generic.HashSet[string]] [string[]] ($rules.Keys + $pages.Keys)
+
+foreach ($file in Get-Item "$docs/guides/*.md", "$docs/concepts.md", "$docs/troubleshooting.md" | Where-Object BaseName -Match $PagePattern) {
+    $page = $pages[$file.BaseName] ?? @{}
+    $null = $unused.Remove($file.BaseName)
+    $steps = Get-Step (Get-Content $file -Raw) $page.Contains('Blocks')
+    if (-not $steps) { continue }
+
+    Set-Location (New-Item "$Folder/$($file.BaseName)" -ItemType Directory)
+    Set-Program charge, render, price 'echo handled'
+    try {
+        $null = Start-WiberCluster -Nodes ($page.Nodes ?? 1) -Kafka -Timeout 60 *>&1
+        $null = . ($page.Setup ?? {}) *>&1
+        foreach ($step in $steps) {
+            $code, $label = $step.Text, ("$($file.BaseName): $($step.Text)" -replace '\s+', ' ')
+            foreach ($placeholder in $page.Fill.Keys) { $code = $code.Replace($placeholder, $page.Fill[$placeholder]) }
+            $pattern = "$($rules.Keys.Where({ $label -cmatch $_ }, 'First'))"
+            $null = $unused.Remove($pattern)
+            try {
+                if ($step.IsInline -and $code -cin $needArguments) { "mention $label" }
+                elseif ($rules[$pattern] -is [string]) { "listed $label ($($rules[$pattern]))" }
+                else {
+                    # Dot-sourcing keeps the variables of a statement for the next one.
+                    $null = . ($rules[$pattern] ?? { . Invoke-Step }) *>&1
+                    "ran $label"
+                }
+            }
+            catch {
+                $isMention = $step.IsInline -and $code -match '^\w+-\w+$' -and $_.FullyQualifiedErrorId -match '^MissingMandatoryParameter'
+                $isMention ? "mention $label" : "FAILED $label => $_" -replace '\s+', ' '
+            }
+        }
+    }
+    catch { "FAILED $($file.BaseName) => $_" }
+    finally {
+        Get-WiberHandler | Unregister-WiberHandler
+        $null = Stop-Cluster *>&1
+    }
+}
+
+if (-not $PagePattern) { $unused | ForEach-Object { "FAILED the entry '$_' matches nothing; remove it" } }
