@@ -182,6 +182,7 @@ Describe 'A token from a vault' -Tag NotOnWine {
 
     It 'completes names too' {
         $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
-        Wait-Until { (TabExpansion2 'Get-WiberTopic or' 17).CompletionMatches.CompletionText -eq 'orders' } 'the completion'
+        $null = New-WiberTopic completed
+        Wait-Until { (TabExpansion2 'Get-WiberTopic co' 17).CompletionMatches.CompletionText -eq 'completed' } 'the completion'
     }
 }
