@@ -39,9 +39,13 @@ internal sealed class LinkMemory(TimeSpan duration)
         await Task.WhenAll(producers.Select(each => each.ProduceAsync(cluster, duration)))
             .WaitAsync(duration + StallMax, cancellationToken);
         Array.ForEach(producers, producer => Console.WriteLine($"    {producer}"));
-        return await ReadTermAsync() == term
-            ? (idle, ProcessUsage.PeakResidentBytes(leader))
-            : throw new InvalidOperationException("the load caused an election");
+        if (await ReadTermAsync() != term)
+        {
+            Console.WriteLine(string.Join('\n', cluster.NodeIds.SelectMany(node => cluster.LogLines(node, ""))));
+            throw new InvalidOperationException("the load caused an election");
+        }
+
+        return (idle, ProcessUsage.PeakResidentBytes(leader));
 
         async Task<long> ReadTermAsync() => (await cluster.GetStatusesAsync()).Max(status => status.Term);
     }
