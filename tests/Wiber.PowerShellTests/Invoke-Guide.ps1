@@ -229,12 +229,15 @@ foreach ($file in Get-Item "$docs/guides/*.md", "$docs/concepts.md", "$docs/trou
     $steps = Get-Step (Get-Content $file -Raw) $page.Contains('Blocks')
     if (-not $steps) { continue }
 
-    Set-Location (New-Item "$Folder/$($file.BaseName)" -ItemType Directory)
+    $pageFolder = New-Item "$Folder/$($file.BaseName)" -ItemType Directory
+    Set-Location $pageFolder
     Set-Program charge, render, price 'echo handled'
     try {
         $null = Start-WiberCluster -Nodes ($page.Nodes ?? 1) -Kafka -Timeout 60 *>&1
         $null = . ($page.Setup ?? {}) *>&1
         foreach ($step in $steps) {
+            # Fixtures delete files in the current folder, which the previous command may have changed.
+            Set-Location $pageFolder
             $code, $label = $step.Text, ("$($file.BaseName): $($step.Text)" -replace '\s+', ' ')
             foreach ($placeholder in $page.Fill.Keys) { $code = $code.Replace($placeholder, $page.Fill[$placeholder]) }
             $pattern = "$($rules.Keys.Where({ $label -cmatch $_ }, 'First'))"
@@ -256,6 +259,7 @@ foreach ($file in Get-Item "$docs/guides/*.md", "$docs/concepts.md", "$docs/trou
     }
     catch { "FAILED $($file.BaseName) => $_" }
     finally {
+        Set-Location $pageFolder
         Get-WiberHandler | Unregister-WiberHandler
         $null = Stop-Cluster *>&1
     }
