@@ -26,6 +26,7 @@ public sealed class UpgradeTests
     [InlineData("version-3")]
     [InlineData("0.3.0")]
     [InlineData("0.4.0")]
+    [InlineData("0.5.0")]
     public async Task A_folder_of_an_older_build_opens_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
@@ -48,6 +49,7 @@ public sealed class UpgradeTests
     [InlineData("version-3")]
     [InlineData("0.3.0")]
     [InlineData("0.4.0")]
+    [InlineData("0.5.0")]
     public async Task A_backup_of_an_older_build_is_restored_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(prepare: config => RestoreAsync(sample, config));
@@ -70,6 +72,8 @@ public sealed class UpgradeTests
     [InlineData("0.3.0", true)]
     [InlineData("0.4.0", false)]
     [InlineData("0.4.0", true)]
+    [InlineData("0.5.0", false)]
+    [InlineData("0.5.0", true)]
     public async Task Transactions_compacted_topics_queues_and_tokens_of_a_release_survive_the_upgrade(
         string sample, bool fromBackup)
     {
@@ -87,6 +91,8 @@ public sealed class UpgradeTests
     [InlineData("version-4", true)]
     [InlineData("0.4.0", false)]
     [InlineData("0.4.0", true)]
+    [InlineData("0.5.0", false)]
+    [InlineData("0.5.0", true)]
     public async Task Conditional_messages_and_conflicts_of_an_older_build_keep_their_outcomes(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
@@ -105,6 +111,8 @@ public sealed class UpgradeTests
     [InlineData("version-5", true)]
     [InlineData("0.4.0", false)]
     [InlineData("0.4.0", true)]
+    [InlineData("0.5.0", false)]
+    [InlineData("0.5.0", true)]
     public async Task Jobs_schedules_and_quotas_of_an_older_build_survive_the_upgrade(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
@@ -119,6 +127,8 @@ public sealed class UpgradeTests
     [Theory]
     [InlineData("version-6", false)]
     [InlineData("version-6", true)]
+    [InlineData("0.5.0", false)]
+    [InlineData("0.5.0", true)]
     public async Task Locks_start_offsets_and_skipped_occurrences_of_an_older_build_survive_the_upgrade(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
@@ -126,6 +136,17 @@ public sealed class UpgradeTests
 
         Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
         Assert.Equal("lock: new, 1 of 2 unclaimed, skipped: True", await LockSampleData.ReadAsync(cluster.Client));
+    }
+
+    [Theory]
+    [InlineData("0.5.0", false)]
+    [InlineData("0.5.0", true)]
+    public async Task Job_output_and_errors_of_an_older_build_survive_the_upgrade(string sample, bool fromBackup)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
+            fromBackup ? RestoreAsync(sample, config) : UnpackAsync(sample, "folder.zip", config.Nodes[0].DataDirectory));
+
+        Assert.Equal(("12 rows", "no such customer"), await OutputSampleData.ReadAsync(cluster.Client));
     }
 
     [Theory]

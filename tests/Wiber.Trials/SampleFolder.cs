@@ -25,6 +25,7 @@ internal static class SampleFolder
         await TeamSampleData.FillAsync(cluster.Client);
         await JobSampleData.FillAsync(cluster);
         await LockSampleData.FillAsync(cluster.Client);
+        await OutputSampleData.FillAsync(cluster.Client);
         WriteTransactions(cluster, "archived");
         await cluster.Client.CreateTopicAsync(new() { Topic = ConditionSampleData.Topic, CleanupPolicy = "compact" });
         await ConditionSampleData.PublishAsync(cluster.Client, offset: 0);
