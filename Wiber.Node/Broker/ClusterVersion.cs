@@ -28,8 +28,11 @@ internal static class ClusterVersion
     /// <summary>The version that introduced the run histories of schedules and prompt key expiry, among other features.</summary>
     public const int Clocks = 6;
 
+    /// <summary>The version that introduced the details of failed attempts, among other features.</summary>
+    public const int JobRecords = 7;
+
     /// <summary>The newest that this build knows.</summary>
-    public const int Newest = Clocks;
+    public const int Newest = JobRecords;
 }
 
 /// <summary>

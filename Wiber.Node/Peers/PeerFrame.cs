@@ -35,8 +35,11 @@ internal static class MessageVersion
     /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.Clocks"/>.</summary>
     public const ushort Clocks = 8;
 
+    /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.JobRecords"/>.</summary>
+    public const ushort JobRecords = 9;
+
     /// <summary>The newest that this build knows.</summary>
-    public const ushort Newest = Clocks;
+    public const ushort Newest = JobRecords;
 
     /// <summary>What two nodes use of which one knows this.</summary>
     public static ushort With(ushort other) => Math.Min(other, Newest);
