@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 
 namespace Wiber.Client;
@@ -13,8 +12,18 @@ public sealed partial class WiberClient
     public async Task<JobOutput?> GetJobOutputAsync(QueueJob job, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(job);
-        string topic = job.Topic + JobOutput.TopicSuffix;
-        if (job.State != "done" || !TopicName.TryValidate(topic, out _))
+        return job.State == "done" ? await GetLastOutputAsync(job, cancellationToken).ConfigureAwait(false) : null;
+    }
+
+    /// <summary>Gets the output of a job's <see cref="QueueJob.LastAttempt"/>, even if that attempt failed.</summary>
+    /// <returns>The output, or null if its worker stored none, or retention has removed it.</returns>
+    /// <exception cref="WiberApiException">The request was rejected or timed out.</exception>
+    public async Task<JobOutput?> GetLastOutputAsync(QueueJob job, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(job);
+
+        // Workers of 0.5.0 store the output of a successful job without its attempt.
+        if (job is { State: not "done", LastAttempt: null } || JobOutput.FindTopicProblem(job.Topic) is not null)
         {
             return null;
         }
@@ -23,7 +32,7 @@ public sealed partial class WiberClient
         try
         {
             found = await FetchAsync(
-                topic,
+                job.Topic + JobOutput.TopicSuffix,
                 FetchStart.Earliest,
                 limit: 1,
                 partition: 0,
@@ -38,17 +47,34 @@ public sealed partial class WiberClient
 
         // The key of a mirrored output is a position in another cluster.
         return found.Messages is [var stored] && stored.FindHeader(MirrorCopy.OffsetHeader) is null
+            && JobAttempt.Parse(stored.FindHeader(JobAttempt.Header)) is var attempt && attempt?.IsObsolete(job.State) != true
             ? new JobOutput
             {
                 Job = job.ToRange(),
                 Payload = stored.GetStoredPayload(),
                 ContentType = stored.ContentType,
                 Truncated = stored.FindHeader(JobOutput.TruncatedHeader) is not null,
+                Attempt = attempt,
             }
             : null;
     }
 
-    internal async Task StoreOutputAsync(string queue, string member, LeaseRequest request, CancellationToken cancellationToken)
+    /// <summary>A node of 0.5.0 rejects a batch, but accepts a single output without its attempt.</summary>
+    internal async Task StoreOutputsAsync(
+        string queue, string member, LeaseRequest request, JobOutput[] outputs, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await LeaseAsync(queue, member, request with { Outputs = outputs }, cancellationToken: cancellationToken).ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (error.IsOfRequestItself && outputs is [{ Attempt.Failed: false } only])
+        {
+            var plain = new JobOutput { Job = only.Job, Payload = only.Payload, ContentType = only.ContentType, Truncated = only.Truncated };
+            await StoreOutputAsync(queue, member, request with { Output = plain }, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async Task StoreOutputAsync(string queue, string member, LeaseRequest request, CancellationToken cancellationToken)
     {
         try
         {

@@ -33,14 +33,35 @@ public sealed partial class WiberClient
         string? id = null,
         string? after = null,
         int limit = 100,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default) =>
+        FindJobsAsync(queue, new JobFilter { State = state, Key = key, Id = id }, after, limit, cancellationToken);
+
+    /// <summary>Gets a page of jobs like <see cref="GetJobsAsync"/>, and can also select them by time or by a schedule's run.</summary>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="filter">The conditions.</param>
+    /// <param name="after">The <see cref="JobPage.Next"/> of the previous page.</param>
+    /// <param name="limit">The maximum number of jobs, 1 to 1,000.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The request was rejected or timed out.</exception>
+    public async Task<JobPage> FindJobsAsync(
+        string queue, JobFilter filter, string? after = null, int limit = 100, CancellationToken cancellationToken = default)
     {
         static string Pair(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
+        static string? ToText(DateTimeOffset? time) => time is { } value ? TimestampConverter.ToText(value) : null;
 
+        string period = Pair("run", filter.Run) + Pair("since", ToText(filter.Since)) + Pair("until", ToText(filter.Until));
         string query = limit.ToString(CultureInfo.InvariantCulture)
-            + Pair("state", state) + Pair("key", key) + Pair("id", id) + Pair("after", after);
-        return SendToQueueAsync(
-            HttpMethod.Get, queue, $"jobs?limit={query}", [], WiberJsonContext.Default.JobPage, cancellationToken);
+            + Pair("state", filter.State) + Pair("key", filter.Key) + Pair("id", filter.Id) + period + Pair("after", after);
+        try
+        {
+            return await SendToQueueAsync(HttpMethod.Get, queue, $"jobs?limit={query}", [], WiberJsonContext.Default.JobPage, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (error.IsOfRequestItself && period.Length > 0)
+        {
+            await ThrowIfOlderAsync(JobRecordsVersion, "selecting jobs by time or run", error, cancellationToken).ConfigureAwait(false);
+            throw;
+        }
     }
 
     /// <summary>

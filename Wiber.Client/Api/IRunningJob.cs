@@ -6,12 +6,27 @@ internal interface IRunningJob
     /// <summary>The delay that the handler requested with <see cref="Postpone"/>, or null.</summary>
     public TimeSpan? Postponement { get; }
 
+    /// <summary>The reason that the handler passed to <see cref="FailPermanently"/>, or null.</summary>
+    public string? PermanentError { get; }
+
     /// <summary>How long an interrupted program may take to exit. It is short if another worker is about to receive the job.</summary>
     public TimeSpan StopNotice { get; }
 
     /// <inheritdoc cref="Message.Postpone"/>
     public void Postpone(TimeSpan delay);
 
+    /// <inheritdoc cref="Message.FailPermanently"/>
+    public void FailPermanently(string reason);
+
+    /// <summary>Adds text that the attempt printed. Thread-safe.</summary>
+    public void Print(ReadOnlySpan<char> text);
+
+    /// <summary>Sets the progress that is shown instead of the last printed line; null returns to that line. Thread-safe.</summary>
+    public void SetProgress(string? text);
+
+    /// <summary>Sets the output that <see cref="Consuming.GroupConsumerOptions.KeepOutput"/> stores instead of the printed text.</summary>
+    public void SetOutput(OutgoingMessage output, bool isTruncated);
+
     /// <inheritdoc cref="Message.StoreOutputAsync"/>
-    public Task StoreOutputAsync(OutgoingMessage output, bool isTruncated, CancellationToken cancellationToken);
+    public Task StoreOutputAsync(OutgoingMessage output, CancellationToken cancellationToken);
 }

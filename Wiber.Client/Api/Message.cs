@@ -278,6 +278,21 @@ public sealed record Message
         .Postpone(delay);
 
     /// <summary>
+    /// Fails this job of a queue without further attempts: when its handler returns or throws, the job is dead-lettered.
+    /// </summary>
+    /// <param name="reason">The job's last error.</param>
+    /// <exception cref="InvalidOperationException">The message is not a running job of a queue.</exception>
+    public void FailPermanently(string reason) => (Job ?? throw new InvalidOperationException(
+        $"only a job of a queue can fail permanently; in a consumer group, limit the attempts. The reason was: {reason}"))
+        .FailPermanently(reason);
+
+    /// <summary>
+    /// Writes a line of output for this job of a queue. The latest line is the job's progress, the last lines become part of its error,
+    /// and <see cref="Consuming.GroupConsumerOptions.KeepOutput"/> stores all of them. Outside a queue, the line is discarded.
+    /// </summary>
+    public void WriteOutput(string line) => Job?.Print(line + "\n");
+
+    /// <summary>
     /// Stores the payload and content type of a message as this job's output, replacing any earlier one. Await it before the handler
     /// returns. It retries until the output is stored, and that time does not count toward the attempt's time limit.
     /// </summary>
@@ -286,7 +301,7 @@ public sealed record Message
     /// <exception cref="OperationCanceledException">The token was canceled, or the worker has lost the job.</exception>
     public Task StoreOutputAsync(OutgoingMessage output, CancellationToken cancellationToken = default) =>
         (Job ?? throw new InvalidOperationException("only a job of a queue can store output; in a consumer group, publish it to a topic"))
-        .StoreOutputAsync(output, isTruncated: false, cancellationToken);
+        .StoreOutputAsync(output, cancellationToken);
 
     /// <summary>Returns all headers in order.</summary>
     public IReadOnlyList<MessageHeader> GetHeaders() =>

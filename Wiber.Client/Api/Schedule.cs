@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Api;
 
@@ -47,6 +48,10 @@ public sealed class Schedule
     /// <summary>Gets the time of the last message in UTC, or null if the schedule has not run yet.</summary>
     public DateTimeOffset? LastRun => Time("lastRun");
 
+    /// <summary>Gets the last ten runs, newest first. It is empty if the caller may not read the topic, and from an older node.</summary>
+    public IReadOnlyList<ScheduleRun> RecentRuns =>
+        Find("recentRuns")?.EnumerateArray().Select(each => each.Deserialize(WiberJsonContext.Default.ScheduleRun)!).ToArray() ?? [];
+
     /// <summary>Gets the name of the token that created the schedule, or null if there is none or the caller may not see it.</summary>
     public string? Owner => Text("owner");
 
@@ -71,6 +76,25 @@ public sealed class Schedule
     private string? Text(string name) => Json.GetProperty(name).GetString();
 
     private DateTimeOffset? Time(string name) => Text(name) is null ? null : Json.GetProperty(name).GetDateTimeOffset();
+}
+
+/// <summary>Describes a message that a <see cref="Schedule"/> has published, and the state of its job.</summary>
+public sealed record ScheduleRun
+{
+    /// <summary>Gets the message ID, which <see cref="JobFilter.Run"/> accepts.</summary>
+    public required string Id { get; init; }
+
+    /// <summary>Gets when the message was published.</summary>
+    public required DateTimeOffset Time { get; init; }
+
+    /// <summary>Gets the position of the message.</summary>
+    public required JobRange Job { get; init; }
+
+    /// <summary>Gets the queue that runs the job, or null if there is none. Of several, it is the one with the worst outcome.</summary>
+    public string? Queue { get; init; }
+
+    /// <summary>Gets the <see cref="QueueJob.State"/> in that queue, or null if there is no queue.</summary>
+    public string? State { get; init; }
 }
 
 /// <summary>Specifies the optional settings of a new <see cref="Schedule"/>.</summary>

@@ -18,6 +18,7 @@ namespace Wiber.Client.Api;
 [JsonSerializable(typeof(Message))]
 [JsonSerializable(typeof(FetchAnswer))]
 [JsonSerializable(typeof(NodeStatus))]
+[JsonSerializable(typeof(ScheduleRun))]
 [JsonSerializable(typeof(ClusterStatus))]
 [JsonSerializable(typeof(TopicList))]
 [JsonSerializable(typeof(TopicDescription))]

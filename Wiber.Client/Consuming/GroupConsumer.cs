@@ -377,6 +377,12 @@ public sealed record GroupConsumerOptions
     public bool Queue { get; init; }
 
     /// <summary>
+    /// Gets a value indicating whether a queue worker records each job's last attempt with its output, whatever the outcome. The record
+    /// is stored before the job is acknowledged. See <see cref="Message.WriteOutput"/> and <see cref="QueueJob.LastAttempt"/>.
+    /// </summary>
+    public bool KeepOutput { get; init; }
+
+    /// <summary>
     /// Gets the member name, or null to generate one. A consumer that rejoins under a fixed name keeps its partitions.
     /// </summary>
     public string? Member { get; init; }
@@ -479,6 +485,10 @@ public sealed record GroupConsumerOptions
             ? "a queue delivers each message at least once; use a consumer group for at-most-once delivery"
             : Queue && Start != FetchStart.Earliest && Start != FetchStart.Latest
             ? "a queue can start only at the earliest or the latest message; reset it to move it to another position"
+            : KeepOutput && !Queue
+            ? "only a queue can keep output; in a consumer group, publish it to a topic"
+            : KeepOutput && Topics.Select(JobOutput.FindTopicProblem).FirstOrDefault(each => each is not null) is { } problem
+            ? problem
             : TimeLimit < TimeSpan.FromMilliseconds(1) || TimeLimit > TimeLimitMax
             ? $"the time limit must be between 1 ms and 7 days, but is {TimeLimit}"
             : ShutdownGrace < TimeSpan.Zero || ShutdownGrace > TimeLimitMax

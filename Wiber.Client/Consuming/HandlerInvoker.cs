@@ -1,5 +1,4 @@
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Consuming;
@@ -38,10 +37,8 @@ internal sealed record AttemptError(string Reason, Exception? Exception = null)
 {
     private const string DetailKey = "Wiber.Detail";
 
-    /// <summary>The reason, followed by the source line and the end of standard error if they are known.</summary>
-    public string JobError => (Exception?.Data[DetailKey] ?? FindSourceLine()) is string { Length: > 0 } detail
-        ? Reason + JobFailure.DetailSeparator + detail
-        : Reason;
+    /// <summary>The call stack or source line, or null.</summary>
+    public string? Location => Exception?.Data[DetailKey] as string ?? FindSourceLine();
 
     /// <summary>Returns the reason, and why the dead-letter topic rejects the message.</summary>
     public string Describe(string? deadLetterError) =>

@@ -108,7 +108,7 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
 
         if (attempt.Transcript is { } transcript && message.Stored.Job is { Postponement: null } job)
         {
-            await transcript.StoreAsync(job, cancellationToken).ConfigureAwait(false);
+            transcript.Keep(job);
         }
 
         return true;

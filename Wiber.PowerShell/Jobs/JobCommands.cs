@@ -110,7 +110,7 @@ public sealed class WaitWiberJobCommand : JobCommand
     {
         JobControl control = CreateControl(connection, Queue);
         IReadOnlyList<QueueJob>? ended = null;
-        Guard(Queue, () => ended = Await(token => control.WaitAsync(new JobFilter(State: null, Key, Id), (TimeSpan?)Timeout, token)));
+        Guard(Queue, () => ended = Await(token => control.WaitAsync(new JobFilter { Key = Key, Id = Id }, (TimeSpan?)Timeout, token)));
         if (ended is not null)
         {
             RequireMatch(ended.Count);

@@ -66,8 +66,8 @@ internal sealed class JobTranscript
         }
     }
 
-    public Task StoreAsync(IRunningJob job, CancellationToken cancellationToken) => job.StoreOutputAsync(
-        OutgoingMessage.Binary(Encoding.UTF8.GetBytes($"{_text}{_records}"), JobOutput.PowerShellType), _isTruncated, cancellationToken);
+    public void Keep(IRunningJob job) => job.SetOutput(
+        OutgoingMessage.Binary(Encoding.UTF8.GetBytes($"{_text}{_records}"), JobOutput.PowerShellType), _isTruncated);
 
     private static void Write(char stream, object? value, WiberJob job, PSCmdlet cmdlet)
     {

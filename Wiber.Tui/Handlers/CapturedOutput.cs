@@ -28,7 +28,7 @@ internal sealed class CapturedOutput
         : [.. _kept];
 
     /// <summary>Stores as much as is read and fits, because the job has succeeded anyway.</summary>
-    public Task StoreAsync(IRunningJob job, CancellationToken cancellationToken)
+    public void Keep(IRunningJob job)
     {
         bool isTruncated = !Reading.IsCompletedSuccessfully;
         byte[] bytes;
@@ -41,8 +41,7 @@ internal sealed class CapturedOutput
         // Text that is cut within a character would count as binary.
         int length = Enumerable.Range(0, isTruncated ? 4 : 1).Select(cut => bytes.Length - cut)
             .FirstOrDefault(end => end >= 0 && Utf8.IsValid(bytes.AsSpan(0, end)), -1);
-        return job.StoreOutputAsync(
-            length < 0 ? OutgoingMessage.Binary(bytes) : new() { Payload = bytes.AsMemory(0, length) }, isTruncated, cancellationToken);
+        job.SetOutput(length < 0 ? OutgoingMessage.Binary(bytes) : new() { Payload = bytes.AsMemory(0, length) }, isTruncated);
     }
 
     private async Task ReadAsync(Stream output)

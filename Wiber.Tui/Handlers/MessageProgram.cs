@@ -81,7 +81,7 @@ internal sealed class MessageProgram(
             byte[] reply = answers ? output.ToReply() : [];
             if (KeepsOutput && message.Job is { Postponement: null } job)
             {
-                await output.StoreAsync(job, cancellationToken);
+                output.Keep(job);
             }
 
             return reply;

@@ -80,7 +80,7 @@ internal sealed partial class JobSelection
     public async Task<IReadOnlyList<QueueJob>> WaitAsync(JobControl control, CommandContext context, string queue, TimeSpan? timeout)
     {
         ParseResult arguments = context.Arguments;
-        var filter = new JobFilter(arguments.GetValue(_state), arguments.GetValue(_key), arguments.GetValue(_id));
+        var filter = new JobFilter { State = arguments.GetValue(_state), Key = arguments.GetValue(_key), Id = arguments.GetValue(_id) };
         IReadOnlyList<QueueJob> ended = arguments.GetValue(_positions) is [_, ..] positions
             ? await control.WaitAsync([.. positions.Select(Parse).Distinct()], timeout, context.CancellationToken)
             : await control.WaitAsync(filter, timeout, context.CancellationToken);

@@ -146,6 +146,7 @@ internal static class RunVerb
                 Start = arguments.GetValue(latest) ? FetchStart.Latest : FetchStart.Earliest,
                 Parallel = (int)(arguments.GetValue(parallel) ?? 1),
                 TimeLimit = arguments.GetValue(timeLimit) is > 0 and var limitMs ? TimeSpan.FromMilliseconds((double)limitMs) : null,
+                KeepOutput = handler.KeepsOutput,
                 Retry = retries.Read(arguments),
                 OnFailure = failure =>
                 {

@@ -16,6 +16,9 @@ public sealed record WiberConsumerOptions
     /// </summary>
     public bool Queue { get; init; }
 
+    /// <inheritdoc cref="GroupConsumerOptions.KeepOutput"/>
+    public bool KeepOutput { get; init; }
+
     /// <summary>
     /// Gets the number of messages handled concurrently, from 1 to 256. With 1, each partition is handled in order. With more,
     /// order is kept among messages with the same key, and messages without a key are unordered.
@@ -71,6 +74,7 @@ public sealed record WiberConsumerOptions
         var options = new WiberConsumerOptions
         {
             Queue = settings.ReadBoolean(nameof(Queue)) ?? defaults.Queue,
+            KeepOutput = settings.ReadBoolean(nameof(KeepOutput)) ?? defaults.KeepOutput,
             Parallel = settings.ReadInteger(nameof(Parallel)) ?? defaults.Parallel,
             Attempts = settings.ReadInteger(nameof(Attempts)) ?? defaults.Attempts,
             FirstPause = settings.ReadTime(nameof(FirstPause)) ?? defaults.FirstPause,
@@ -93,6 +97,8 @@ public sealed record WiberConsumerOptions
             ? $"Parallel must be between 1 and {ParallelMax}, but is {Parallel}"
             : Queue && Start != FetchStart.Earliest && Start != FetchStart.Latest
             ? $"Start must be Earliest or Latest for a queue, but is {Start}"
+            : KeepOutput && !Queue
+            ? "KeepOutput requires Queue"
             : Attempts is < 0 or > AttemptsMax
             ? $"Attempts must be between 1 and {AttemptsMax}, or 0 to retry indefinitely, but is {Attempts}"
             : FirstPause < TimeSpan.Zero || FirstPause > TimeSpan.FromDays(1) || LongestPause > TimeSpan.FromDays(1)
@@ -113,6 +119,7 @@ public sealed record WiberConsumerOptions
     {
         Topics = [topic],
         Queue = Queue,
+        KeepOutput = KeepOutput,
         Start = Start,
         SessionTimeout = SessionTimeout,
         Parallel = Parallel,

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Serialization;
 using System.Text.Unicode;
+using Wiber.Client.Messages;
 
 namespace Wiber.Client.Api.Groups;
 
@@ -28,6 +29,10 @@ public sealed class JobOutput
     /// <summary>Gets a value indicating whether the worker discarded the end of the output.</summary>
     public bool Truncated { get; init; }
 
+    /// <summary>Gets the attempt that produced the output, or null if its worker did not record it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public JobAttempt? Attempt { get; init; }
+
     internal bool IsText => Utf8.IsValid(Payload.Span);
 
     /// <summary>Returns the output for display: PowerShell objects as one line each, and binary output in base64.</summary>
@@ -35,6 +40,10 @@ public sealed class JobOutput
         !IsText ? Convert.ToBase64String(Payload.Span)
         : ContentType == PowerShellType && Payload.Span.IndexOf((byte)0) is >= 0 and var end ? Encoding.UTF8.GetString(Payload.Span[..end])
         : Encoding.UTF8.GetString(Payload.Span);
+
+    /// <summary>Why the jobs of a topic cannot store output, or null.</summary>
+    internal static string? FindTopicProblem(string topic) =>
+        TopicName.TryValidate(topic + TopicSuffix, out string problem) ? null : $"the jobs of this topic cannot store output: {problem}";
 
     /// <summary>The topic number keeps a recreated topic's jobs from getting the output of earlier ones.</summary>
     internal static string KeyOf(string queue, int topicNumber, int partition, long offset) =>

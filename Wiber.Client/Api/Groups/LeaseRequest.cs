@@ -5,6 +5,9 @@ namespace Wiber.Client.Api.Groups;
 /// <summary>Represents a queue worker's request to report the results of its jobs and to lease more.</summary>
 public sealed record LeaseRequest
 {
+    internal const int OutputsMax = 1_000;
+    internal const int ProgressMax = 256;
+
     /// <summary>Gets the value from the member's join response.</summary>
     public required long JoinedAt { get; init; }
 
@@ -37,6 +40,14 @@ public sealed record LeaseRequest
     /// <summary>Gets the output of a job that the member holds. The node stores it before it applies the results.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public JobOutput? Output { get; init; }
+
+    /// <summary>Gets the <see cref="Output"/> of up to 1,000 jobs.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<JobOutput>? Outputs { get; init; }
+
+    /// <summary>Gets the progress of up to 256 running jobs. It replaces the member's previous report.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<JobProgress>? Progress { get; init; }
 
     /// <inheritdoc cref="GroupAttempt.Attempts"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -79,6 +90,18 @@ public sealed record JobRange
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long? DelayMs { get; init; }
+}
+
+/// <summary>Reports the progress of a running job. The leader keeps it in memory only.</summary>
+public sealed record JobProgress
+{
+    internal const int CharsMax = 200;
+
+    /// <summary>Gets the position of the job.</summary>
+    public required JobRange Job { get; init; }
+
+    /// <summary>Gets the progress, up to 200 characters.</summary>
+    public required string Text { get; init; }
 }
 
 /// <summary>Reports that an attempt at a job failed.</summary>

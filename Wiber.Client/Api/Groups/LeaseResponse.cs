@@ -64,6 +64,10 @@ public sealed record FailedJob
     /// <summary>Gets the location of the dead letter, or null if the job was not dead-lettered.</summary>
     public DeadLetterPlace? Dead { get; init; }
 
+    /// <summary>Gets the last error of a job that did not run because its attempts exceed a lowered limit, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? LastError { get; init; }
+
     /// <inheritdoc cref="AttemptAnswer.DeadLetterError"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public string? DeadLetterError { get; init; }

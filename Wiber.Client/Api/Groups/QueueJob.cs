@@ -35,7 +35,7 @@ public sealed class QueueJob
     /// <summary>Gets the first 200 bytes of the payload as text, or null if the message was removed.</summary>
     public string? Preview { get; init; }
 
-    /// <summary>Gets the number of attempts, including a running one. It is not recorded for a job that is done.</summary>
+    /// <summary>Gets the number of attempts, including a running one. A job that is done has it only with kept output.</summary>
     [JsonIgnore]
     [JsonPropertyName("ignoredAttempts")] // .NET 8 binds an ignored init property too, so it needs a distinct name.
     public int Attempts { get => _attempts; init => _attempts = value; }
@@ -52,13 +52,43 @@ public sealed class QueueJob
     /// <summary>Gets the reason for the last failure, or null.</summary>
     public string? LastError { get; init; }
 
+    /// <summary>Gets the display name of <see cref="Worker"/>, by default HOST/PID, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Client { get; init; }
+
+    /// <summary>Gets when the last failure occurred, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? FailedAt { get; init; }
+
+    /// <summary>Gets the latest progress or line of output of a running job, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Progress { get; init; }
+
+    /// <summary>Gets the last attempt whose output was kept, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public JobAttempt? LastAttempt { get; init; }
+
+    /// <summary>The time for a table: the job's latest known event.</summary>
+    internal DateTimeOffset? Time => State switch
+    {
+        "done" => LastAttempt?.StartedAt,
+        "waiting" or "retrying" => FailedAt,
+        _ => null,
+    } ?? Since;
+
+    /// <summary>The current or last worker for display, with its host and process if they are known.</summary>
+    internal string? WorkerLabel =>
+        Worker is null ? LastAttempt is { } last ? $"{last.Host}/{last.ProcessId}" : null
+        : WorkerName.Of(Worker, Client) is var name && (Client is null || Client == name) ? name
+        : $"{name} ({Client})";
+
     /// <summary>Null if the queue keeps no attempts. JSON omits it then, because earlier clients reject null.</summary>
     [JsonInclude]
     [JsonPropertyName("attempts")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal int? RecordedAttempts
     {
-        get => State is "done" or "unknown" ? null : _attempts;
+        get => State is "done" or "unknown" && _attempts == 0 ? null : _attempts;
         set => _attempts = value ?? 0;
     }
 

@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client.Consuming.Queues;
@@ -239,6 +240,9 @@ internal sealed record LeasedJob(Message Message, QueueSession Session, int Topi
 {
     /// <summary>Whether it is certain that no other worker has received the job, so that it may start.</summary>
     public bool IsHeld => !Session.Ended.IsCancellationRequested && Session.Timer.IsConfirmed;
+
+    public JobRange ToRange() =>
+        new() { Topic = Message.Topic, TopicNumber = TopicNumber, Partition = Message.Partition, Offset = Message.Offset };
 }
 
 /// <summary>

@@ -1,4 +1,5 @@
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Text;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client.Consuming.Queues;
@@ -9,9 +10,12 @@ namespace Wiber.Client.Consuming.Queues;
 /// <param name="progress">Receives the progress of a wait.</param>
 internal sealed class JobControl(WiberClient client, string queue, Action<ProgressReport> progress) : IProgress<IReadOnlyList<QueueJob>>
 {
+    private const int ReportedErrorsMax = 100;
+
     /// <summary>An expired job can be neither retried nor cancelled, so a wait reports it only as long as the doctor does.</summary>
     private static readonly TimeSpan ExpiredAgeMax = TimeSpan.FromHours(24);
 
+    private readonly HashSet<string> _reportedErrors = [];
     private string _summary = "the cluster has not responded";
 
     /// <summary>Receives the cause of a wait that may not end, or of a result that includes earlier failures.</summary>
@@ -98,6 +102,23 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         int ended = value.Count(job => job.HasEnded);
         _summary = Summarize(value);
         progress(new ProgressReport($"{ended} of {value.Count} jobs ended: {_summary}", (int)(100L * ended / Math.Max(1, value.Count))));
+        ReportErrors(value);
+    }
+
+    /// <summary>Reports the errors that prolong the wait. The result has those of the jobs that have ended.</summary>
+    private void ReportErrors(IReadOnlyList<QueueJob> jobs)
+    {
+        foreach (QueueJob job in jobs)
+        {
+            // The output often has times or counters, so only the reason makes an error new.
+            if (job is { HasEnded: false, LastError: { } error }
+                && _reportedErrors.Count < ReportedErrorsMax
+                && _reportedErrors.Add(error.Split('\n', 2)[0]))
+            {
+                string limit = _reportedErrors.Count == ReportedErrorsMax ? "; list the jobs to see further errors" : "";
+                Warn?.Invoke(TerminalText.Escape($"job {PositionOf(job)} failed, and is retried: {JobError.Summarize(error, charsMax: 400)}{limit}"));
+            }
+        }
     }
 
     private async Task WaitForWorkerAsync(string[] topics, CancellationToken token)
@@ -136,8 +157,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         var jobs = new List<JobRange>();
         for (JobPage? page = null; page is not { Next: null };)
         {
-            page = await client.GetJobsAsync(queue, filter.State, filter.Key, filter.Id, page?.Next, WiberClient.JobsPerRequest, token)
-                .ConfigureAwait(false);
+            page = await client.FindJobsAsync(queue, filter, page?.Next, WiberClient.JobsPerRequest, token).ConfigureAwait(false);
             jobs.AddRange(page.Jobs.Where(job => !(job.Since < since)).Select(job => job.ToRange()));
         }
 
@@ -159,6 +179,3 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         }
     }
 }
-
-/// <summary>The conditions of <see cref="WiberClient.GetJobsAsync"/>.</summary>
-internal readonly record struct JobFilter(string? State, string? Key, string? Id);

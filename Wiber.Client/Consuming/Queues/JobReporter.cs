@@ -13,10 +13,9 @@ namespace Wiber.Client.Consuming.Queues;
 /// <param name="beforeCommit">See <see cref="GroupConsumerOptions.BeforeCommit"/>.</param>
 internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<CancellationToken, Task>? beforeCommit)
 {
-    // These three keep a request within the node's body limit of 1 MiB, even with long topic names and escaped reasons.
+    // These two keep a request within the node's body limit of 1 MiB, even with long topic names and escaped reasons.
     private const int BatchMax = 2_000;
     private const int FailuresMax = 32;
-    private const int ReasonCharsMax = 4_000;
 
     private const int HoldMsMax = 60_000;
 
@@ -59,9 +58,9 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
 
     /// <summary>Records a failed attempt, and returns its outcome if the node reports one. Outlasts an outage.</summary>
     /// <exception cref="WiberApiException">The session has ended, or the request was rejected.</exception>
-    public async Task<FailedJob?> FailAsync(LeasedJob job, string reason, CancellationToken cancellationToken)
+    public async Task<FailedJob?> FailAsync(LeasedJob job, string reason, bool isPermanent, CancellationToken cancellationToken)
     {
-        var result = new JobResult(ResultKind.Failed, job, reason.Length > ReasonCharsMax ? reason[..ReasonCharsMax] : reason);
+        var result = new JobResult(ResultKind.Failed, job, reason) { IsPermanent = isPermanent };
         LeaseResponse? response = await ConfirmAsync(result, _stopped.Task, cancellationToken).ConfigureAwait(false);
         Message message = job.Message;
         return response!.Failed.FirstOrDefault(
@@ -178,11 +177,13 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
         }
 
         // Failures are sent separately: an older node rejects the whole request if the dead-letter topic is unusable.
-        foreach (JobResult[] failures in batch.Where(each => each.Kind == ResultKind.Failed).Chunk(FailuresMax))
+        foreach (JobResult[] failures in batch.Where(each => each.Kind == ResultKind.Failed)
+            .GroupBy(each => each.IsPermanent).SelectMany(each => each.Chunk(FailuresMax)))
         {
             try
             {
                 request = session.CreateRequest() with { Failed = [.. failures.Select(ToFailure)] };
+                request = failures[0].IsPermanent ? request with { Attempts = 1 } : request;
                 LeaseResponse response = await SendUntilConfirmedAsync(request).ConfigureAwait(false);
                 Array.ForEach(failures, each => each.Confirmed!.SetResult(response));
             }
@@ -199,7 +200,7 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
     {
         try
         {
-            JobRange[] ranges = Array.ConvertAll(jobs, job => ToRanges([job], job.Kind)![0] with { DelayMs = job.DelayMs });
+            JobRange[] ranges = Array.ConvertAll(jobs, job => job.Job!.ToRange() with { DelayMs = job.DelayMs });
             await SendUntilConfirmedAsync(session.CreateRequest() with { Released = ranges }).ConfigureAwait(false);
         }
         catch (WiberApiException)
@@ -246,6 +247,8 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
     private readonly record struct JobResult(ResultKind Kind, LeasedJob? Job, string? Reason = null)
     {
         public long DelayMs { get; init; }
+
+        public bool IsPermanent { get; init; }
 
         /// <summary>Completed when the result is confirmed; for a failure, with the response.</summary>
         public TaskCompletionSource<LeaseResponse?>? Confirmed { get; init; }

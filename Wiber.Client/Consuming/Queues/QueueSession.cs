@@ -65,6 +65,8 @@ internal sealed class QueueSession
         };
         Timer = new SessionTimer(_timeout * ConfirmedShare, Time);
         Results = new JobReporter(this, stalls, options.BeforeCommit);
+        Records = new JobRecorder(this, stalls, options.Parallel);
+        Progress = new ProgressReporter(this);
         Completion = RunAsync();
     }
 
@@ -76,6 +78,10 @@ internal sealed class QueueSession
 
     public JobReporter Results { get; }
 
+    public JobRecorder Records { get; }
+
+    public ProgressReporter Progress { get; }
+
     public JobCancellations Cancellations { get; } = new();
 
     /// <summary>Half the time from the end of the session's confirmation to its earliest expiry.</summary>
@@ -84,7 +90,7 @@ internal sealed class QueueSession
     /// <summary>Completes when the session has ended and has no request in flight.</summary>
     public Task Completion { get; }
 
-    private TimeSpan PollWait => _timeout / 4 < RequestLimits.WaitMax ? _timeout / 4 : RequestLimits.WaitMax;
+    public TimeSpan PollWait => _timeout / 4 < RequestLimits.WaitMax ? _timeout / 4 : RequestLimits.WaitMax;
 
     /// <summary>Creates a request that covers all leases received so far.</summary>
     public LeaseRequest CreateRequest() => _template with { After = Volatile.Read(ref _lastLease) };
@@ -128,33 +134,19 @@ internal sealed class QueueSession
         return lease;
     }
 
-    /// <summary>
-    /// Stores a job's output. Even a rejection is retried, and reported as a stall: failing the job would repeat its work, and
-    /// acknowledging it would lose its output.
-    /// </summary>
-    public async Task StoreOutputAsync(JobOutput output, CancellationToken cancellationToken)
+    /// <summary>Sends the records of jobs once.</summary>
+    public Task StoreOutputsAsync(JobOutput[] outputs) =>
+        _client.StoreOutputsAsync(_requests.Group, _requests.Member, CreateRequest(), outputs, Ended);
+
+    /// <summary>Waits until the cluster has confirmed all earlier records and results.</summary>
+    /// <exception cref="WiberApiException">The session has ended, or they were rejected or not confirmed in time.</exception>
+    public async Task FlushAsync(CancellationToken cancellationToken)
     {
-        LeaseRequest request = CreateRequest() with { Output = output };
-        try
+        WiberApiException? error = await Records.FlushAsync(cancellationToken).ConfigureAwait(false);
+        await Results.FlushAsync(cancellationToken).ConfigureAwait(false);
+        if (error is not null)
         {
-            while (true)
-            {
-                long sentAt = Time.GetTimestamp();
-                try
-                {
-                    await _client.StoreOutputAsync(_requests.Group, _requests.Member, request, cancellationToken).ConfigureAwait(false);
-                    return;
-                }
-                catch (WiberApiException error)
-                {
-                    _stalls.NoteFailure(output, sentAt, "store the output of a job", error.Message);
-                    await Task.Delay(IsRetriable(error) ? RequestLimits.RetryPause : PollWait, Time, cancellationToken).ConfigureAwait(false);
-                }
-            }
-        }
-        finally
-        {
-            _stalls.Clear(output);
+            throw error;
         }
     }
 
@@ -174,6 +166,7 @@ internal sealed class QueueSession
 
         try
         {
+            await Records.DrainAsync(cancellationToken).ConfigureAwait(false);
             await Results.FlushAsync(cancellationToken).ConfigureAwait(false);
             GroupDescription queue = await _client.GetGroupAsync(_requests.Group, cancellationToken).ConfigureAwait(false);
             LeaseRequest request = CreateRequest() with { Max = 1 };
@@ -201,7 +194,7 @@ internal sealed class QueueSession
 
     private async Task RunAsync()
     {
-        await Task.WhenAll(RunAsync(LeaseOnDemandAsync), RunAsync(Results.RunAsync)).ConfigureAwait(false);
+        await Task.WhenAll(RunAsync(LeaseOnDemandAsync), RunAsync(Results.RunAsync), RunAsync(Records.RunAsync)).ConfigureAwait(false);
         await _receiver.Received.ConfigureAwait(false);
     }
 

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Text;
 
 namespace Wiber.Client.Consuming.Queues;
 
@@ -54,9 +55,10 @@ internal sealed class QueueWorker(
 
     public async IAsyncEnumerable<Message> ReceiveAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        if (Interlocked.Exchange(ref _current, null) is { Job: var unfinished })
+        if (Interlocked.Exchange(ref _current, null) is { } unfinished)
         {
-            unfinished.Session.Results.Release(unfinished);
+            unfinished.End();
+            unfinished.Job.Session.Results.Release(unfinished.Job);
         }
 
         while (await StartNextAsync(cancellationToken).ConfigureAwait(false) is { } next)
@@ -88,7 +90,16 @@ internal sealed class QueueWorker(
         ];
         await Task.WhenAny(slots).ConfigureAwait(false);
         await stop.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(slots).ConfigureAwait(false);
+        Task stopped = Task.WhenAll(slots);
+        await stopped.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // A job whose record is not stored yet is still in flight, so it has the rest of the shutdown grace.
+        if (!stopped.IsFaulted)
+        {
+            await _session!.Records.DrainAsync(abort).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await stopped.ConfigureAwait(false);
     }
 
     public Task CommitAsync(CancellationToken cancellationToken)
@@ -98,7 +109,7 @@ internal sealed class QueueWorker(
             Acknowledge(done);
         }
 
-        return _session!.Results.FlushAsync(cancellationToken);
+        return _session!.FlushAsync(cancellationToken);
     }
 
     public Task CommitAsync(Message message, CancellationToken cancellationToken)
@@ -116,7 +127,7 @@ internal sealed class QueueWorker(
             Acknowledge(running);
         }
 
-        return running.Job.Session.Results.FlushAsync(cancellationToken);
+        return running.Job.Session.FlushAsync(cancellationToken);
     }
 
     public Task<bool> IsDrainedAsync(CancellationToken cancellationToken) => _session!.IsDrainedAsync(cancellationToken);
@@ -127,7 +138,7 @@ internal sealed class QueueWorker(
         _buffer.Complete();
         try
         {
-            await _session!.Results.FlushAsync(cancellationToken).ConfigureAwait(false);
+            await _session!.FlushAsync(cancellationToken).ConfigureAwait(false);
         }
         finally
         {
@@ -162,6 +173,7 @@ internal sealed class QueueWorker(
                 MessageFailure failure = job.Session.Cancellations.Contains(job) || !unconfirmed.IsCancellationRequested
                     ? new(job.Message, Cancelled, job.Attempt)
                     : new(job.Message, Unconfirmed, job.Attempt) { Pause = TimeSpan.Zero, Exception = canceled };
+                await RecordFailureAsync(running, abort).ConfigureAwait(false);
                 job.Session.Results.Release(job);
                 report(failure);
                 continue;
@@ -173,8 +185,10 @@ internal sealed class QueueWorker(
             finally
             {
                 job.Session.Cancellations.Remove(cancel);
+                running.End();
             }
 
+            error ??= running.PermanentError is { } reason ? new AttemptError(reason) : null;
             if (error is null)
             {
                 Finish(running);
@@ -188,6 +202,7 @@ internal sealed class QueueWorker(
 
     private async ValueTask<RunningJob?> StartNextAsync(CancellationToken cancellationToken)
     {
+        await _session!.Records.WaitForCapacityAsync(cancellationToken).ConfigureAwait(false);
         while (await _buffer.TakeAsync(cancellationToken).ConfigureAwait(false) is { } job)
         {
             if (job.Session.Cancellations.Contains(job))
@@ -196,7 +211,7 @@ internal sealed class QueueWorker(
             }
             else if (!job.IsSuspect || await TryStartSuspectAsync(job, cancellationToken).ConfigureAwait(false))
             {
-                var running = new RunningJob(job);
+                var running = new RunningJob(job, options.KeepOutput);
                 (job.Message.Origin, job.Message.Attempt) = (running, job.Attempt);
                 _manual?.Track(running);
                 return running;
@@ -246,9 +261,18 @@ internal sealed class QueueWorker(
     {
         _buffer.RecordDuration(running.Duration);
         running.IsSettled = true;
-        if (running.Postponement is { } delay)
+        running.End();
+        if (running.PermanentError is { } reason)
+        {
+            _ = FailReceivedAsync(running, reason);
+        }
+        else if (running.Postponement is { } delay)
         {
             running.Job.Session.Results.Postpone(running.Job, delay);
+        }
+        else if (options.KeepOutput)
+        {
+            _ = running.Job.Session.Records.AcknowledgeAsync(running.Job, running.ToRecord(hasFailed: false));
         }
         else
         {
@@ -256,14 +280,42 @@ internal sealed class QueueWorker(
         }
     }
 
+    /// <summary>A receive loop does not await its results, so an error stops the consumer, as that of an acknowledgement does.</summary>
+    private async Task FailReceivedAsync(RunningJob running, string reason)
+    {
+        try
+        {
+            await FailAsync(running, new AttemptError(reason), CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (Exception error)
+        {
+            _buffer.Complete(error);
+        }
+    }
+
+    /// <summary>A rejected record must not hide the failure, whose error has the end of the output anyway.</summary>
+    private async Task RecordFailureAsync(RunningJob running, CancellationToken cancellationToken)
+    {
+        if (options.KeepOutput)
+        {
+            Task storing = running.Job.Session.Records.TryStoreAsync(running.ToRecord(hasFailed: true), cancellationToken);
+            await storing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
     private async Task<MessageFailure> FailAsync(RunningJob running, AttemptError error, CancellationToken cancellationToken)
     {
         LeasedJob job = running.Job;
         _manual?.Forget(running);
+        running.End();
+        error = error with { Reason = PlainText.Of(running.PermanentError ?? error.Reason) };
+        string lastError = JobError.Compose(error.Reason, error.Location, running.Tail);
+        await RecordFailureAsync(running, cancellationToken).ConfigureAwait(false);
         FailedJob? outcome = null;
         try
         {
-            outcome = await job.Session.Results.FailAsync(job, error.JobError, cancellationToken).ConfigureAwait(false);
+            outcome = await job.Session.Results.FailAsync(job, lastError, isPermanent: running.PermanentError is not null, cancellationToken)
+                .ConfigureAwait(false);
         }
         catch (WiberApiException ended) when (GroupErrors.IsOfEndedSession(ended))
         {
@@ -298,8 +350,10 @@ internal sealed class QueueWorker(
         }
 
         message ??= new Message { Topic = job.Topic, Partition = job.Partition, Offset = job.Offset, IsPayloadNull = true };
-        string reason = new AttemptError(job.Dead is null ? "the job has no attempts left" : AttemptCounter.Abandoned)
-            .Describe(job.DeadLetterError);
+        string reason = job.LastError is { } last ? $"the job has no attempts left; its last error was: {last}"
+            : job.Dead is null ? "the job has no attempts left"
+            : AttemptCounter.Abandoned;
+        reason = new AttemptError(reason).Describe(job.DeadLetterError);
         TimeSpan? pause = job.Dead is null ? TimeSpan.FromMilliseconds(job.PauseMs ?? 0) : null;
         report(new MessageFailure(message, reason, job.Attempt) { DeadLetter = job.Dead, Pause = pause });
     }

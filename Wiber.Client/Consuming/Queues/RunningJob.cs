@@ -2,13 +2,21 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Client.Processes;
+using Wiber.Client.Text;
 
 namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>A job that was delivered to the application.</summary>
-internal sealed class RunningJob(LeasedJob job) : IRunningJob
+internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
 {
     public const int PostponeDaysMax = 366;
+
+    private static readonly string Host = Environment.MachineName;
+
+    private PrintedText? _printed;
+    private volatile string? _progress;
+    private volatile bool _hasEnded;
+    private (OutgoingMessage Content, bool IsTruncated)? _output;
 
     public LeasedJob Job => job;
 
@@ -24,6 +32,17 @@ internal sealed class RunningJob(LeasedJob job) : IRunningJob
 
     public TimeSpan? Postponement { get; private set; }
 
+    public string? PermanentError { get; private set; }
+
+    /// <inheritdoc cref="PrintedText.Tail"/>
+    public string Tail => _printed?.Tail ?? "";
+
+    /// <summary>One line, which is empty if the attempt has reported nothing.</summary>
+    public string Progress => JobError.TakeStart(PlainText.SplitLines(_progress ?? Tail).LastOrDefault() ?? "", JobProgress.CharsMax);
+
+    /// <summary>Whether the application has stopped processing the job.</summary>
+    public bool HasEnded => _hasEnded;
+
     public TimeSpan StopNotice => job.IsHeld || job.Session.Margin > ProcessTree.Notice ? ProcessTree.Notice : job.Session.Margin;
 
     public void Postpone(TimeSpan delay) => Postponement =
@@ -32,7 +51,48 @@ internal sealed class RunningJob(LeasedJob job) : IRunningJob
         ? throw new ArgumentException($"a job can be postponed by 0 to {PostponeDaysMax} days, but the delay is {delay}")
         : delay;
 
-    public async Task StoreOutputAsync(OutgoingMessage output, bool isTruncated, CancellationToken cancellationToken)
+    public void FailPermanently(string reason)
+    {
+        ArgumentNullException.ThrowIfNull(reason);
+        PermanentError = IsSettled ? throw new InvalidOperationException("cannot fail the job, because its result was already reported")
+            : string.IsNullOrWhiteSpace(reason) ? "the handler failed the job permanently"
+            : reason;
+    }
+
+    public void Print(ReadOnlySpan<char> text)
+    {
+        // Most short jobs print nothing, and pay for neither a buffer nor progress reports.
+        if (_printed is null && Interlocked.CompareExchange(ref _printed, new PrintedText(keepsOutput), null) is null)
+        {
+            job.Session.Progress.Add(this);
+        }
+
+        _printed.Add(text);
+    }
+
+    public void SetProgress(string? text)
+    {
+        _progress = text;
+        Print([]);
+    }
+
+    public void SetOutput(OutgoingMessage output, bool isTruncated)
+    {
+        Validate(output);
+        _output = (output, isTruncated);
+    }
+
+    /// <summary>Ends the progress reports.</summary>
+    public void End()
+    {
+        _hasEnded = true;
+        if (_printed is not null)
+        {
+            job.Session.Progress.Remove(this);
+        }
+    }
+
+    public async Task StoreOutputAsync(OutgoingMessage output, CancellationToken cancellationToken)
     {
         Validate(output);
         if (IsSettled)
@@ -40,33 +100,51 @@ internal sealed class RunningJob(LeasedJob job) : IRunningJob
             throw new InvalidOperationException("cannot store the job's output, because its result was already reported");
         }
 
-        Message message = job.Message;
-        var stored = new JobOutput
-        {
-            Job = new() { Topic = message.Topic, TopicNumber = job.TopicNumber, Partition = message.Partition, Offset = message.Offset },
-            Payload = output.Payload,
-            ContentType = output.ContentType,
-            Truncated = isTruncated,
-        };
+        // The caller may reuse its buffer before the attempt is recorded.
+        _output = (new OutgoingMessage { Payload = output.Payload.ToArray(), ContentType = output.ContentType }, false);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(job.Session.Ended, Stopping, cancellationToken);
-        message.Timer?.Pause();
+        job.Message.Timer?.Pause();
         try
         {
-            await job.Session.StoreOutputAsync(stored, stop.Token).ConfigureAwait(false);
+            await job.Session.Records.StoreAsync(job, ToRecord(hasFailed: false), stored: null, stop.Token).ConfigureAwait(false);
         }
         finally
         {
-            message.Timer?.Resume();
+            job.Message.Timer?.Resume();
         }
+    }
+
+    /// <summary>Describes the attempt up to now.</summary>
+    public JobOutput ToRecord(bool hasFailed)
+    {
+        TimeSpan elapsed = job.Session.Time.GetElapsedTime(StartedAt);
+        (ReadOnlyMemory<byte> payload, bool isTruncated) =
+            _output is { } set ? (set.Content.Payload, set.IsTruncated) : _printed?.Encode() ?? default;
+        return new JobOutput
+        {
+            Job = job.ToRange(),
+            Payload = payload,
+            ContentType = _output?.Content.ContentType,
+            Truncated = isTruncated,
+            Attempt = new JobAttempt
+            {
+                Number = job.Attempt,
+                StartedAt = job.Session.Time.GetUtcNow() - elapsed,
+                DurationMs = (long)elapsed.TotalMilliseconds,
+                Host = Host,
+                ProcessId = Environment.ProcessId,
+                Failed = hasFailed,
+            },
+        };
     }
 
     /// <summary>The session would retry invalid output indefinitely.</summary>
     private void Validate(OutgoingMessage output)
     {
         ArgumentNullException.ThrowIfNull(output);
-        if (!TopicName.TryValidate(job.Message.Topic + JobOutput.TopicSuffix, out string problem))
+        if (JobOutput.FindTopicProblem(job.Message.Topic) is { } problem)
         {
-            throw new InvalidOperationException($"the jobs of this topic cannot store output: {problem}");
+            throw new InvalidOperationException(problem);
         }
 
         if (output.Payload.Length > JobOutput.BytesMax)

@@ -69,7 +69,11 @@ public sealed class JobOutputTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNo
         var captured = new CapturedOutput(new MemoryStream(Encoding.UTF8.GetBytes(new string('€', count))));
         await captured.Reading;
 
-        JobOutput? output = await _admin.GetJobOutputAsync(await RunAsync($"text{count}", (job, stop) => captured.StoreAsync(job.Job!, stop)));
+        JobOutput? output = await _admin.GetJobOutputAsync(await RunAsync($"text{count}", (job, _) =>
+        {
+            captured.Keep(job.Job!);
+            return Task.CompletedTask;
+        }, keepsOutput: true));
 
         Assert.Equal((new string('€', Math.Min(count, JobOutput.BytesMax / 3)), isTruncated), (output!.GetText(), output.Truncated));
     }
@@ -96,7 +100,7 @@ public sealed class JobOutputTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNo
         Assert.Equal([0xFE], (await _admin.GetJobOutputAsync(await ReadAsync()))!.Payload.ToArray());
     }
 
-    private async Task<QueueJob> RunAsync(string name, Func<Message, CancellationToken, Task> handle)
+    private async Task<QueueJob> RunAsync(string name, Func<Message, CancellationToken, Task> handle, bool keepsOutput = false)
     {
         using WiberClient client = node.ClientOf(await node.AddTokenAsync(name, ApiRole.Write, TokenRights.Of(ApiRole.Write, [name], [name])));
         PublishAnswer sent = await client.PublishAsync(name, "job");
@@ -104,6 +108,7 @@ public sealed class JobOutputTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNo
         {
             Topics = [name],
             Queue = true,
+            KeepOutput = keepsOutput,
             SessionTimeout = TimeSpan.FromMinutes(5),
             Retry = new RetryOptions { Attempts = 2, FirstPause = TimeSpan.Zero },
         });

@@ -1,0 +1,44 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Unicode;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Text;
+
+namespace Wiber.Client.Consuming.Queues;
+
+/// <summary>The text that an attempt has printed: always its end, and with kept output also its start. Thread-safe.</summary>
+internal sealed class PrintedText(bool keepsStart)
+{
+    private readonly LastText _end = new();
+    private readonly StringBuilder _start = new();
+    private bool _isTruncated;
+
+    /// <summary>The last lines, without colors and blank lines.</summary>
+    public string Tail => string.Join('\n', PlainText.SplitLines(_end.ToString()));
+
+    public void Add(ReadOnlySpan<char> text)
+    {
+        _end.Add(text);
+        if (keepsStart)
+        {
+            lock (_start)
+            {
+                int free = JobOutput.BytesMax - _start.Length;
+                _isTruncated |= text.Length > free;
+                _start.Append(text[..Math.Min(text.Length, free)]);
+            }
+        }
+    }
+
+    /// <summary>Returns as much of the start as a job can store, in UTF-8.</summary>
+    public (ReadOnlyMemory<byte> Payload, bool IsTruncated) Encode()
+    {
+        lock (_start)
+        {
+            string text = PlainText.Of(_start.ToString());
+            byte[] bytes = new byte[Math.Min(Encoding.UTF8.GetByteCount(text), JobOutput.BytesMax)];
+            OperationStatus status = Utf8.FromUtf16(text, bytes, out _, out int written);
+            return (bytes.AsMemory(0, written), _isTruncated || status != OperationStatus.Done);
+        }
+    }
+}
