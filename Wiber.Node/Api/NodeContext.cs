@@ -12,6 +12,7 @@ using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Jobs.Digests;
+using Wiber.Node.Jobs.Leases;
 using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -88,6 +89,12 @@ internal sealed record NodeContext(
 
     /// <inheritdoc cref="RepairHistory"/>
     public required RepairHistory Repairs { get; init; }
+
+    /// <inheritdoc cref="Jobs.Leases.FailingWorkers"/>
+    public required FailingWorkers FailingWorkers { get; init; }
+
+    /// <inheritdoc cref="ProgressTable"/>
+    public ProgressTable Progress { get; } = new();
 
     /// <inheritdoc cref="ConsumerWatch"/>
     public required ConsumerWatch Consumers { get; init; }

@@ -88,9 +88,9 @@ internal sealed partial class BatchApplier(AppliedState state)
         }
 
         ApplyOutcome outcome = Store(step, batch, summary);
-        if (outcome.StoredCount > 0 && state.Schedules.Find(run.Name) is { Definition.SkipsIfUnfinished: true } schedule)
+        if (outcome.StoredCount > 0)
         {
-            state.Schedules.Set(run.Name, schedule with { LastJob = new(new(step.Topic.Number, batch.Partition), outcome.BaseOffset) });
+            run.NoteStored(state.Schedules, new(new(step.Topic.Number, batch.Partition), outcome.BaseOffset), state.ClusterVersion);
         }
 
         return outcome;

@@ -59,6 +59,12 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>Queues count and record how jobs end, cancel and postpone jobs, and limit the running ones.</summary>
     public static ClusterFeature JobControl => new(ClusterVersion.Schedules);
 
+    /// <summary>A failure records its time and client, backoffs have jitter, and a job that is retried by hand always runs.</summary>
+    public static ClusterFeature FailureDetails => new(ClusterVersion.JobRecords);
+
+    /// <summary>A schedule records the messages of its last runs.</summary>
+    public static ClusterFeature RecentRuns => new(ClusterVersion.JobRecords);
+
     /// <summary>Any text is a valid group name, as in Kafka.</summary>
     public static ClusterFeature FreeFormGroupNames => new(ClusterVersion.Archive);
 

@@ -16,6 +16,15 @@ internal sealed partial class MessageBroker
     public IReadOnlyList<CompactPartitions> PlanCompaction(Func<long, Timestamp> findExpired, LogIndex sealedThrough) =>
         CompactPartitions.Plan(_state.Topics, findExpired, sealedThrough);
 
+    /// <summary>The offset of a key's latest message, or null if there is none or the partition has no key index.</summary>
+    public long? FindLatestOffset(string topic, int partition, byte[] key)
+    {
+        lock (_applyGate)
+        {
+            return _state.Topics.Find(topic)?.FindPartition(partition) is { HasKeyIndex: true } found ? _state.Keys.FindLatest(found, key) : null;
+        }
+    }
+
     private TopicReadResult ReadCurrent(TopicRead read, IReadOnlyList<PartitionState> partitions, TopicCursor from) =>
         TryReadValue(read, partitions, message => message.Offset >= from[message.Partition])
         ?? ScanCurrent(partitions, snapshot => ReadForward(read with { Snapshot = snapshot }, partitions, from));

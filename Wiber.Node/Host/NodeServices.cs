@@ -21,6 +21,7 @@ using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Jobs.Digests;
+using Wiber.Node.Jobs.Leases;
 using Wiber.Node.Jobs.Recovery;
 using Wiber.Node.Jobs.Retention;
 using Wiber.Node.Jobs.Salvaging;
@@ -217,6 +218,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Disk = diskWatch,
             Folder = disk,
             Repairs = recovery.Repairs,
+            FailingWorkers = new FailingWorkers(broker.Groups, () => Loop.Status.Role == Role.Leader),
             Consumers = new ConsumerWatch(broker.Groups),
             BackupReports = new BackupReports(node.DataDirectory),
             Archiver = _archiving.Archiver,
@@ -285,6 +287,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add([new PacedJob(Context.Usage, () => broker.PartitionCount)]);
         _jobs.Add([new GroupSessionWatch(broker, groupSessions, () => Loop.Status, _logger)]);
         _jobs.Add([transactions]);
+        _jobs.Add([Context.FailingWorkers, Context.Progress]);
         _jobs.Add([new HealthLog(() => Context.Health, _logger), new PacedJob(Context.Consumers, () => Context.Consumers.ScannedCount)]);
         _jobs.Add([digests], _digestPoller.Responded);
         _jobs.Add(

@@ -11,7 +11,7 @@ public sealed record JobAttempt
     internal const int HostCharsMax = 255;
 
     /// <summary>Over 30 years, and within the range of <see cref="TimeSpan"/>.</summary>
-    private const long DurationMsMax = 1L << 40;
+    internal const long DurationMsMax = 1L << 40;
 
     /// <summary>Gets the attempt number, starting at 1.</summary>
     public required int Number { get; init; }

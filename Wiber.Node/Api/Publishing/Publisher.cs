@@ -132,11 +132,8 @@ internal sealed partial class Publisher(
     public Task<PublishResult> StoreAsync(in Caller caller, TopicDescription topic, in MessageContent message, int? partition = null)
     {
         RoutedBatch batch = Begin(topic, partition, identity: null);
-        return batch.TryAdd(message, out MessageBatchError error)
-            ? StoreAsync(caller, topic, batch, ProposalAcks.Quorum)
-            : throw new ProblemException(PublishProblems.Of(
-                new MessageBatchProblem(error, MessageBatchProblem.WholeBatch) { IsWide = message.TakesBytes },
-                batch.PayloadBytesMax));
+        batch.Add(message);
+        return StoreAsync(caller, topic, batch, ProposalAcks.Quorum);
     }
 
     /// <summary>Stores the messages of a request, as safely as it asks.</summary>
@@ -291,6 +288,16 @@ internal sealed class RoutedBatch(
     /// <summary>Adds a message, or says why it cannot be; then nothing changed.</summary>
     public bool TryAdd(in MessageContent message, out MessageBatchError error) =>
         TryAdd(message, route.Of(message.Key), null, out error);
+
+    /// <exception cref="ProblemException">The message cannot be added.</exception>
+    public void Add(in MessageContent message)
+    {
+        if (!TryAdd(message, out MessageBatchError error))
+        {
+            throw new ProblemException(PublishProblems.Of(
+                new MessageBatchProblem(error, MessageBatchProblem.WholeBatch) { IsWide = message.TakesBytes }, payloadBytesMax));
+        }
+    }
 
     /// <summary>Announces the size of the request, so that the batches are rarely copied as they grow.</summary>
     public void Expect(int messages, int bytes)

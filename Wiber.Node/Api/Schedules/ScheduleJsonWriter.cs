@@ -1,7 +1,10 @@
 using System.Text.Json;
+using Wiber.Client.Api;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Clock;
 using Wiber.Node.Jobs.Delays;
@@ -15,6 +18,12 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
     private const int SchedulesPerFlush = 32;
     private const int BlockedMax = 20;
     private const int PreviewRuns = 3;
+
+    private static readonly JobStatus[] WorstFirst =
+    [
+        JobStatus.Dead, JobStatus.Expired, JobStatus.Retrying, JobStatus.Waiting, JobStatus.Postponed, JobStatus.Running,
+        JobStatus.Cancelling, JobStatus.Cancelled, JobStatus.Done, JobStatus.Unknown,
+    ];
 
     /// <summary>Streams the list, which can have many megabytes.</summary>
     public async Task WriteAllAsync(HttpResponse response)
@@ -86,6 +95,7 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
             json.WriteStartObject("message"u8);
             MessageJsonWriter.WriteContent(json, definition.OpenMessage());
             json.WriteEndObject();
+            WriteRecentRuns(json, schedule);
         }
 
         json.WriteEndObject();
@@ -119,6 +129,35 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         {
             return null;
         }
+    }
+
+    private void WriteRecentRuns(Utf8JsonWriter json, StoredSchedule schedule)
+    {
+        if (schedule.RecentRuns.Length == 0)
+        {
+            return;
+        }
+
+        json.WriteStartArray("recentRuns"u8);
+        foreach ((string id, long timestampUs, JobId job) in schedule.RecentRuns)
+        {
+            (string? queue, JobStatus status) = node.Broker.Groups.ListStates(job)
+                .Where(each => caller.May(ClientAction.DescribeGroup, each.Queue))
+                .OrderBy(each => Array.IndexOf(WorstFirst, each.Status)).ThenBy(each => each.Queue, StringComparer.Ordinal)
+                .FirstOrDefault();
+            (int topic, int partition) = job.Partition;
+            var run = new ScheduleRun
+            {
+                Id = id,
+                Time = node.Clocks.FindDate(new Timestamp(timestampUs)).Date,
+                Job = new() { Topic = schedule.Definition.Topic, TopicNumber = topic, Partition = partition, Offset = job.Offset },
+                Queue = queue,
+                State = queue is null ? null : JobReader.StateNames[(int)status],
+            };
+            JsonSerializer.Serialize(json, run, WiberJsonContext.Default.ScheduleRun);
+        }
+
+        json.WriteEndArray();
     }
 
     private string? FindError(StoredSchedule schedule) => schedule.State switch

@@ -22,9 +22,15 @@ internal sealed partial class ConsumerGroups
                 .Select(group => group.FindOffset(id.Partition)?.Offset ?? 0).DefaultIfEmpty().Any(offset => offset <= id.Offset);
     });
 
+    /// <summary>The state of a message's job in each queue.</summary>
+    public (string Queue, JobStatus Status)[] ListStates(JobId id) =>
+        Read(_ => FindQueues(id).Select(each => (each.Name, new JobFinder(each, each.Queue!).Find(id).Status)).ToArray());
+
+    private IEnumerable<FoundJob> FindJobs(JobId id) => FindQueues(id).Select(each => new JobFinder(each, each.Queue!).Find(id));
+
     /// <summary>Either collection can have many thousand groups, so this searches the smaller one.</summary>
-    private IEnumerable<FoundJob> FindJobs(JobId id) =>
+    private IEnumerable<ConsumerGroup> FindQueues(JobId id) =>
         from each in _table.ReadersOf(id.Partition.Topic).Count < _table.Queues.Count ? _table.ReadersOf(id.Partition.Topic) : _table.Queues
         where each.Queue is not null && each.FindOffset(id.Partition) is not null
-        select new JobFinder(each, each.Queue!).Find(id);
+        select each;
 }

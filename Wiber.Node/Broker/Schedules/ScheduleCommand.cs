@@ -112,7 +112,10 @@ internal sealed record PutSchedule(string Name, LogIndex ExpectedVersion, Schedu
     private protected override StoredSchedule? Change(StoredSchedule? old, LogIndex index)
     {
         long nextUs = old is { IsActive: true } && old.Definition.HasTimesOf(Definition) ? old.NextUs : NextUs;
-        var schedule = new StoredSchedule(Name, Definition, index, State, nextUs, old?.LastUs ?? 0);
+        var schedule = new StoredSchedule(Name, Definition, index, State, nextUs, old?.LastUs ?? 0)
+        {
+            RecentRuns = old?.Definition.Topic == Definition.Topic ? old.RecentRuns : [],
+        };
         return Definition.SkipsIfUnfinished && old?.Definition.Topic == Definition.Topic
             ? schedule with { LastJob = old.LastJob, SkippedCount = old.SkippedCount }
             : schedule;

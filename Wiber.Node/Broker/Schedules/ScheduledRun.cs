@@ -1,5 +1,7 @@
 using System.Globalization;
+using System.Text;
 using Wiber.Client.Messages;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
@@ -15,9 +17,10 @@ namespace Wiber.Node.Broker.Schedules;
 /// therefore cannot come from a client. It has no producer, and its sequence field holds the next occurrence.
 /// </remarks>
 /// <param name="Name">The schedule.</param>
+/// <param name="Id">The message id.</param>
 /// <param name="Version">The version that the leader read.</param>
 /// <param name="NextUs">The occurrence after this one, or <see cref="OnRequest"/>.</param>
-internal readonly record struct ScheduledRun(string Name, LogIndex Version, long NextUs)
+internal readonly record struct ScheduledRun(string Name, string Id, LogIndex Version, long NextUs)
 {
     public const int HeaderCount = 2;
 
@@ -33,7 +36,8 @@ internal readonly record struct ScheduledRun(string Name, LogIndex Version, long
     {
         batch.MoveNext();
         string? name = batch.Current.Headers.ToArray() is [.., { Name: NameHeader } header, _] ? header.FindText() : null;
-        return new ScheduledRun(name ?? "", new LogIndex((ulong)~batch.ExpectedOffset!.Value), unchecked((long)batch.Sequence));
+        return new ScheduledRun(
+            name ?? "", Encoding.UTF8.GetString(batch.Current.Id), new LogIndex((ulong)~batch.ExpectedOffset!.Value), unchecked((long)batch.Sequence));
     }
 
     /// <summary>The reason why a topic would reject a schedule's message, or null.</summary>
@@ -76,5 +80,18 @@ internal readonly record struct ScheduledRun(string Name, LogIndex Version, long
 
         schedules.Set(Name, schedule with { NextUs = Math.Max(NextUs, schedule.NextUs), LastUs = entry.Header.TimestampUs });
         return true;
+    }
+
+    /// <summary>Records where the run's message was stored, after <see cref="TryAdvance"/>.</summary>
+    public void NoteStored(ScheduleTable schedules, JobId job, int clusterVersion)
+    {
+        StoredSchedule schedule = schedules.Find(Name)!;
+        schedules.Set(Name, schedule with
+        {
+            LastJob = schedule.Definition.SkipsIfUnfinished ? job : null,
+            RecentRuns = ClusterFeature.RecentRuns.IsIn(clusterVersion)
+                ? [new RecentRun(Id, schedule.LastUs, job), .. schedule.RecentRuns.Take(RecentRun.CountMax - 1)]
+                : [],
+        });
     }
 }

@@ -30,6 +30,9 @@ internal sealed record StoredSchedule(
     /// <summary>The occurrences that were skipped because <see cref="LastJob"/> was unfinished.</summary>
     public long SkippedCount { get; init; }
 
+    /// <summary>Newest first. Requires <see cref="ClusterFeature.RecentRuns"/>.</summary>
+    public RecentRun[] RecentRuns { get; init; } = [];
+
     public CalendarTime Next => new(NextUs);
 
     public RunHistory History { get; init; } = RunHistory.Unknown;
@@ -58,6 +61,7 @@ internal sealed record StoredSchedule(
         }
 
         schedule = reader.IsWhole ? schedule : schedule with { History = RunHistory.Read(ref reader) };
+        schedule = reader.IsWhole ? schedule : schedule with { RecentRuns = RecentRun.ReadAll(ref reader) };
         return reader.IsWhole && schedule.Definition.IsValid ? schedule : null;
     }
 
@@ -94,9 +98,14 @@ internal sealed record StoredSchedule(
             writer.Write(job.Offset);
         }
 
-        if (!History.IsUnknown)
+        if (!History.IsUnknown || RecentRuns.Length > 0)
         {
             History.Write(ref writer);
+        }
+
+        if (RecentRuns.Length > 0)
+        {
+            RecentRun.WriteAll(ref writer, RecentRuns);
         }
     }
 }

@@ -25,23 +25,29 @@ internal sealed class LeaseExchange
     private const int ConcurrentLettersMax = 32;
 
     private readonly MessageBroker _broker;
+    private readonly FailingWorkers _failing;
     private readonly ILeaseCaller _caller;
     private readonly ExchangeJobs _poll;
+    private readonly IReadOnlyList<string> _topics;
     private readonly IEnumerator<LeaseStep> _steps;
     private readonly Dictionary<string, string?> _letterErrors = [];
     private long _nowMs;
     private Timestamp _timestamp;
 
     /// <param name="broker">The leader's state.</param>
+    /// <param name="failing">Decides whether the member backs off.</param>
     /// <param name="caller">The member's settings and permissions.</param>
     /// <param name="command">The request, without a scan.</param>
     /// <param name="failures">The failures that are in the command, in its order.</param>
     /// <param name="outlook">The member's outlook when the request arrived.</param>
     /// <param name="waitMs">How long the member is willing to wait for jobs.</param>
     public LeaseExchange(
-        MessageBroker broker, ILeaseCaller caller, ExchangeJobs command, List<JobFailure> failures, QueueOutlook outlook, int waitMs)
+        MessageBroker broker, FailingWorkers failing, ILeaseCaller caller,
+        ExchangeJobs command, List<JobFailure> failures, QueueOutlook outlook, int waitMs)
     {
         _broker = broker;
+        _failing = failing;
+        _topics = outlook.Member.Topics;
         _caller = caller;
         _poll = command with { Results = [], Failures = [] };
         Result = new LeaseResult { Lease = (long)command.After.Value, IsPaused = outlook.IsPaused, IsLimited = outlook.IsLimited };
@@ -109,12 +115,35 @@ internal sealed class LeaseExchange
         for (int lateRounds = 0; lateRounds < LateRoundsMax && Result.Messages.Count == 0; lateRounds += _nowMs < deadlineMs ? 0 : 1)
         {
             LogIndex seen = _broker.AppliedIndex;
-            var dispatch = new LeaseStep.Dispatch(command, isRepeated);
+            long? backoffMs = _failing.FindBackoffMs(command, _nowMs);
+            if (backoffMs > 0)
+            {
+                foreach (LeaseStep step in Report(command, failures))
+                {
+                    yield return step;
+                }
+
+                (command, failures) = (_poll, []);
+                if (_nowMs < deadlineMs)
+                {
+                    int waitMs = (int)Math.Min(Math.Min(deadlineMs - _nowMs, backoffMs.Value), RecheckMs);
+                    yield return new LeaseStep.Wait(_topics, seen, waitMs, IsYielding: true);
+                }
+
+                continue;
+            }
+
+            var dispatch = new LeaseStep.Dispatch(backoffMs is null ? command : command with { Max = 1 }, isRepeated);
             yield return dispatch;
             QueueOutlook outlook = dispatch.Outlook!;
             (Result.IsPaused, Result.IsLimited) = (outlook.IsPaused, outlook.IsLimited);
             if (dispatch.Outcome is { } outcome)
             {
+                if (backoffMs is not null && outcome.Jobs.Count > 0)
+                {
+                    _failing.NoteProbe(command, _nowMs);
+                }
+
                 foreach (LeaseStep step in TakeResults(command, failures, outcome).Concat(TakeLease(outcome)))
                 {
                     yield return step;
@@ -124,13 +153,13 @@ internal sealed class LeaseExchange
             }
             else if (outlook.AvailableCount > 0)
             {
-                yield return new LeaseStep.Wait(outlook.Member.Topics, seen, YieldMs, IsYielding: true);
+                yield return new LeaseStep.Wait(_topics, seen, YieldMs, IsYielding: true);
             }
             else if (_nowMs < deadlineMs)
             {
                 long dueMs = outlook.NextDue is { } due ? (long)(due - _timestamp).TotalMilliseconds + 1 : RecheckMs;
                 int waitMs = (int)Math.Clamp(Math.Min(deadlineMs - _nowMs, dueMs), 1, RecheckMs);
-                yield return new LeaseStep.Wait(outlook.Member.Topics, seen, waitMs, IsYielding: false);
+                yield return new LeaseStep.Wait(_topics, seen, waitMs, IsYielding: false);
             }
             else
             {
@@ -143,6 +172,7 @@ internal sealed class LeaseExchange
 
     private IEnumerable<LeaseStep> TakeResults(ExchangeJobs command, List<JobFailure> failures, QueueOutcome outcome)
     {
+        _failing.NoteResults(command, _nowMs);
         Result.IsPaused = outcome.IsPaused;
         Result.Rejected.AddRange(outcome.Rejected.Select(id => new JobRange
         {
@@ -199,7 +229,7 @@ internal sealed class LeaseExchange
             {
                 removed.Add(ToResult(job.Id, letter: default));
             }
-            else if (job.Attempts >= attemptsMax)
+            else if (job.Attempts >= attemptsMax && !job.MustRun)
             {
                 exhausted.Add(Describe(topic, job.Id, string.IsNullOrEmpty(job.Error) ? null : job.Error, job.Attempts));
             }
@@ -236,7 +266,13 @@ internal sealed class LeaseExchange
             foreach ((FailedMessage failed, LetterOutcome letter) in chunk.Zip(store.Outcomes))
             {
                 int? pauseMs = letter.IsRejected ? Math.Max(LetterOutcome.BackoffMsMin, _poll.Backoff.LongestMs) : null;
-                Result.Failed.Add(ToDocument(failed) with { Dead = letter.Position, DeadLetterError = letter.Error, PauseMs = pauseMs });
+                Result.Failed.Add(ToDocument(failed) with
+                {
+                    Dead = letter.Position,
+                    DeadLetterError = letter.Error,
+                    PauseMs = pauseMs,
+                    LastError = lease > _poll.After && failed.Attempt.Reason != JobNote.CrashError ? failed.Attempt.Reason : null,
+                });
                 results.Add(ToResult(new JobId(failed.Partition, failed.Attempt.Offset), letter) with { DelayMs = pauseMs ?? 0 });
             }
         }

@@ -31,7 +31,7 @@ internal abstract record LeaseStep
     /// <param name="Topics">The member's topics.</param>
     /// <param name="Seen">Only entries after this one end the wait.</param>
     /// <param name="TimeoutMs">The longest wait.</param>
-    /// <param name="IsYielding">Whether jobs are available, but requests in flight are expected to lease them.</param>
+    /// <param name="IsYielding">Whether the member leaves the available jobs to other requests.</param>
     public sealed record Wait(IReadOnlyList<string> Topics, LogIndex Seen, int TimeoutMs, bool IsYielding) : LeaseStep;
 
     /// <summary>Checks that the member can store dead letters in a topic.</summary>

@@ -47,7 +47,8 @@ internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJo
         if (!HasEnded && Foresee() is { } outlook)
         {
             node.Heartbeat(request.Group, request.Member, request.JoinedAt);
-            _exchange = new LeaseExchange(node.Broker, this, request, [.. request.Failures.Select(Describe)], outlook, waitMs);
+            _exchange = new LeaseExchange(
+                node.Broker, node.FailingWorkers, this, request, [.. request.Failures.Select(Describe)], outlook, waitMs);
             Step();
         }
     });

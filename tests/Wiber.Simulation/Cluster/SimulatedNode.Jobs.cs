@@ -4,6 +4,7 @@ using Wiber.Node.Broker.Retention;
 using Wiber.Node.Clock;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Delays;
+using Wiber.Node.Jobs.Leases;
 using Wiber.Node.Jobs.Retention;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage.Space;
@@ -23,11 +24,15 @@ internal sealed partial class SimulatedNode
 
     private long NowMs => _world.Events.NowUs / 1000;
 
+    public FailingWorkers FailingWorkers { get; private set; } = null!;
+
     public void WakeDelayedDelivery() => _delivery?.Wake();
 
     private void StartJobs(HybridClock times)
     {
         Dispatcher = new SimulatedDispatcher(_world, Broker);
+        FailingWorkers = new FailingWorkers(Broker.Groups, () => ReadStatus().Role == Role.Leader);
+        StartLane(FailingWorkers);
         StartDiskWatch();
         _digestTimer!.Wake();
         StartRetention(times);

@@ -54,7 +54,7 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
             }
 
             JobId start = number == first.Partition.Topic ? first : new JobId(new TopicPartition(number, 0), 0);
-            foreach (JobId id in ListCandidates(topic, start, IsFiltered ? CandidatesMax : limit + 1))
+            foreach (JobId id in ListCandidates(topic, start, IsFiltered || query.HasPeriod ? CandidatesMax : limit + 1))
             {
                 if (jobs.Count == limit || _budget-- <= 0 || reader.IsSpent)
                 {
@@ -87,13 +87,14 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
 
     private bool Matches(string topic, JobId candidate, FoundJob job)
     {
-        if (query.Status is { } status ? job.Status != status : !IsFiltered && job.Status >= JobStatus.Done)
+        if (query.Status is { } status ? job.Status != status : !IsFiltered && !query.HasPeriod && job.Status >= JobStatus.Done)
         {
             return false;
         }
 
         JobMessage? message = reader.FindMessage(topic, job);
         return message is not { IsForOtherGroup: true }
+            && query.IsInPeriod(job, message)
             && (query.Key is null || message?.Key?.AsSpan().SequenceEqual(query.Key) == true)
             && (_id is null || message?.Id == _id || reader.FindMessage(topic, job with { Id = candidate })?.Id == _id);
     }
@@ -113,6 +114,15 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
     private IEnumerable<JobId> ListInPartition(string topic, JobId first, int count)
     {
         PartitionBounds bounds = broker.FindBounds(topic, first.Partition.Partition) ?? default;
+        if (query.HasPeriod && !IsFiltered)
+        {
+            long? FindOffset(long? us) => us is null ? null : broker.FindOffsetByTime(topic, first.Partition.Partition, us.Value);
+
+            (long start, long end) = (FindOffset(query.SinceUs) ?? bounds.FirstOffset, FindOffset(query.UntilUs) ?? long.MaxValue);
+            return reader.Read(queue => queue.ListFailed(first, start, query.SinceUs ?? 0))
+                .Concat(ListInLog(topic, first with { Offset = Math.Max(first.Offset, start) }).TakeWhile(id => id.Offset < end));
+        }
+
         if (IsFiltered || query.Status == JobStatus.Done)
         {
             // A job whose message was removed is found by its dead letter or its copy.
@@ -167,8 +177,8 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
         };
         while (first.Offset < end)
         {
-            TopicReadResult result =
-                broker.Read(read, TopicCursor.At(partition, IsFiltered ? first.Offset : reader.Read(queue => queue.SkipEnded(first))));
+            long offset = IsFiltered || query is { HasPeriod: true, Status: null } ? first.Offset : reader.Read(queue => queue.SkipEnded(first));
+            TopicReadResult result = broker.Read(read, TopicCursor.At(partition, offset));
             if (result.Next.TopicNumber != first.Partition.Topic)
             {
                 yield break;
@@ -190,6 +200,3 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
         }
     }
 }
-
-/// <summary>Selects jobs. Without any condition, it selects the unfinished ones.</summary>
-internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id);

@@ -1,9 +1,12 @@
+using System.Text.Json;
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Replica;
 using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
 
 namespace Wiber.Node.Api.Groups.Queues;
@@ -14,22 +17,54 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// </summary>
 internal sealed class JobOutputWriter(NodeContext node, Publisher publisher)
 {
-    /// <summary>Does nothing unless the member holds the job, so a late request cannot replace another attempt's output.</summary>
+    /// <summary>Skips a job that the member does not hold, so a late request cannot replace another attempt's output.</summary>
     /// <exception cref="ProblemException">The output was rejected, or the outcome is unknown.</exception>
-    public async Task StoreAsync(JobOutput output, ExchangeJobs poll, HttpRequest request)
+    public async Task StoreAsync(IReadOnlyList<JobOutput> outputs, ExchangeJobs poll, HttpRequest request)
     {
-        JobRange job = output.Job;
-
-        // If only acknowledgements free the backlog's space, rejecting the output would keep the disk or the quota full.
-        Caller caller = Caller.Of(request) with { MayUseReserve = node.Broker.FindConfig(job.Topic)?.DeletesFinished == true };
-        if (new GroupPartitions(node.Broker, caller).Find(job.Topic, job.TopicNumber, job.Partition) is not { } partition
-            || !node.Broker.Groups.TryFindJobs(poll.Group, jobs => jobs.Find(new JobId(partition, job.Offset)), out FoundJob found)
-            || found.State?.Holder != poll.Member)
+        foreach (IGrouping<string, JobOutput> ofTopic in outputs.GroupBy(output => output.Job.Topic))
         {
-            return;
+            var partitions = new GroupPartitions(node.Broker, Caller.Of(request));
+            (string Key, JobOutput Output)[] held =
+            [
+                .. from output in ofTopic
+                   let job = output.Job
+                   let partition = partitions.Find(job.Topic, job.TopicNumber, job.Partition)
+                   where partition is not null && IsHeld(poll, new JobId(partition.Value, job.Offset))
+                   select (JobOutput.KeyOf(poll.Group, partition!.Value.Topic, job.Partition, job.Offset), output),
+            ];
+            if (held.Length > 0)
+            {
+                await StoreBatchAsync(ofTopic.Key, held, request);
+            }
+        }
+    }
+
+    private static MessageContent ToMessage(string key, JobOutput output)
+    {
+        MessageHeader[] headers = output.Truncated ? [new(JobOutput.TruncatedHeader, "true")] : [];
+        if (output.Attempt is { } attempt)
+        {
+            headers = [.. headers, new(JobAttempt.Header, JsonSerializer.Serialize(attempt, WiberJsonContext.Default.JobAttempt))];
         }
 
-        string name = job.Topic + JobOutput.TopicSuffix;
+        return new MessageContent
+        {
+            Key = key,
+            ContentType = output.ContentType,
+            Headers = headers,
+            Payload = new MessageField(output.Payload.Span),
+            TakesBytes = true,
+        };
+    }
+
+    private bool IsHeld(ExchangeJobs poll, JobId id) =>
+        node.Broker.Groups.TryFindJobs(poll.Group, jobs => jobs.Find(id), out FoundJob found) && found.State?.Holder == poll.Member;
+
+    private async Task StoreBatchAsync(string jobTopic, (string Key, JobOutput Output)[] outputs, HttpRequest request)
+    {
+        // If only acknowledgements free the backlog's space, rejecting the output would keep the disk or the quota full.
+        Caller caller = Caller.Of(request) with { MayUseReserve = node.Broker.FindConfig(jobTopic)?.DeletesFinished == true };
+        string name = jobTopic + JobOutput.TopicSuffix;
         node.Admission.Require(new Operation(caller, ClientAction.Publish, name));
         TopicDescription topic = await publisher.FindTopicAsync(name, caller);
         if (topic.Config.Compaction is null)
@@ -38,16 +73,13 @@ internal sealed class JobOutputWriter(NodeContext node, Publisher publisher)
                 $"the output topic \"{name}\" is not compacted; run: wiber topics alter {name} --compact"));
         }
 
-        MessageHeader[] headers = output.Truncated ? [new(JobOutput.TruncatedHeader, "true")] : [];
-        var message = new MessageContent
+        RoutedBatch batch = publisher.Begin(topic, partition: 0, identity: null);
+        foreach ((string key, JobOutput output) in outputs)
         {
-            Key = JobOutput.KeyOf(poll.Group, partition.Topic, job.Partition, job.Offset),
-            ContentType = output.ContentType,
-            Headers = headers,
-            Payload = new MessageField(output.Payload.Span),
-            TakesBytes = true,
-        };
-        PublishResult result = await publisher.StoreAsync(caller, topic, message, partition: 0);
+            batch.Add(ToMessage(key, output));
+        }
+
+        PublishResult result = await publisher.StoreAsync(caller, topic, batch, ProposalAcks.Quorum);
         PublishProblems.RequireStored(PublishProblems.RequireApplied(node.Leadership, result, request));
     }
 }

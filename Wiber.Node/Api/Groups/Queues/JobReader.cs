@@ -3,18 +3,20 @@ using System.Text.Unicode;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Clock;
+using Wiber.Node.Jobs;
+using Wiber.Node.Jobs.Leases;
 
 namespace Wiber.Node.Api.Groups.Queues;
 
 /// <summary>Combines the state of a queue's jobs with their messages, for one request.</summary>
-internal sealed class JobReader(
-    MessageBroker broker, string queue, Func<Timestamp, CalendarTime> toCalendar, Func<Timestamp, CalendarTime> findDate)
+internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, ProgressTable progress, Caller caller, string queue)
 {
     /// <summary>Messages per read.</summary>
     public const int ReadCount = 128;
@@ -25,6 +27,7 @@ internal sealed class JobReader(
     private const long ReadBytesMax = 64 << 20;
 
     private readonly Dictionary<JobId, JobMessage?> _messages = [];
+    private readonly AttemptReader _attempts = new(broker, caller, queue);
     private long _readBytes;
 
     /// <summary>The names of <see cref="JobStatus"/> in the API.</summary>
@@ -33,7 +36,9 @@ internal sealed class JobReader(
 
     public string Queue => queue;
 
-    public bool IsSpent => _readBytes >= ReadBytesMax;
+    public bool IsSpent => _readBytes + _attempts.ReadBytes >= ReadBytesMax;
+
+    private bool CanRead => _readBytes + _attempts.ReadBytes < 2 * ReadBytesMax;
 
     /// <exception cref="ProblemException">There is no such queue.</exception>
     public T Read<T>(Func<JobFinder, T> find) => broker.Groups.TryFindJobs(queue, find, out T result)
@@ -70,7 +75,8 @@ internal sealed class JobReader(
         JobMessage? message = FindMessage(topic, job);
         JobState state = job.State ?? default;
         JobNote note = state.Details;
-        string error = note.Error.Replace(JobFailure.DetailSeparator, "\n", StringComparison.Ordinal);
+        JobAttempt? attempt = CanRead ? _attempts.Find(topic, job) : null;
+        string? client = state.Holder is { } holder ? Read(jobs => jobs.FindMember(holder)?.Client) : note.Client;
         bool isDelayed = job.Status is JobStatus.Retrying or JobStatus.Postponed;
         return new QueueJob
         {
@@ -83,11 +89,17 @@ internal sealed class JobReader(
             Id = message?.Id,
             Key = message?.Key is { } key ? Encoding.UTF8.GetString(key) : null,
             Preview = message?.Preview,
-            Attempts = state.Attempts + (state is { Holder: not null, Phase: not JobPhase.Exhausted } ? 1 : 0),
+            Attempts = job.Status == JobStatus.Done
+                ? attempt?.Number ?? 0
+                : state.Attempts + (state is { Holder: not null, Phase: not JobPhase.Exhausted } ? 1 : 0),
             Worker = state.Holder ?? (note.Worker.Length > 0 ? note.Worker : null),
             Since = ToTime(state.Holder is not null || state.IsRecord ? state.TimeUs : message?.TimestampUs),
-            NextRetry = isDelayed ? toCalendar(state.Time).Date : null,
-            LastError = note.LetterError.Length > 0 ? $"{note.LetterError}\n{error}" : error.Length > 0 ? error : null,
+            NextRetry = isDelayed ? clocks.ToCalendar(state.Time).Date : null,
+            LastError = note.LastError is [_, ..] error ? error : null,
+            Client = string.IsNullOrEmpty(client) ? null : client,
+            FailedAt = ToTime(state.FailedUs),
+            Progress = progress.Find(queue, job),
+            LastAttempt = attempt,
         };
     }
 
@@ -112,12 +124,12 @@ internal sealed class JobReader(
         }
     }
 
-    private DateTimeOffset? ToTime(long? timeUs) => timeUs > 0 ? findDate(new Timestamp(timeUs.Value)).Date : null;
+    private DateTimeOffset? ToTime(long? timeUs) => timeUs > 0 ? clocks.FindDate(new Timestamp(timeUs.Value)).Date : null;
 
     private JobMessage? FindMessage(JobId id, bool isLetter)
     {
         (int number, int partition) = id.Partition;
-        if (_readBytes < 2 * ReadBytesMax && _messages.TryAdd(id, null)
+        if (CanRead && _messages.TryAdd(id, null)
             && broker.FindTopicName(number) is { } topic
             && id.Offset >= broker.FindBounds(topic, partition)?.FirstOffset
             && !broker.IsDeleted(topic, number, partition, id.Offset))

@@ -31,12 +31,9 @@ internal sealed class JobRequest
                 + $"which exceeds the limit of {QueueLimits.ResultsPerCommand}; split them across several requests"));
         }
 
-        if (wanted.Output is { } output)
-        {
-            GroupProblems.RequireRange(Count([output.Job], "output.job"), "the number of jobs in output.job", 1, 1);
-            GroupProblems.RequireRange(output.Payload.Length, "the size of the output in bytes", 0, JobOutput.BytesMax);
-        }
-
+        Outputs = wanted.Output is { } output ? [.. wanted.Outputs ?? [], output] : wanted.Outputs ?? [];
+        Validate(Outputs);
+        Validate(wanted.Progress ?? []);
         Retry = RetrySettings.Of(wanted.Attempts, wanted.PauseMs, wanted.PauseMsMax, wanted.DeadTopic);
         Poll = new ExchangeJobs(group, member, new LogIndex((ulong)wanted.JoinedAt), new LogIndex((ulong)wanted.After))
         {
@@ -48,7 +45,7 @@ internal sealed class JobRequest
 
     public RetrySettings Retry { get; }
 
-    public JobOutput? Output => _wanted.Output;
+    public IReadOnlyList<JobOutput> Outputs { get; }
 
     /// <summary>The command without the results.</summary>
     public ExchangeJobs Poll { get; }
@@ -122,6 +119,27 @@ internal sealed class JobRequest
         };
     }
 
+    /// <summary>Returns the progress by job, or null if the request reports none.</summary>
+    public Dictionary<JobId, string>? ResolveProgress(MessageBroker broker, Caller caller)
+    {
+        if (_wanted.Progress is null)
+        {
+            return null;
+        }
+
+        var partitions = new GroupPartitions(broker, caller);
+        var texts = new Dictionary<JobId, string>();
+        foreach (JobProgress progress in _wanted.Progress.Where(each => each.Text.Length > 0))
+        {
+            if (partitions.Find(progress.Job.Topic, progress.Job.TopicNumber, progress.Job.Partition) is { } partition)
+            {
+                texts[new JobId(partition, progress.Job.Offset)] = progress.Text;
+            }
+        }
+
+        return texts;
+    }
+
     /// <summary>Validates the ranges of a field, and counts their jobs.</summary>
     /// <exception cref="ProblemException">A range is not valid.</exception>
     public static long Count(IReadOnlyList<JobRange>? ranges, string field)
@@ -143,5 +161,26 @@ internal sealed class JobRequest
         }
 
         return count;
+    }
+
+    private static void Validate(IReadOnlyList<JobOutput> outputs)
+    {
+        SmallBody.RequireNoNull(outputs, "outputs", GroupProblems.Invalid);
+        GroupProblems.RequireRange(outputs.Count, "the number of outputs", 0, LeaseRequest.OutputsMax);
+        foreach (JobOutput output in outputs)
+        {
+            GroupProblems.RequireRange(Count([output.Job], "output.job"), "the number of jobs in output.job", 1, 1);
+            GroupProblems.RequireRange(output.Payload.Length, "the size of the output in bytes", 0, JobOutput.BytesMax);
+            GroupProblems.RequireRange(output.Attempt?.Number, "attempt.number", 1, int.MaxValue);
+            GroupProblems.RequireRange(output.Attempt?.DurationMs, "attempt.durationMs", 0, JobAttempt.DurationMsMax);
+            GroupProblems.RequireRange(output.Attempt?.Host.Length, "the length of attempt.host", 0, JobAttempt.HostCharsMax);
+        }
+    }
+
+    private static void Validate(IReadOnlyList<JobProgress> progress)
+    {
+        SmallBody.RequireNoNull(progress, "progress", GroupProblems.Invalid);
+        GroupProblems.RequireRange(progress.Count, "the number of jobs in progress", 0, LeaseRequest.ProgressMax);
+        GroupProblems.RequireRange(progress.Max(each => (int?)each.Text.Length), "the length of progress.text", 0, JobProgress.CharsMax);
     }
 }

@@ -1,7 +1,6 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
@@ -23,15 +22,11 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
     public async Task HandleListAsync(HttpContext context)
     {
         HttpRequest request = context.Request;
-        Query.AllowOnly(request, "state", "key", "id", "after", "limit");
-        JobStatus? status = Query.Text(request, "state") is null
-            ? null
-            : Enum.Parse<JobStatus>(Query.Choice(request, "state", JobReader.StateNames.AsSpan(..^1)), ignoreCase: true);
-        var query = new JobQuery(
-            status, Query.Utf8(request, "key", int.MaxValue), Query.Utf8(request, "id", MessageBatchLimits.IdBytesMax));
+        Query.AllowOnly(request, "state", "key", "id", "run", "since", "until", "after", "limit");
         JobId from = JobLister.ParseCursor(Query.Text(request, "after"));
         int limit = (int)(Query.Number(request, "limit", 1, WiberClient.JobsPerRequest) ?? LimitDefault);
         JobReader reader = await OpenAsync(context);
+        var query = JobQuery.Parse(request, node.Broker.Schedules, node.Clocks);
         await WriteAsync(context, new JobLister(node.Broker, reader, Caller.Of(request), query).List(from, limit));
     }
 
@@ -50,7 +45,11 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
         var command = new SteerJobs(reader.Queue);
         await SteerAsync(context.Request, command with
         {
-            Retried = [.. jobs.Where(job => job.Status is JobStatus.Retrying or JobStatus.Postponed).Select(job => job.Id)],
+            Retried =
+            [
+                .. jobs.Where(job => job is { Status: JobStatus.Retrying or JobStatus.Postponed } or { Status: JobStatus.Waiting, State.Attempts: > 0 })
+                    .Select(job => job.Id),
+            ],
         });
         await sender.SendBackAsync(
             context.Request,
@@ -101,7 +100,7 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
     {
         await gate.PassAsync(context, ReadGate.Linearizable);
         node.Limits.RequireAnswerRoom(Caller.Of(context.Request));
-        return new JobReader(node.Broker, GroupPath.Group(context), node.Clocks.ToCalendar, node.Clocks.FindDate);
+        return new JobReader(node.Broker, node.Clocks, node.Progress, Caller.Of(context.Request), GroupPath.Group(context));
     }
 
     private TopicPartition Resolve(string queue, GroupPartitions partitions, JobRange range, Func<int, bool> isRead)

@@ -29,12 +29,13 @@ internal sealed class LeaseRunner(
     {
         QueueOutlook outlook = await RequireMemberAsync();
         ExchangeJobs command = request.ToCommand(node.Broker, Caller.Of(context.Request), out List<JobFailure> failures);
-        if (request.Output is { } output)
+        await outputs.StoreAsync(request.Outputs, _poll, context.Request);
+        if (request.ResolveProgress(node.Broker, Caller.Of(context.Request)) is { } progress)
         {
-            await outputs.StoreAsync(output, _poll, context.Request);
+            node.Progress.Set(_poll, progress);
         }
 
-        var exchange = new LeaseExchange(node.Broker, this, command, failures, outlook, waitMs);
+        var exchange = new LeaseExchange(node.Broker, node.FailingWorkers, this, command, failures, outlook, waitMs);
         try
         {
             while (exchange.Next(node.Clocks.Elapsed, node.Clocks.Timestamp) is { } step)

@@ -1,3 +1,4 @@
+using Wiber.Client.Api.Groups;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
@@ -86,6 +87,9 @@ internal readonly record struct JobState(long Sequence, long Key, int Kibibytes)
 
     public JobNote Details => Note ?? JobNote.None;
 
+    /// <summary>When the job last failed, or null if that is not known.</summary>
+    public long? FailedUs => Phase == JobPhase.Dead ? TimeUs : Details.FailedUs > 0 ? Details.FailedUs : null;
+
     /// <summary>Whether it is a record of <see cref="EndedJobs"/>.</summary>
     public bool IsRecord => Phase >= JobPhase.Dead;
 }
@@ -157,7 +161,7 @@ internal static class QueueLimits
     /// <summary>Records that a queue keeps of dead, of cancelled and of expired jobs.</summary>
     public const int RecordsPerOutcome = 10_000;
 
-    public const int ErrorChars = 2_000;
+    public const int ErrorChars = JobError.CharsMax;
 
     /// <summary>The errors of a queue's unfinished jobs together, and those of each outcome.</summary>
     public const int ErrorCharsPerQueue = 4 << 20;

@@ -22,6 +22,10 @@ internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
         return new FoundJob(id, status, state);
     }
 
+    public IEnumerable<GroupMember> Members => group.Members.Values;
+
+    public GroupMember? FindMember(string name) => group.FindMember(name);
+
     public long FindScanOffset(TopicPartition partition) => group.FindOffset(partition)?.NextToScan ?? 0;
 
     /// <summary>Skips the record that covers a job, so that a million cancelled jobs are not read one by one.</summary>
@@ -48,6 +52,15 @@ internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
     public JobId[] ListLinked(JobId from, long to, int count) =>
     [
         .. queue.Ended.FindStarts(from.Partition, from.Offset, to).Where(id => queue.Ended.Records[id].Details.Link is not null).Take(count),
+    ];
+
+    /// <summary>The jobs before an offset that have failed since a time, in order. It visits only tracked and recorded jobs.</summary>
+    public JobId[] ListFailed(JobId from, long to, long sinceUs) =>
+    [
+        .. (queue.FindInPartition(from.Partition) ?? []).Select(job => job.Id).TakeWhile(id => id.Offset < to)
+            .Concat(queue.Ended.FindStarts(from.Partition, from.Offset, to))
+            .Where(id => id.Offset >= from.Offset && queue.FindRow(id)?.FailedUs >= sinceUs)
+            .Order(JobId.Order),
     ];
 
     /// <summary>The next jobs of a topic in a state other than waiting and done. It does not visit the waiting jobs.</summary>

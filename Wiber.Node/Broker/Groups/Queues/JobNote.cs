@@ -1,3 +1,5 @@
+using Wiber.Client.Api.Groups;
+
 namespace Wiber.Node.Broker.Groups.Queues;
 
 /// <summary>The part of a job's state that most jobs never need. Requires <see cref="ClusterFeature.JobControl"/>.</summary>
@@ -5,6 +7,7 @@ internal sealed record JobNote
 {
     public const string CrashError = "the consumer stopped while it was processing this message";
 
+    private const string WorkerLostError = "the worker was killed, crashed or lost its connection while it held this job";
     private const string Omission = " [...] ";
 
     public static JobNote None { get; } = new();
@@ -26,6 +29,25 @@ internal sealed record JobNote
 
     /// <summary>The letter of a dead job, or the copy of a job that was sent back.</summary>
     public JobId? Link { get; init; }
+
+    /// <summary>The display name of <see cref="Worker"/>, or empty. Requires <see cref="ClusterFeature.FailureDetails"/>.</summary>
+    public string Client { get; init; } = "";
+
+    /// <summary>The timestamp of the last failure or crash, or 0. Requires <see cref="ClusterFeature.FailureDetails"/>.</summary>
+    public long FailedUs { get; init; }
+
+    /// <summary>Whether the job was retried by hand, so that it runs even if it has no attempts left.</summary>
+    public bool MustRun { get; init; }
+
+    /// <summary>The error for users, or empty. It includes a crash that did not count as an attempt.</summary>
+    public string LastError
+    {
+        get
+        {
+            string[] parts = [LetterError, Crashes > 0 && Error != CrashError ? WorkerLostError : "", Error];
+            return string.Join('\n', parts.Where(part => part.Length > 0)).Replace(JobFailure.DetailSeparator, "\n", StringComparison.Ordinal);
+        }
+    }
 
     public int ErrorChars => Error.Length + LetterError.Length;
 
@@ -64,6 +86,11 @@ internal sealed record JobNote
             End = reader.ReadInt64(),
             Link = JobId.ReadOptional(ref reader),
         };
+        if (!reader.IsWhole)
+        {
+            note = note with { Client = reader.ReadText(), FailedUs = reader.ReadInt64(), MustRun = reader.ReadFlag() };
+        }
+
         Invariant.Require(reader.IsWhole);
         return note;
     }
@@ -86,5 +113,13 @@ internal sealed record JobNote
         writer.Write(LetterError);
         writer.Write(End);
         JobId.WriteOptional(ref writer, Link);
+
+        // Without these fields, the bytes equal those of older nodes, as the state digest requires.
+        if (Client.Length > 0 || FailedUs != 0 || MustRun)
+        {
+            writer.Write(Client);
+            writer.Write(FailedUs);
+            writer.Write((byte)(MustRun ? 1 : 0));
+        }
     }
 }

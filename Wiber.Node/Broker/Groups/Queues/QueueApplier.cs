@@ -42,7 +42,9 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
         var ledger = new JobLedger(step, edit);
         foreach (Job job in jobs)
         {
-            JobState state = hasCrashed ? CountCrash(ledger, job.State, wasOnlyJob: jobs.Length == 1) : job.State;
+            JobState state = hasCrashed
+                ? CountCrash(ledger, job.State, Attribute(job.State.Details, step, edit, member), wasOnlyJob: jobs.Length == 1)
+                : job.State;
             ledger.Return(job, state with { Phase = JobPhase.Waiting, TimeUs = step.TimestampUs });
         }
 
@@ -50,7 +52,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
     }
 
     /// <summary>A crash counts as an attempt only if no other job can have caused it, so an innocent job is never dead-lettered.</summary>
-    private static JobState CountCrash(JobLedger ledger, JobState state, bool wasOnlyJob)
+    private static JobState CountCrash(JobLedger ledger, JobState state, JobNote note, bool wasOnlyJob)
     {
         bool wasStarted = state.Phase == JobPhase.Started;
         if (!ledger.HasJobControl)
@@ -58,15 +60,21 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
             return state with { IsSuspect = true, Attempts = state.Attempts + (wasStarted ? 1 : 0) };
         }
 
-        JobNote note = state.Details with { Crashes = state.Details.Crashes + 1, Worker = state.Holder! };
+        note = note with { Crashes = note.Crashes + 1 };
         if (!wasStarted || !wasOnlyJob)
         {
             return state with { IsSuspect = state.IsSuspect || wasStarted, Note = note };
         }
 
         ledger.CountFailure();
-        return state with { Attempts = state.Attempts + 1, Note = note with { Error = JobNote.CrashError } };
+        return state with { Attempts = state.Attempts + 1, Note = note with { Error = JobNote.CrashError, MustRun = false } };
     }
+
+    /// <summary>Records where and when a job failed, because the member is usually gone before a user looks.</summary>
+    private static JobNote Attribute(JobNote note, GroupStep step, GroupEdit edit, string member) =>
+        step.Table.Supports(ClusterFeature.FailureDetails)
+            ? note with { Worker = member, Client = edit.Group.FindMember(member)?.Client ?? "", FailedUs = step.TimestampUs }
+            : note with { Worker = member };
 
     private QueueOutcome Apply()
     {
@@ -85,7 +93,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
         return new QueueOutcome(
             [
                 .. leased.OrderBy(job => job.State.Sequence)
-                    .Select(job => new LeasedJob(job.Id, job.State.Attempts, job.State.Note?.Error)),
+                    .Select(job => new LeasedJob(job.Id, job.State.Attempts, job.State.Note?.Error) { MustRun = job.State.Details.MustRun }),
             ],
             leased.Count > 0 ? leased[0].State.Lease : command.After)
         {
@@ -155,7 +163,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
         {
             Attempts = attempts,
             IsSuspect = false,
-            Note = _ledger.HasJobControl ? new JobNote { Worker = command.Member, Error = Fit(failure.Error) } : null,
+            Note = _ledger.HasJobControl ? Attribute(new JobNote { Error = Fit(failure.Error) }, step, edit, command.Member) : null,
         };
         _ledger.CountFailure();
         if (failure.AttemptsMax > 0 && attempts >= failure.AttemptsMax && counted.Phase != JobPhase.Cancelling)
@@ -164,11 +172,15 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
         }
         else
         {
-            Return(job, counted, JobPhase.Retrying, command.Backoff.AfterMs(attempts));
+            Return(job, counted, JobPhase.Retrying, AddJitter(command.Backoff.AfterMs(attempts), job.Id));
         }
 
         return queue.Find(failure.Job)?.State;
     }
+
+    /// <summary>Adds up to a fifth, so that jobs that failed together do not all retry at the same moment.</summary>
+    private int AddJitter(int backoffMs, JobId id) =>
+        backoffMs + (step.Table.Supports(ClusterFeature.FailureDetails) ? Draw(id.Offset, (backoffMs / 5) + 1) : 0);
 
     private static JobState WithoutCrashes(JobState state) =>
         state with { IsSuspect = false, Note = state.Note is { } note ? note with { Crashes = 0 } : null };
@@ -305,7 +317,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
     }
 
     /// <summary>A pseudorandom number below a limit that is the same on every node.</summary>
-    private int Draw(int salt, int limit) => (int)(LogHash.Mix(step.At.Value, unchecked((ulong)salt)) % (ulong)limit);
+    private int Draw(long salt, int limit) => (int)(LogHash.Mix(step.At.Value, unchecked((ulong)salt)) % (ulong)limit);
 }
 
 /// <summary>The outcome of <see cref="ExchangeJobs"/>.</summary>
@@ -331,4 +343,8 @@ internal sealed record QueueOutcome(IReadOnlyList<LeasedJob> Jobs, LogIndex Leas
 /// <param name="Id">The job.</param>
 /// <param name="Attempts">The number of attempts that have failed.</param>
 /// <param name="Error">The reason for the last failure; null or empty if it is not known.</param>
-internal readonly record struct LeasedJob(JobId Id, int Attempts, string? Error);
+internal readonly record struct LeasedJob(JobId Id, int Attempts, string? Error)
+{
+    /// <inheritdoc cref="JobNote.MustRun"/>
+    public bool MustRun { get; init; }
+}

@@ -40,9 +40,9 @@ internal sealed class SteeringApplier(GroupStep step)
 
         foreach (JobId id in command.Retried)
         {
-            if (queue.Find(id) is { State.Phase: JobPhase.Retrying or JobPhase.Postponed } job)
+            if (queue.Find(id) is { State.Holder: null } job)
             {
-                edit.UpdateJob(job, job.State with { Phase = JobPhase.Waiting, TimeUs = step.TimestampUs });
+                Retry(edit, job);
             }
         }
 
@@ -135,6 +135,19 @@ internal sealed class SteeringApplier(GroupStep step)
         {
             edit.UpdateJob(job, job.State with { Phase = JobPhase.Cancelling });
             edit.Concern(job.State.Holder);
+        }
+    }
+
+    private void Retry(GroupEdit edit, Job job)
+    {
+        if (job.State.Phase is JobPhase.Retrying or JobPhase.Postponed)
+        {
+            edit.UpdateJob(job, job.State with { Phase = JobPhase.Waiting, TimeUs = step.TimestampUs });
+        }
+
+        if (job.State.Attempts > 0 && step.Table.Supports(ClusterFeature.FailureDetails))
+        {
+            edit.UpdateJob(job, job.State with { Note = job.State.Details with { MustRun = true } });
         }
     }
 

@@ -1,0 +1,69 @@
+using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Schedules;
+using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Clock;
+using Wiber.Node.Jobs;
+
+namespace Wiber.Node.Api.Groups.Queues;
+
+/// <summary>Selects jobs. Without any condition, it selects the unfinished ones.</summary>
+internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
+{
+    /// <summary>The message id of a schedule's run.</summary>
+    public string? Run { get; private init; }
+
+    /// <summary>A job must have been published, or have failed, at or after this timestamp.</summary>
+    public long? SinceUs { get; private init; }
+
+    /// <summary>A job must have been published before this timestamp.</summary>
+    public long? UntilUs { get; private init; }
+
+    public bool HasPeriod => Run is not null || (SinceUs ?? UntilUs) is not null;
+
+    /// <exception cref="ProblemException">A parameter is not valid.</exception>
+    public static JobQuery Parse(HttpRequest request, ScheduleTable schedules, ClockSynchronizer clocks)
+    {
+        // Jobs show calendar time, which differs from their timestamps after a clock step.
+        long? ReadTime(string name) => Query.Time(request, name) is { } us ? us - (clocks.FindDate(new Timestamp(us)).Us - us) : null;
+
+        JobStatus? status = Query.Text(request, "state") is null
+            ? null
+            : Enum.Parse<JobStatus>(Query.Choice(request, "state", JobReader.StateNames.AsSpan(..^1)), ignoreCase: true);
+        var query = new JobQuery(status, Query.Utf8(request, "key", int.MaxValue), Query.Utf8(request, "id", MessageBatchLimits.IdBytesMax))
+        {
+            SinceUs = ReadTime("since"),
+            UntilUs = ReadTime("until"),
+        };
+        return Query.Text(request, "run") is { } run ? query.WithRun(run, schedules, Caller.Of(request)) : query;
+    }
+
+    public bool IsInPeriod(FoundJob job, JobMessage? message)
+    {
+        // A job whose message was removed counts by its last change.
+        long? publishedUs = message?.TimestampUs ?? job.State?.TimeUs;
+        return (SinceUs is null || publishedUs >= SinceUs || job.State?.FailedUs >= SinceUs)
+            && (UntilUs is null || publishedUs < UntilUs)
+            && (Run is null || $"{message?.Id}/".StartsWith($"{Run}/", StringComparison.Ordinal));
+    }
+
+    /// <summary>The time of a recent run saves the search through all earlier jobs.</summary>
+    private JobQuery WithRun(string run, ScheduleTable schedules, Caller caller)
+    {
+        string name = run.Split('@')[0];
+        RecentRun[]? runs = schedules.Find(name) is { } schedule && caller.May(ClientAction.ReadTopic, schedule.Definition.Topic)
+            ? schedule.RecentRuns
+            : null;
+        if (runs?.Where(each => run == name || each.Id == run).ToArray() is [var recent, ..])
+        {
+            return this with { Run = recent.Id, SinceUs = Math.Max(SinceUs ?? 0, recent.TimestampUs) };
+        }
+
+        return run != name ? this with { Run = run }
+            : runs is null ? throw ScheduleProblems.Unknown(name)
+            : throw new ProblemException(Problem.InvalidArgument(
+                $"schedule \"{name}\" has no recorded run yet; for an earlier run, specify its message id, {name}@TIME"));
+    }
+}
