@@ -6,6 +6,7 @@ using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Jobs.Leases;
 using Wiber.Node.Jobs.Retention;
+using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage.Space;
 using Wiber.Simulation.Runs;

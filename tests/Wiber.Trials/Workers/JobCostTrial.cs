@@ -36,12 +36,19 @@ internal static class JobCostTrial
         await using TestCluster cluster = await StartAsync(after);
         await FillAsync(cluster.Client, "few", Batch);
         await FillAsync(cluster.Client, "many", jobs);
-        bool isFlat = await ComparePagesAsync(cluster.Client, jobs);
+        bool isFlat = await ComparePagesAsync(cluster.Client, "few", "many", jobs, "waiting");
         long waitingBytes = await MeasureStateAsync(cluster);
         await DrainAsync(cluster.Client, "many", jobs);
         long finishedBytes = await MeasureStateAsync(cluster);
         long done = (await cluster.Client.GetGroupAsync("many")).Jobs!.Done;
         Console.WriteLine($"state store: {waitingBytes:N0} bytes with {jobs:N0} jobs waiting, {finishedBytes:N0} with {done:N0} done");
+        foreach ((string name, int count) in new[] { ("few-records", Batch), ("many-records", jobs) })
+        {
+            await FillAsync(cluster.Client, name, count);
+            await DrainAsync(cluster.Client, name, count, keepsOutput: true);
+        }
+
+        isFlat &= await ComparePagesAsync(cluster.Client, "few-records", "many-records", jobs, "done");
         return share >= RateShareMin && isFlat && finishedBytes - waitingBytes <= GrowthBytesMax && done == jobs ? 0 : 1;
     }
 
@@ -70,11 +77,11 @@ internal static class JobCostTrial
         await client.JoinGroupAsync(name, "idle", new GroupJoin { Topics = [name], Queue = true });
     }
 
-    private static async Task<TimeSpan> DrainAsync(WiberClient client, string name, int jobs)
+    private static async Task<TimeSpan> DrainAsync(WiberClient client, string name, int jobs, bool keepsOutput = false)
     {
         using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(10));
         await using GroupConsumer worker =
-            await GroupConsumer.JoinAsync(client, name, new() { Topics = [name], Queue = true, Parallel = 256 });
+            await GroupConsumer.JoinAsync(client, name, new() { Topics = [name], Queue = true, Parallel = 256, KeepOutput = keepsOutput });
         long start = Stopwatch.GetTimestamp();
         try
         {
@@ -89,7 +96,7 @@ internal static class JobCostTrial
         return Stopwatch.GetElapsedTime(start);
     }
 
-    private static async Task<bool> ComparePagesAsync(WiberClient client, int jobs)
+    private static async Task<bool> ComparePagesAsync(WiberClient client, string small, string large, int jobs, string listed)
     {
         async Task<double> TimeAsync(string queue, string state, string? after)
         {
@@ -100,12 +107,12 @@ internal static class JobCostTrial
 
         // Paging to the end would take longer than the trial.
         async Task<string> FindLastPageAsync(string queue, int count) =>
-            $"{(await client.GetJobsAsync(queue)).Jobs[0].TopicNumber}:0:{count - 100}";
+            $"{(await client.GetJobsAsync(queue, listed)).Jobs[0].TopicNumber}:0:{count - 100}";
 
         (string Name, string State, string? OfFew, string? OfMany)[] cases =
         [
-            ("first page", "waiting", null, null),
-            ("last page", "waiting", await FindLastPageAsync("few", Batch), await FindLastPageAsync("many", jobs)),
+            ("first page", listed, null, null),
+            ("last page", listed, await FindLastPageAsync(small, Batch), await FindLastPageAsync(large, jobs)),
             ("retrying jobs", "retrying", null, null),
         ];
         bool isFlat = true;
@@ -114,11 +121,11 @@ internal static class JobCostTrial
             List<double> few = [], many = [];
             for (int i = 0; i < Pages; i++)
             {
-                few.Add(await TimeAsync("few", state, ofFew));
-                many.Add(await TimeAsync("many", state, ofMany));
+                few.Add(await TimeAsync(small, state, ofFew));
+                many.Add(await TimeAsync(large, state, ofMany));
             }
 
-            Console.WriteLine($"{name}: {few.Median():F2} ms with {Batch:N0} waiting, {many.Median():F2} ms with {jobs:N0}");
+            Console.WriteLine($"{name}: {few.Median():F2} ms with {Batch:N0} {listed}, {many.Median():F2} ms with {jobs:N0}");
             isFlat &= many.Median() <= PageRatioMax * few.Median();
         }
 

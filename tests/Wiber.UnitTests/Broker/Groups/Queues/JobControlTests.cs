@@ -11,6 +11,20 @@ public sealed class JobControlTests
 
     public JobControlTests() => _queue.Groups.Groups.SetVersion(ClusterVersion.Newest);
 
+    [Theory]
+    [InlineData(ClusterVersion.Clocks, false)]
+    [InlineData(ClusterVersion.JobRecords, true)]
+    public void Jobs_that_fail_together_retry_at_different_times_once_all_nodes_are_upgraded(int version, bool areSpread)
+    {
+        _queue.Groups.Groups.SetVersion(version);
+        _queue.Publish("a", key: 0, count: 10);
+        FailedAttempt[] failures = [.. _queue.Lease("a").Select(offset => new FailedAttempt(new JobId(_queue.Partition, offset), 0))];
+
+        long[] dueUs = [.. _queue.Send(_queue.Command("a") with { Failures = failures }).Failed.Select(state => state!.Value.TimeUs)];
+
+        Assert.InRange(dueUs.Max() - dueUs.Min(), areSpread ? 1 : 0, areSpread ? 200_000 : 0);
+    }
+
     [Fact]
     public void Jobs_are_isolated_after_their_second_crash_while_other_jobs_run()
     {
