@@ -4,7 +4,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Testing;
-using Wiber.UnitTests.Api;
+using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Client.Consuming;
 
