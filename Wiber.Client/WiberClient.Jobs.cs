@@ -139,6 +139,18 @@ public sealed partial class WiberClient
 
     internal static bool IsUnstarted(GroupDescription group) => group is { Jobs: not null, Partitions.Count: 0, Members.Count: 0 };
 
+    /// <summary>Gets a page for a view that refreshes. Only the leader has progress, so a page without it makes the client find the leader.</summary>
+    internal async Task<JobPage> PollJobsAsync(string queue, JobFilter filter, string? after, int limit, CancellationToken cancellationToken)
+    {
+        JobPage page = await FindJobsAsync(queue, filter, after, limit, cancellationToken).ConfigureAwait(false);
+        if (page.Jobs.Any(job => job.State == "running") && page.Jobs.All(job => job.Progress is null))
+        {
+            await PreferLeaderAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        return page;
+    }
+
     /// <summary>Waits until a queue reads a topic. Before that, it lists no jobs, however many are published.</summary>
     /// <exception cref="WiberApiException">The queue was deleted during the wait, or one of the topics does not exist.</exception>
     internal async Task WaitForFirstWorkerAsync(string queue, string[] topics, Action noteWaiting, CancellationToken cancellationToken)

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
@@ -8,28 +9,35 @@ namespace Wiber.Tui.Formatting;
 /// <summary>Formats the jobs of queues.</summary>
 internal static class JobsText
 {
-    private const int ErrorCharsMax = 120;
+    private const int PayloadWidthMax = 60;
 
-    public static IEnumerable<string> ToTable(IEnumerable<QueueJob> jobs, Palette palette)
+    /// <summary>Returns a table that fits into a terminal's width, or without a width one line per job with every column.</summary>
+    public static IEnumerable<string> ToTable(IReadOnlyList<QueueJob> jobs, Palette palette, int? width)
     {
-        var table = new TextTable("queue", "job", "state", ">attempts", "id", "key", "worker", "retry in", "last error");
+        var table = new TextTable(
+            "queue", "job", "state", ">attempts", "id", "key", "worker", "retry in", "time (UTC)", "payload", "last error or progress");
         foreach (QueueJob job in jobs)
         {
             table.Add(
-                Escape(job.Queue),
-                Escape(JobControl.PositionOf(job)),
-                new Cell(job.State, job.State is "dead" or "expired" ? Tone.Bad : job.State == "retrying" ? Tone.Warning : Tone.Plain),
-                Escape(AttemptsOf(job)),
-                Escape(job.Id),
-                Escape(job.Key),
-                Escape(job.Worker),
+                new Cell(job.Queue),
+                new Cell(JobControl.PositionOf(job)),
+                new Cell(job.State, ToneOf(job.State)),
+                Cell.Of(job.RecordedAttempts),
+                Cell.Of(job.Id),
+                Cell.Of(job.Key),
+                Cell.Of(job.WorkerLabel),
                 Cell.Of(job.NextRetry - DateTimeOffset.UtcNow is { } left
                     ? Quantity.RoughTime(Math.Max(0, (long)left.TotalMilliseconds))
                     : null),
-                Escape(Shorten(job.LastError?.ReplaceLineEndings(" "))));
+                Cell.Of(job.Time?.UtcDateTime.ToString(width is null ? "s" : "MM-dd HH:mm", CultureInfo.InvariantCulture)),
+                new Cell(TextColumns.Truncate(job.Preview?.ReplaceLineEndings(" ") ?? "-", width ?? PayloadWidthMax)),
+                DescribeLatest(job) with { Tone = Tone.Faint });
         }
 
-        return table.Lines(palette);
+        string[] sameQueue = jobs.All(job => job.Queue == jobs[0].Queue) ? ["queue"] : [];
+        return width is { } columns
+            ? table.Fit(palette, columns, ["id", "key", .. sameQueue, ">attempts", "retry in", "worker"])
+            : table.Lines(palette);
     }
 
     /// <summary>Returns every field of a job, with its whole last error.</summary>
@@ -38,25 +46,55 @@ internal static class JobsText
         (string Name, string? Value)[] fields =
         [
             ("job", JobControl.PositionOf(job)),
-            ("state", job.State),
-            ("since", job.Since is { } since ? TimestampConverter.ToText(since) : null),
-            ("attempts", AttemptsOf(job)),
-            ("id", job.Id),
-            ("key", job.Key),
-            ("worker", job.Worker),
-            ("retry at", job.NextRetry is { } next ? TimestampConverter.ToText(next) : null),
-            ("payload", job.Preview),
+            .. FieldsOf(job, job.WorkerLabel, TimestampConverter.ToText),
             .. (job.LastError?.Split('\n') ?? []).Select(line => ("error", (string?)line.TrimEnd('\r'))),
             .. output.Select(line => ("output", (string?)line)),
         ];
-        return fields.Select(field => $"{field.Name,-10}{Escape(field.Value).Text}").Append("");
+        return fields.Select(field => $"{field.Name,-10}{TerminalText.Escape(field.Value ?? "-")}").Append("");
     }
 
-    private static string? AttemptsOf(QueueJob job) => job.RecordedAttempts is { } attempts ? $"{attempts}" : null;
+    /// <summary>Returns the single-line fields of a job's details, unescaped.</summary>
+    public static IEnumerable<(string Name, string? Value)> FieldsOf(QueueJob job, string? worker, Func<DateTimeOffset, string> formatTime)
+    {
+        yield return ("state", job.State);
+        yield return ("since", job.Since is { } since ? formatTime(since) : null);
+        yield return ("attempts", job.RecordedAttempts?.ToString(CultureInfo.InvariantCulture));
+        yield return ("id", job.Id);
+        yield return ("key", job.Key);
+        yield return ("worker", worker);
+        yield return ("retry at", job.NextRetry is { } next ? formatTime(next) : null);
+        yield return ("payload", job.Preview);
+        if (job.Progress is { } progress)
+        {
+            yield return ("progress", progress);
+        }
 
-    private static Cell Escape(string? text) => new(TerminalText.Escape(text ?? "-"));
+        if (job is { FailedAt: { } failed, State: not "dead" })
+        {
+            yield return ("failed at", formatTime(failed));
+        }
 
-    /// <summary>Keeps both ends: a script's error begins with its cause, and a program's usually ends with it.</summary>
-    private static string? Shorten(string? error) =>
-        error?.Length > ErrorCharsMax ? $"{error[..(ErrorCharsMax / 2)]}…{error[^(ErrorCharsMax / 2)..]}" : error;
+        if (job.LastAttempt is { } last)
+        {
+            yield return ("recorded", $"attempt {last.Number} on {last.Host}, PID {last.ProcessId}");
+            yield return ("started", $"{formatTime(last.StartedAt)}, ran for {Quantity.RoughTime(last.DurationMs)}");
+        }
+    }
+
+    /// <summary>Returns a job's progress, or else its last error, as one line.</summary>
+    public static Cell DescribeLatest(QueueJob job) => Cell.Of(job.Progress ?? (job.LastError is { } error ? JobError.Summarize(error) : null));
+
+    /// <summary>Returns the states of a schedule's recent runs, such as "last run dead; earlier: 1 dead, 8 done".</summary>
+    public static Cell DescribeRuns(Schedule schedule)
+    {
+        if (schedule.RecentRuns.Select(run => run.State).OfType<string>().ToArray() is not [var last, .. var earlier])
+        {
+            return Cell.Of(null);
+        }
+
+        string counts = string.Join(", ", earlier.Order(StringComparer.Ordinal).CountBy(state => state).Select(each => $"{each.Value} {each.Key}"));
+        return new Cell($"last run {last}{(earlier.Length == 0 ? "" : $"; earlier: {counts}")}", ToneOf(last));
+    }
+
+    public static Tone ToneOf(string? state) => state is "dead" or "expired" ? Tone.Bad : state == "retrying" ? Tone.Warning : Tone.Plain;
 }

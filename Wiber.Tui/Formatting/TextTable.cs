@@ -9,6 +9,7 @@ namespace Wiber.Tui.Formatting;
 internal sealed class TextTable(params string[] columns)
 {
     private const string Gap = "  ";
+    private const int TruncatedWidthMin = 20;
 
     private readonly List<Cell[]> _rows = [];
 
@@ -25,6 +26,32 @@ internal sealed class TextTable(params string[] columns)
         Cell[] heading = columns.Select(column => new Cell(column.TrimStart('>').ToUpperInvariant(), Tone.Faint)).ToArray();
         int[] widths = columns.Select((_, i) => _rows.Append(heading).Max(row => row[i].Text.Length)).ToArray();
         return _rows.Prepend(heading).Select(row => Line(row, widths, palette));
+    }
+
+    /// <summary>
+    /// Returns the lines for a terminal. The last column is wrapped below its row, and the column before it is truncated.
+    /// </summary>
+    /// <param name="palette">The colors.</param>
+    /// <param name="width">The terminal's width.</param>
+    /// <param name="optional">The columns to omit if they are empty, and in this order while the table is too wide.</param>
+    public IEnumerable<string> Fit(Palette palette, int width, params string[] optional)
+    {
+        int truncated = columns.Length - 2;
+        int[] widths = [.. columns.Select((name, i) => _rows.Select(row => row[i].Text.Length).Append(name.TrimStart('>').Length).Max())];
+        List<int> shown = [.. Enumerable.Range(0, truncated).Where(i => !optional.Contains(columns[i]) || _rows.Any(row => row[i].HasValue))];
+        int FreeWidth() => width - shown.Sum(i => widths[i] + Gap.Length);
+        foreach (string name in optional.TakeWhile(_ => FreeWidth() < Math.Min(widths[truncated], TruncatedWidthMin)))
+        {
+            shown.Remove(Array.IndexOf(columns, name));
+        }
+
+        int free = Math.Max(TruncatedWidthMin, FreeWidth());
+        var table = new TextTable([.. shown.Append(truncated).Select(i => columns[i])]);
+        table._rows.AddRange(_rows.Select(row =>
+            (Cell[])[.. shown.Select(i => row[i]), row[truncated] with { Text = TextColumns.Truncate(row[truncated].Text, free) }]));
+        return table.Lines(palette).SelectMany((line, i) => i > 0 && _rows[i - 1][^1] is { HasValue: true } note
+            ? TextColumns.Wrap(note.Text, width - Gap.Length).Select(text => Gap + palette.Apply(note.Tone, text)).Prepend(line)
+            : [line]);
     }
 
     private string Line(Cell[] row, int[] widths, Palette palette)
@@ -46,6 +73,8 @@ internal sealed class TextTable(params string[] columns)
 /// <summary>A cell of a table.</summary>
 internal readonly record struct Cell(string Text, Tone Tone = Tone.Plain)
 {
+    public bool HasValue => Text != "-";
+
     /// <summary>A cell for a value that may not be known.</summary>
     public static Cell Of(object? value) => new(value?.ToString() ?? "-");
 

@@ -166,11 +166,12 @@ internal static class GroupsText
         var members = new TextTable("member", isQueue ? ">running" : ">partitions", ">timeout", "client", "topics");
         foreach (GroupMemberDescription member in group.Members)
         {
+            string name = isQueue ? WorkerName.Of(member.Member, member.Client) : member.Member;
             members.Add(
-                new Cell(member.Member),
+                new Cell(name),
                 Cell.Of(isQueue ? member.Running : member.PartitionCount),
                 new Cell(Quantity.Time(member.SessionTimeoutMs)),
-                Cell.Of(member.Client),
+                Cell.Of(isQueue && member.Client == name ? null : member.Client),
                 new Cell(string.Join(", ", member.Topics)));
         }
 

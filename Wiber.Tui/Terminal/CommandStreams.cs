@@ -9,6 +9,7 @@ namespace Wiber.Tui.Terminal;
 internal sealed record CommandStreams
 {
     private const int OutputBufferBytes = 32 * 1024;
+    private const int DefaultWidth = 80;
 
     /// <summary>EPIPE.</summary>
     private const int BrokenPipeUnix = 32;
@@ -22,6 +23,12 @@ internal sealed record CommandStreams
 
     /// <summary>Results. Buffered: whoever may pause flushes. May be used by several threads.</summary>
     public required TextWriter Output { get; init; }
+
+    /// <summary>The stream that <see cref="Output"/> writes to, for binary results. Flush <see cref="Output"/> first.</summary>
+    public Stream BinaryOutput { get; init; } = Stream.Null;
+
+    /// <summary>Returns the terminal's width. Call it only if <see cref="IsOutputTerminal"/>.</summary>
+    public Func<int> MeasureWidth { get; init; } = () => DefaultWidth;
 
     /// <summary>Everything that is not a result.</summary>
     public required TextWriter Error { get; init; }
@@ -51,11 +58,14 @@ internal sealed record CommandStreams
             Console.SetError(TextWriter.Null);
         }
 
+        Stream output = OpenOutput();
         return new CommandStreams
         {
             Input = StandardDescriptor.IsGiven(StandardDescriptor.Input) ? Console.OpenStandardInput() : new ClosedInput(),
             Output = TextWriter.Synchronized(
-                new StreamWriter(OpenOutput(), FindEncoding(isTerminal), OutputBufferBytes) { NewLine = "\n" }),
+                new StreamWriter(output, FindEncoding(isTerminal), OutputBufferBytes) { NewLine = "\n" }),
+            BinaryOutput = output,
+            MeasureWidth = () => Console.WindowWidth is > 0 and var width ? width : DefaultWidth,
             Error = Console.Error,
             IsInputTerminal = !Console.IsInputRedirected,
             IsOutputTerminal = isTerminal,

@@ -11,20 +11,32 @@ namespace Wiber.Tui.Verbs;
 /// <summary>Reads and prints the stored output of jobs.</summary>
 internal static class JobOutputPrinter
 {
-    /// <summary>Prints only the output, and returns whether it was complete.</summary>
+    /// <summary>Prints only the output, and returns whether it is the complete output of a job that is done.</summary>
     public static async Task<bool> PrintAsync(CommandContext context, WiberClient client, QueueJob job)
     {
-        if (await client.GetJobOutputAsync(job, context.CancellationToken) is not { } output)
+        if (await client.GetLastOutputAsync(job, context.CancellationToken) is not { } output)
         {
             context.Error.WriteLine($"wiber: {JobControl.DescribeMissingOutput(job, "--keep-output")}");
             return false;
         }
 
-        context.Output.Write(
-            context.IsJson ? JsonLine.Of(output) + "\n"
-            : context.Streams.IsOutputTerminal ? string.Concat(SplitLines(output).Select(line => TerminalText.Escape(line) + "\n"))
-            : output.GetText());
-        if (!output.IsText && !context.IsJson)
+        bool isTerminal = context.Streams.IsOutputTerminal;
+        if (context.IsJson || isTerminal || output.IsText)
+        {
+            context.Output.Write(
+                context.IsJson ? JsonLine.Of(output) + "\n"
+                : isTerminal ? string.Concat(SplitLines(output).Select(line => TerminalText.Escape(line) + "\n"))
+                : output.GetText());
+
+            // A warning, or the bytes of the next job, must not overtake this text.
+            await context.Output.FlushAsync(context.CancellationToken);
+        }
+        else
+        {
+            await context.Streams.BinaryOutput.WriteAsync(output.Payload, context.CancellationToken);
+        }
+
+        if (isTerminal && !output.IsText && !context.IsJson)
         {
             context.Error.WriteLine($"wiber: the output of job {JobControl.PositionOf(job)} is not UTF-8, so it is printed in base64");
         }
@@ -34,7 +46,13 @@ internal static class JobOutputPrinter
             context.Error.WriteLine($"wiber: the output of job {JobControl.PositionOf(job)} is truncated");
         }
 
-        return !output.Truncated;
+        if (job.State != "done")
+        {
+            string cause = job.LastError is { } error ? $": {JobError.Summarize(error)}" : "";
+            context.Error.WriteLine($"wiber: job {JobControl.PositionOf(job)} is {job.State}{cause}");
+        }
+
+        return job.State == "done" && !output.Truncated;
     }
 
     /// <summary>Returns the lines of the output for a job's details, which are shown even if the output is unavailable.</summary>
@@ -42,7 +60,7 @@ internal static class JobOutputPrinter
     {
         try
         {
-            return await client.GetJobOutputAsync(job, cancellationToken) is not { } output ? []
+            return await client.GetLastOutputAsync(job, cancellationToken) is not { } output ? []
                 : output.Truncated ? [.. SplitLines(output), "(truncated)"]
                 : SplitLines(output);
         }
@@ -52,5 +70,6 @@ internal static class JobOutputPrinter
         }
     }
 
-    private static string[] SplitLines(JobOutput output) => output.GetText().TrimEnd('\r', '\n').Split(["\r\n", "\n"], StringSplitOptions.None);
+    private static string[] SplitLines(JobOutput output) =>
+        PlainText.Of(output.GetText()).TrimEnd('\r', '\n').Split(["\r\n", "\n"], StringSplitOptions.None);
 }

@@ -19,6 +19,17 @@ internal sealed partial class JobSelection
     private readonly Option<string?> _key = new("--key", "-k") { Description = "Select the jobs with this key.", HelpName = "KEY" };
     private readonly Option<string?> _id = new("--id") { Description = "Select the jobs with this message ID.", HelpName = "ID" };
 
+    private readonly Option<string?> _run = new("--run")
+    {
+        Description = "Select the jobs of a schedule's run: the run's ID, or the schedule's name for its latest run.",
+        HelpName = "RUN",
+    };
+
+    private readonly Option<DateTimeOffset?> _since =
+        FilterOptions.Time("--since", "Select the jobs that were published or have failed since this time.");
+
+    private readonly Option<DateTimeOffset?> _until = FilterOptions.Time("--until", "Select the jobs that were published before this time.");
+
     private readonly Argument<string[]> _positions = new("JOB")
     {
         Description = "Jobs as TOPIC[PARTITION]@OFFSET, which wiber send prints, or TOPIC@OFFSET in partition 0.",
@@ -27,7 +38,7 @@ internal sealed partial class JobSelection
 
     public JobSelection(Verb verb) => Array.ForEach(Filters, verb.Options.Add);
 
-    private Option[] Filters => [_state, _key, _id];
+    private Option[] Filters => [_state, _key, _id, _run, _since, _until];
 
     /// <summary>Also accepts positions, as an alternative to the filters.</summary>
     public void AddPositions(Verb verb, bool isRequired)
@@ -38,25 +49,28 @@ internal sealed partial class JobSelection
             bool hasFilter = Filters.Any(filter => result.GetResult(filter) is not null);
             if (result.GetResult(_positions) is { Tokens.Count: > 0 } ? hasFilter : isRequired && !hasFilter)
             {
-                result.AddError("specify either the positions of the jobs, or --state, --key or --id");
+                result.AddError("specify either the positions of the jobs, or --state, --key, --id, --run, --since or --until");
             }
         });
     }
 
+    public JobFilter ReadFilter(ParseResult arguments) => new()
+    {
+        State = arguments.GetValue(_state),
+        Key = arguments.GetValue(_key),
+        Id = arguments.GetValue(_id),
+        Run = arguments.GetValue(_run),
+        Since = arguments.GetValue(_since),
+        Until = arguments.GetValue(_until),
+    };
+
     /// <summary>Lists the jobs that match the filters.</summary>
     public async IAsyncEnumerable<QueueJob> ListAsync(WiberClient client, CommandContext context, string queue, long max)
     {
-        ParseResult arguments = context.Arguments;
+        JobFilter filter = ReadFilter(context.Arguments);
         for (JobPage? page = null; max > 0 && page is not { Next: null }; max -= page.Jobs.Count)
         {
-            page = await client.GetJobsAsync(
-                queue,
-                arguments.GetValue(_state),
-                arguments.GetValue(_key),
-                arguments.GetValue(_id),
-                page?.Next,
-                (int)Math.Min(max, WiberClient.JobsPerRequest),
-                context.CancellationToken);
+            page = await client.FindJobsAsync(queue, filter, page?.Next, (int)Math.Min(max, WiberClient.JobsPerRequest), context.CancellationToken);
             foreach (QueueJob job in page.Jobs)
             {
                 yield return job;
@@ -80,10 +94,9 @@ internal sealed partial class JobSelection
     public async Task<IReadOnlyList<QueueJob>> WaitAsync(JobControl control, CommandContext context, string queue, TimeSpan? timeout)
     {
         ParseResult arguments = context.Arguments;
-        var filter = new JobFilter { State = arguments.GetValue(_state), Key = arguments.GetValue(_key), Id = arguments.GetValue(_id) };
         IReadOnlyList<QueueJob> ended = arguments.GetValue(_positions) is [_, ..] positions
             ? await control.WaitAsync([.. positions.Select(Parse).Distinct()], timeout, context.CancellationToken)
-            : await control.WaitAsync(filter, timeout, context.CancellationToken);
+            : await control.WaitAsync(ReadFilter(arguments), timeout, context.CancellationToken);
         RequireMatch(arguments, queue, ended.Count);
         return ended;
     }

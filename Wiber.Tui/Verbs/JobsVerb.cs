@@ -6,6 +6,7 @@ using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
+using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Terminal;
 
 namespace Wiber.Tui.Verbs;
@@ -22,13 +23,16 @@ internal static class JobsVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("jobs", "List, cancel, retry and wait for the jobs of queues.", """
-            Without a subcommand, lists the unfinished jobs. With --key or --id, it also lists jobs that have ended.
+            Without a subcommand, lists the unfinished jobs. With a filter, it also lists jobs that have ended.
+            A terminal shows the columns that fit, and below each job its progress or last error.
             With --json, prints one line per job: {"queue", "topic", "topicNumber", "partition", "offset", "state", "id", "key",
-            "preview", "attempts", "worker", "since", "nextRetry", "lastError"}.
+            "preview", "attempts", "worker", "since", "nextRetry", "lastError"}, plus "client", "failedAt", "progress" and
+            "lastAttempt" where they apply.
 
             Examples:
               wiber jobs render
-              wiber jobs render --state dead
+              wiber jobs render --state dead --since 12h
+              wiber jobs --run nightly
               wiber jobs show render videos@41
               wiber jobs cancel render --id intro.mp4
               wiber jobs retry render --state dead
@@ -96,26 +100,55 @@ internal static class JobsVerb
         }
 
         Print(context, rows);
+        await context.Output.FlushAsync(context.CancellationToken);
         if (max is null && count == limit)
         {
             context.Error.WriteLine($"wiber: these are the first {limit} jobs; use --max to list more");
         }
 
+        if (!context.IsJson && selection.ReadFilter(context.Arguments) == default)
+        {
+            foreach (string name in queues)
+            {
+                await ReportDeadJobsAsync(context, client, name);
+            }
+        }
+
         return ExitCode.Done;
+    }
+
+    private static async Task ReportDeadJobsAsync(CommandContext context, WiberClient client, string queue)
+    {
+        try
+        {
+            if (await client.GetGroupAsync(queue, context.CancellationToken) is { Jobs.Dead: > 0 and var dead })
+            {
+                context.Error.WriteLine(
+                    $"wiber: {dead} dead {(dead == 1 ? "job is" : "jobs are")} not listed; see: wiber jobs {ShellQuote.Sh(queue)} --state dead");
+            }
+        }
+        catch (WiberApiException)
+        {
+            // The list is complete, so a missing hint does not fail the command.
+        }
     }
 
     private static void AddShow(CommandRunner runner, Verb parent)
     {
         var verb = new Verb("show", "Show jobs with their whole last error and their output.", """
-            A job that is done has output if its worker runs with --keep-output. Binary output is shown in base64.
-            With --output --json, prints one line per job: {"job", "payloadBase64", "contentType", "truncated"}.
+            If the worker runs with --keep-output, a job has the output, start and duration of its last attempt. Binary output is
+            shown in base64, but --output writes it unchanged to a file or a pipe.
+            With --output --json, prints one line per job: {"job", "payloadBase64", "contentType", "truncated", "attempt"?}.
 
             Examples:
               wiber jobs show render videos@41
-              wiber jobs show render --state retrying
+              wiber jobs show render --state dead --since 12h
               wiber jobs show render --id intro.mp4 --output > report.txt
             """);
-        var onlyOutput = new Option<bool>("--output") { Description = "Print only the output. Exit with 1 if it is missing or truncated." };
+        var onlyOutput = new Option<bool>("--output")
+        {
+            Description = "Print only the output. Exit with 1 if it is missing or truncated, or if the job is not done.",
+        };
         verb.Options.Add(onlyOutput);
         AddForJobs(runner, parent, verb, async (context, client, queue, jobs, _) =>
         {
@@ -258,7 +291,8 @@ internal static class JobsVerb
 
     private static void Print(CommandContext context, IEnumerable<QueueJob> jobs)
     {
-        foreach (string line in context.IsJson ? jobs.Select(JsonLine.Of) : JobsText.ToTable(jobs, context.Palette))
+        int? width = context.Streams.IsOutputTerminal ? context.Streams.MeasureWidth() : null;
+        foreach (string line in context.IsJson ? jobs.Select(JsonLine.Of) : JobsText.ToTable([.. jobs], context.Palette, width))
         {
             context.Output.WriteLine(line);
         }

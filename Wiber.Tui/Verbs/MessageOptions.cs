@@ -185,12 +185,7 @@ internal sealed class FilterOptions
         CustomParser = result =>
         {
             string text = result.Tokens[0].Value;
-            if (Quantity.TryParseTime(text, out long ms))
-            {
-                return DateTimeOffset.UtcNow - TimeSpan.FromMilliseconds(ms);
-            }
-
-            if (Instant.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out DateTimeOffset time))
+            if (ParseTime(text, DateTimeOffset.UtcNow) is { } time)
             {
                 return time;
             }
@@ -199,6 +194,12 @@ internal sealed class FilterOptions
             return null;
         },
     };
+
+    /// <summary>Parses a timestamp or an age. Returns null for other text, and for an age that reaches back before the year 1.</summary>
+    public static DateTimeOffset? ParseTime(string text, DateTimeOffset now) =>
+        Quantity.TryParseTime(text, out long ms) && ms < now.UtcTicks / TimeSpan.TicksPerMillisecond ? now - TimeSpan.FromMilliseconds(ms)
+        : Instant.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out DateTimeOffset time) ? time
+        : null;
 
     private static Option<string?> Text(string name, string helpName, string description, params string[] aliases) =>
         new(name, aliases) { Description = description, HelpName = helpName };

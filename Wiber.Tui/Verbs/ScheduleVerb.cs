@@ -4,6 +4,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
+using Wiber.Tui.Monitor.Actions;
 
 namespace Wiber.Tui.Verbs;
 
@@ -19,9 +20,10 @@ internal static class ScheduleVerb
               wiber schedule create nightly "0 2 * * *" imports start --time-zone Europe/Berlin
               wiber schedule
             """);
-        var list = new Verb("list", "List the schedules with their next and last runs.", """
+        var list = new Verb("list", "List the schedules with their next run, and how their recent runs ended.", """
             Times are in UTC. With --json: {"schedules": [{"name", "cron", "timeZone", "topic", "missed", "paused", "nextRun",
-            "lastRun", "owner", "error", "message"}]}, plus "skipIfUnfinished", "skipped" and "warning" where they apply.
+            "lastRun", "owner", "error", "message"}]}, plus "skipIfUnfinished", "skipped", "warning" and "recentRuns" where they apply.
+            To list the jobs of the latest run, use wiber jobs --run NAME.
 
             Examples:
               wiber schedule list
@@ -166,6 +168,15 @@ internal static class ScheduleVerb
             context.IsJson ? $"{{\"schedules\":[{string.Join(',', all.Select(each => each.Json.GetRawText()))}]}}"
             : all.Count == 0 ? "no schedules"
             : ToTable(context, all));
+        await context.Output.FlushAsync(context.CancellationToken);
+        foreach (Schedule schedule in context.IsJson ? [] : all)
+        {
+            if (schedule.RecentRuns.FirstOrDefault(run => run.State is "dead" or "retrying") is { } failed)
+            {
+                context.Error.WriteLine($"wiber: a run failed; see: wiber jobs --run {ShellQuote.Sh(failed.Id)}");
+            }
+        }
+
         return ExitCode.Done;
     }
 
@@ -193,7 +204,7 @@ internal static class ScheduleVerb
     private static string ToTable(CommandContext context, IReadOnlyList<Schedule> schedules)
     {
         string[] skipped = schedules.Any(each => each.SkipIfUnfinished) ? [">skipped"] : [];
-        var table = new TextTable(["name", "cron", "time zone", "topic", "missed", "next run", "last run", .. skipped]);
+        var table = new TextTable(["name", "cron", "time zone", "topic", "missed", "next run", "last run", .. skipped, "recent runs"]);
         foreach (Schedule schedule in schedules)
         {
             table.Add(
@@ -206,11 +217,15 @@ internal static class ScheduleVerb
                 new Cell(schedule.NextRun?.ToString("u", CultureInfo.InvariantCulture) ?? "paused"),
                 new Cell(schedule.LastRun?.ToString("u", CultureInfo.InvariantCulture) ?? "-"),
                 .. skipped.Select(_ => Cell.Of(schedule.SkipIfUnfinished ? schedule.Skipped : null)),
+                JobsText.DescribeRuns(schedule),
             ]);
         }
 
         IEnumerable<string> errors =
             schedules.Where(each => each.Error is not null).Select(each => $"schedule {each.Name} cannot run: {each.Error}");
-        return string.Join(context.Output.NewLine, table.Lines(context.Palette).Concat(errors));
+        IEnumerable<string> lines = context.Streams.IsOutputTerminal
+            ? table.Fit(context.Palette, context.Streams.MeasureWidth(), "missed", "topic", "time zone", "cron")
+            : table.Lines(context.Palette);
+        return string.Join(context.Output.NewLine, lines.Concat(errors));
     }
 }

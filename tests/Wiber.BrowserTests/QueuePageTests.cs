@@ -3,6 +3,7 @@ using Microsoft.Playwright;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Testing.Jobs;
 using static Microsoft.Playwright.Assertions;
 
 namespace Wiber.BrowserTests;
@@ -92,7 +93,11 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         ILocator jobs = page.Locator(".job-panel:visible");
         ILocator states = jobs.Locator("td:nth-child(3)");
 
-        await states.First.WaitForAsync();
+        await Expect(states).ToHaveTextAsync(["dead"]);
+        await jobs.GetByLabel("Until").FillAsync("2001-01-01T00:00");
+        await jobs.GetByText("No job matches.").WaitForAsync();
+        await Browser.GoAsync(page, "queues/loader");
+        await Expect(states.First).ToHaveTextAsync("retrying");
         await AxeCheck.PassOnDeskAndPhoneAsync(page, "a failing queue");
         await jobs.Locator(".job-error").First.ClickAsync();
         await Expect(page.GetByLabel("Last error")).ToHaveTextAsync(FailingQueue.Error);
@@ -120,6 +125,26 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await Cluster.Client.AlterTopicAsync("ledger", new() { DeleteFinished = true });
         await Browser.GoAsync(page, "topics/ledger");
         await Expect(page.Locator("#section-topics .about a")).ToHaveTextAsync("loader");
+        Assert.Empty(Browser.Complaints);
+    }
+
+    [BrowserFact]
+    public async Task A_failed_run_leads_to_its_job_with_host_and_output()
+    {
+        WiberClient client = Cluster.Client;
+        await client.CreateScheduleAsync("dusk", "0 2 29 2 *", "sweeps", "floor");
+        await client.RunScheduleAsync("dusk");
+        await FailingWorker.RunAsync(client, "sweeps", "sweeper");
+        await Cluster.WaitForCatchUpAsync();
+
+        IPage page = await Browser.OpenAsync("schedules?filter=dusk");
+        await Expect(page.Locator(".runs a")).ToHaveTextAsync("dead");
+        await AxeCheck.PassOnDeskAndPhoneAsync(page, "a schedule's runs");
+        await page.Locator(".runs a").ClickAsync();
+        await page.Locator(".job-payload", new() { HasText = "floor" }).ClickAsync();
+
+        await Expect(page.GetByLabel("Output")).ToHaveTextAsync("<b>disk</b> full");
+        await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("attempt 1 on night-1, PID 42");
         Assert.Empty(Browser.Complaints);
     }
 

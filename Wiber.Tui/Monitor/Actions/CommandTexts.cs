@@ -59,13 +59,21 @@ internal static class CommandTexts
                 + $"-Partition {job.Partition} -Offset {job.Offset}");
     }
 
-    public static CommandText Jobs(ClusterFacts cluster, JobsPage jobs)
+    public static CommandText Jobs(ClusterFacts cluster, string queue, JobFilter filter)
     {
-        var filter = new MessageFilter { Key = jobs.Key, Id = jobs.Id };
+        static string? ToText(DateTimeOffset? time) => time is { } value ? TimestampConverter.ToText(value) : null;
+
+        (string Option, string Parameter, string? Value)[] conditions =
+        [
+            ("state", "State", filter.State), ("key", "Key", filter.Key), ("id", "Id", filter.Id), ("run", "Run", filter.Run),
+            ("since", "After", ToText(filter.Since)), ("until", "Before", ToText(filter.Until)),
+        ];
+        conditions = [.. conditions.Where(each => each.Value is not null)];
         return Text(
             cluster,
-            $"wiber jobs {ShellQuote.Sh(jobs.Queue.Group)}{(jobs.State is null ? "" : $" --state {jobs.State}")}{Options(filter)}",
-            $"Get-WiberJob {ShellQuote.PowerShell(jobs.Queue.Group)}{(jobs.State is null ? "" : $" -State {jobs.State}")}{Parameters(filter)}");
+            $"wiber jobs {ShellQuote.Sh(queue)}" + string.Concat(conditions.Select(each => $" --{each.Option} {ShellQuote.Sh(each.Value!)}")),
+            $"Get-WiberJob {ShellQuote.PowerShell(queue)}"
+                + string.Concat(conditions.Select(each => $" -{each.Parameter} {ShellQuote.PowerShell(each.Value!)}")));
     }
 
     /// <summary>A command whose only argument is a name.</summary>

@@ -12,6 +12,8 @@ namespace Wiber.Tui.Monitor.Actions;
 /// <summary>The requests of the job list.</summary>
 internal static class JobEffects
 {
+    private const int PageSize = 100;
+
     /// <summary>A node limits its work per request, so a search can return empty pages.</summary>
     private const int RequestsMax = 10;
 
@@ -24,7 +26,7 @@ internal static class JobEffects
         int requests = 0;
         do
         {
-            page = await client.GetJobsAsync(load.Queue, load.State, load.Key, load.Id, page.Next, cancellationToken: cancellationToken);
+            page = await client.PollJobsAsync(load.Queue, load.Filter, page.Next, PageSize, cancellationToken);
         }
         while (page is { Jobs.Count: 0, Next: not null } && ++requests < RequestsMax);
         return new MonitorEvent.JobsLoaded(load.Request, await client.GetGroupAsync(load.Queue, cancellationToken), page);

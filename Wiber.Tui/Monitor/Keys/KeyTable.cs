@@ -45,6 +45,9 @@ internal enum KeyScope
     /// <summary>A <see cref="List"/> of dead letters.</summary>
     DeadLetters = 4096,
 
+    /// <summary>The <see cref="Text"/> that lists the problems.</summary>
+    Problems = 8192,
+
     /// <summary>Wherever characters are text instead of commands.</summary>
     Input = Line | Form | Commands,
 
@@ -105,9 +108,9 @@ internal static class KeyTable
         new(Cluster, KeyScope.Anywhere, MonitorCommand.ShowProblems, "Problems", "list problems and their remedies", "problems", '!'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseTopics, "Topics", "list topics and their messages", "topics", 't'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseGroups, "Groups", "list consumer groups and their lag", "groups", 'g'),
+        new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseDeadLetters, "Dead letters", "list dead letters", "dead", 'l'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.Publish, "Publish", "publish a message", "publish", 'p'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseSchedules, "Schedules", "list schedules", "schedules", 'a'),
-        new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseDeadLetters, "Dead letters", "list dead letters", "dead", 'l'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.ShowEvents, "Events", "list elections, actions and failures", "events", 'e'),
         new(Cluster, KeyScope.Logs, MonitorCommand.StartAll, "Start all nodes", "start all nodes (log view only)", null, 'U'),
         new(Cluster, KeyScope.Logs, MonitorCommand.StopAll, "Stop all nodes", "stop all nodes (log view only)", null, 'D'),
@@ -123,7 +126,8 @@ internal static class KeyTable
         new(Logs, KeyScope.Logs, MonitorCommand.ScrollLeft, "Scroll left", "scroll truncated lines left", null, KeyCode.Left),
         new(Logs, KeyScope.Logs, MonitorCommand.ScrollRight, "Scroll right", "scroll truncated lines right", null, KeyCode.Right),
 
-        new(Lists, KeyScope.Groups, MonitorCommand.BrowseJobs, null, "list the selected queue's jobs", "jobs", 'J'),
+        new(Lists, KeyScope.Groups | KeyScope.Schedules | KeyScope.Problems, MonitorCommand.BrowseJobs, null,
+            "list jobs, or a schedule's runs", "jobs", 'J'),
         new(Lists, KeyScope.Jobs, MonitorCommand.CancelJob, null, "cancel the selected job", "cancel", 'x'),
         new(Lists, KeyScope.Jobs, MonitorCommand.RetryJob, null, "retry the selected job now", "retry", 'r'),
         new(Lists, KeyScope.Jobs, MonitorCommand.NextJobState, null, "list the jobs of the next state", "state", KeyCode.Tab),

@@ -1,14 +1,18 @@
 using System.Globalization;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
+using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Keys;
-using Wiber.Tui.Monitor.Screen;
+using Wiber.Tui.Verbs;
 
 namespace Wiber.Tui.Monitor.Pages;
 
-/// <summary>One page of a queue's jobs. The leader evaluates a filter key=K or id=I; other text filters the loaded page.</summary>
-internal sealed record JobsPage(GroupDescription Queue) : FilterablePage(KeyScope.List | KeyScope.Jobs)
+/// <summary>One page of a queue's jobs. The leader evaluates a filter such as key=K; other text filters the loaded page.</summary>
+internal sealed record JobsPage(string QueueName) : FilterablePage(KeyScope.List | KeyScope.Jobs)
 {
+    /// <summary>Null until it is loaded.</summary>
+    public GroupDescription? Queue { get; init; }
+
     /// <summary>Null selects the unfinished jobs.</summary>
     public string? State { get; init; }
 
@@ -20,21 +24,19 @@ internal sealed record JobsPage(GroupDescription Queue) : FilterablePage(KeyScop
     /// <summary>The request in flight. A refresh waits for it, because a search can take longer than the refresh interval.</summary>
     public int? Pending { get; init; }
 
-    public string? Key => Filter.StartsWith("key=", StringComparison.Ordinal) ? Filter[4..] : null;
-
-    public string? Id => Filter.StartsWith("id=", StringComparison.Ordinal) ? Filter[3..] : null;
-
-    public bool IsSearch => (Key ?? Id) is not null;
+    public bool IsSearch => ToFilter(DateTimeOffset.UnixEpoch) != new JobFilter { State = State };
 
     public IReadOnlyList<QueueJob> Rows => Sort(
-        Loaded.Jobs.Where(job => IsSearch || ((string?[])[job.State, job.Key, job.Id, WorkerOf(job), job.LastError, job.Preview]).Any(Matches)),
-        job => Order == "attempts" ? job.Attempts : -job.Since?.UtcTicks);
+        Loaded.Jobs.Where(job => IsSearch
+            || ((string?[])[job.State, job.Key, job.Id, WorkerOf(job), job.LastError, job.Progress, job.Preview]).Any(Matches)),
+        job => Order == "attempts" ? job.Attempts : -job.Time?.UtcTicks);
 
     public QueueJob? Chosen => Rows.ElementAtOrDefault(Place);
 
     public override int Count => Rows.Count;
 
-    protected override string Name => $"Queue {Queue.Group} ({Queue.DisplayState}): {State ?? (IsSearch ? "all" : "unfinished")} jobs";
+    protected override string Name =>
+        $"Queue {QueueName}{(Queue is null ? "" : $" ({Queue.DisplayState})")}: {State ?? (IsSearch ? "all" : "unfinished")} jobs";
 
     protected override string NoRowsText => "There are no such jobs. Tab selects another state.";
 
@@ -42,7 +44,18 @@ internal sealed record JobsPage(GroupDescription Queue) : FilterablePage(KeyScop
 
     public static string NameOf(QueueJob job) => TerminalText.Escape($"{job.Topic}[{job.Partition}]@{job.Offset}");
 
-    public string? WorkerOf(QueueJob job) => job.Worker is { } member ? Queue.NameOf(member) : null;
+    public string? WorkerOf(QueueJob job) => Queue?.WorkerOf(job);
+
+    /// <summary>Returns the conditions that the leader evaluates. An age such as 12h counts back from <paramref name="now"/>.</summary>
+    public JobFilter ToFilter(DateTimeOffset now) => Filter.Split('=', 2) switch
+    {
+        ["key", var key] => new JobFilter { Key = key },
+        ["id", var id] => new JobFilter { Id = id },
+        ["run", var run] => new JobFilter { Run = run },
+        ["since", var time] => new JobFilter { Since = FilterOptions.ParseTime(time, now) },
+        ["until", var time] => new JobFilter { Until = FilterOptions.ParseTime(time, now) },
+        _ => default,
+    } with { State = State };
 
     public JobsPage Show(GroupDescription queue, JobPage loaded)
     {
@@ -60,12 +73,7 @@ internal sealed record JobDetailPage(QueueJob Job, string? Worker, int Top = 0) 
 
     public override IReadOnlyList<string> Lines(int width)
     {
-        (string Label, string? Value)[] fields =
-        [
-            ("state", Job.State), ("id", Job.Id), ("key", Job.Key), ("attempts", ShortText.Of(Job.RecordedAttempts)), ("worker", Worker),
-            ("since", Job.Since?.ToString("u", CultureInfo.InvariantCulture)),
-            ("next retry", Job.NextRetry?.ToString("u", CultureInfo.InvariantCulture)), ("payload", Job.Preview),
-        ];
+        IEnumerable<(string Label, string? Value)> fields = JobsText.FieldsOf(Job, Worker, time => time.ToString("u", CultureInfo.InvariantCulture));
         string[] error = Job.LastError is { } text ? ["", "last error:", .. text.ReplaceLineEndings("\n").Split('\n')] : [];
         string[] output = Output.Count > 0 ? ["", "output:", .. Output] : [];
         return

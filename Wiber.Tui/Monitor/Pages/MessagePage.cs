@@ -3,7 +3,6 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Text;
 using Wiber.Tui.Formatting;
-using Wiber.Tui.Monitor.Screen;
 
 namespace Wiber.Tui.Monitor.Pages;
 

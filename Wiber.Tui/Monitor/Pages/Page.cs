@@ -36,7 +36,8 @@ internal abstract record ListPage(KeyScope Scope, int Selected) : Page(Scope)
 
 /// <summary>A text that is read.</summary>
 /// <param name="Top">The first line shown.</param>
-internal abstract record TextPage(int Top) : Page(KeyScope.Text)
+/// <param name="Scope">The keys that apply.</param>
+internal abstract record TextPage(int Top, KeyScope Scope = KeyScope.Text) : Page(Scope)
 {
     public abstract string Title { get; }
 

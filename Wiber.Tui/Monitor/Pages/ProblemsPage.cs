@@ -1,12 +1,12 @@
 using Wiber.Client.Diagnostics;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;
-using Wiber.Tui.Monitor.Screen;
+using Wiber.Tui.Monitor.Keys;
 
 namespace Wiber.Tui.Monitor.Pages;
 
 /// <summary>The problems with their remedies. The list is null until the first check.</summary>
-internal sealed record ProblemsPage(IReadOnlyList<ClusterProblem>? Problems, int Top = 0) : TextPage(Top)
+internal sealed record ProblemsPage(IReadOnlyList<ClusterProblem>? Problems, int Top = 0) : TextPage(Top, KeyScope.Text | KeyScope.Problems)
 {
     private const int Indent = 5;
 

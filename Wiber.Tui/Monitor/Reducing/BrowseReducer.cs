@@ -50,6 +50,8 @@ internal static class BrowseReducer
                 return Step.Of(state.Open(new JobDetailPage(job, jobs.WorkerOf(job))), new Effect.LoadOutput(job));
             case SchedulesPage { Chosen: { } schedule }:
                 return OpenTopic(state, schedule.Topic, "");
+            case RunsPage { Count: > 0 } runs:
+                return JobReducer.OpenRun(state, runs.Rows[runs.Place]);
             case DeadLettersPage { Chosen.Message: { } letter }:
                 return state.Open(new MessagePage(letter)) with { LastCommand = CommandTexts.Message(state.Cluster, letter) };
             case TopicPage { Chosen: { } message }:
@@ -92,7 +94,7 @@ internal static class BrowseReducer
             TopicsPage { IsLoading: false } => Ask(state, request => new Effect.LoadTopics(request)),
             GroupsPage { IsLoading: false } or GroupPage => LoadGroups(state),
             JobsPage { Pending: null } jobs => JobReducer.Refresh(state, jobs),
-            SchedulesPage { IsLoading: false } => Ask(state, request => new Effect.LoadSchedules(request)),
+            SchedulesPage { IsLoading: false } or RunsPage => Ask(state, request => new Effect.LoadSchedules(request)),
             DeadLettersPage { IsLoading: false } when state.Now.Second % DeadLetterRefreshSeconds == 0 => LoadDeadLetters(state),
             NotesPage notes => state.ReplaceTop(notes.Show(state.Notes)),
             _ => state,
@@ -112,11 +114,10 @@ internal static class BrowseReducer
                     ? view.Show(group, loaded.Oldest)
                     : view with { Problem = "the group no longer exists" }),
         MonitorEvent.SchedulesLoaded loaded when loaded.Request == state.LatestRequest =>
-            state.Update<SchedulesPage>(view => view.Show(loaded.Schedules)),
+            state.Update<SchedulesPage>(view => view.Show(loaded.Schedules)).Update<RunsPage>(view => view.Show(loaded.Schedules)),
         MonitorEvent.DeadLettersLoaded loaded when loaded.Request == state.LatestRequest =>
             state.Update<DeadLettersPage>(view => view.Show(loaded.Letters)),
-        MonitorEvent.JobsLoaded loaded =>
-            state.Update<JobsPage>(view => view.Pending == loaded.Request ? view.Show(loaded.Queue, loaded.Jobs) : view),
+        MonitorEvent.JobsLoaded loaded => JobReducer.Take(state, loaded),
         MonitorEvent.MessagesLoaded loaded => Take(state, loaded),
         MonitorEvent.MessageArrived arrived => state.Update<TopicPage>(view =>
             view.Request == arrived.Request && view.IsFollowing ? view.Add(arrived.Message) : view),

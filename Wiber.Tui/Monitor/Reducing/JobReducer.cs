@@ -1,6 +1,9 @@
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Diagnostics;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;
+using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
 using Wiber.Tui.Monitor.State;
@@ -16,6 +19,8 @@ internal static class JobReducer
     {
         (MonitorCommand.BrowseJobs, GroupsPage { Count: > 0 } groups) => Open(state, groups.Rows[groups.Place]),
         (MonitorCommand.BrowseJobs, GroupPage group) => Open(state, group.Group),
+        (MonitorCommand.BrowseJobs, SchedulesPage { Chosen: { } schedule }) => state.Open(new RunsPage(schedule.Name, schedule.RecentRuns)),
+        (MonitorCommand.BrowseJobs, ProblemsPage) => OpenProblems(state),
         (MonitorCommand.NextJobState, JobsPage jobs) => ShiftState(state, jobs, 1),
         (MonitorCommand.PreviousJobState, JobsPage jobs) => ShiftState(state, jobs, States.Length - 1),
         (MonitorCommand.NextJobs, JobsPage { Loaded.Next: { } next } jobs) => Show(state, jobs with { After = next }),
@@ -26,7 +31,7 @@ internal static class JobReducer
 
     /// <summary>Replaces the top page, and loads its jobs. The old rows are dropped, so that no key can act on them.</summary>
     public static Step Show(MonitorState state, JobsPage jobs) => Refresh(
-        state with { LastCommand = CommandTexts.Jobs(state.Cluster, jobs) },
+        state with { LastCommand = CommandTexts.Jobs(state.Cluster, jobs.QueueName, jobs.ToFilter(state.Now)) },
         jobs with { Loaded = new JobPage { Jobs = [] }, Selected = 0, IsLoading = true, Problem = null });
 
     public static Step Refresh(MonitorState state, JobsPage jobs)
@@ -34,16 +39,31 @@ internal static class JobReducer
         int request = state.LatestRequest + 1;
         return Step.Of(
             state.ReplaceTop(jobs with { Pending = request }) with { LatestRequest = request },
-            new Effect.LoadJobs(request, jobs.Queue.Group, jobs.State, jobs.Key, jobs.Id, jobs.After));
+            new Effect.LoadJobs(request, jobs.QueueName, jobs.ToFilter(state.Now), jobs.After));
     }
 
-    private static Step Open(MonitorState state, GroupDescription group)
-    {
-        var jobs = new JobsPage(group);
-        return group.Jobs is null
-            ? state.Tell(Tone.Warning, $"{ActionText.Line(group.Group)} is a consumer group; only a queue has a job list")
-            : Show(state.Open(jobs), jobs);
-    }
+    /// <summary>A problem opens the dead jobs before the counts are known. If there are none, the unfinished jobs have the cause.</summary>
+    public static Step Take(MonitorState state, MonitorEvent.JobsLoaded loaded) =>
+        state.Top is JobsPage { Queue: null, State: "dead" } first && first.Pending == loaded.Request && loaded.Queue.Jobs?.Dead == 0
+            ? Show(state, first with { Queue = loaded.Queue, State = null })
+            : state.Update<JobsPage>(page => page.Pending == loaded.Request ? page.Show(loaded.Queue, loaded.Jobs) : page);
+
+    public static Step OpenRun(MonitorState state, ScheduleRun run) => run.Queue is null
+        ? state.Tell(Tone.Warning, $"no queue reads topic {ActionText.Line(run.Job.Topic)}, so this run has no job")
+        : Open(state, (JobsPage)new JobsPage(run.Queue).WithFilter($"run={run.Id}"));
+
+    private static Step Open(MonitorState state, JobsPage jobs) => Show(state.Open(jobs), jobs);
+
+    private static Step Open(MonitorState state, GroupDescription group) => group.Jobs is null
+        ? state.Tell(Tone.Warning, $"{ActionText.Line(group.Group)} is a consumer group; only a queue has a job list")
+        : Open(state, new JobsPage(group.Group) { Queue = group, State = group is { Lag: 0, Jobs.Dead: > 0 } ? "dead" : null });
+
+    /// <summary>The page has no selection, so the user chooses among several queues in the list of groups.</summary>
+    private static Step OpenProblems(MonitorState state) =>
+        (state.Problems ?? []).Where(each => each.Subject == ProblemSubject.Queue).Select(each => each.Finding.Target).Distinct().ToArray()
+            is [var queue]
+            ? Open(state, new JobsPage(queue) { State = "dead" })
+            : BrowseReducer.Open(state, MonitorCommand.BrowseGroups);
 
     private static Step ShiftState(MonitorState state, JobsPage jobs, int steps) =>
         Show(state, jobs with { State = States[(Array.IndexOf(States, jobs.State) + steps) % States.Length], After = null });

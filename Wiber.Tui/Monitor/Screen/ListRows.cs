@@ -24,7 +24,7 @@ internal static class ListRows
     private static readonly GridColumn[] Schedules =
     [
         new("SCHEDULE"), new("CRON", false, 1), new("ZONE", false, 3), new("TOPIC", false, 2), new("NEXT IN", true), new("LAST RUN", true),
-        new("STATE", Least: 22),
+        new("STATE", Least: 30),
     ];
 
     private static readonly GridColumn[] DeadLetters =
@@ -44,9 +44,11 @@ internal static class ListRows
 
     private static readonly GridColumn[] JobColumns =
     [
-        new("JOB"), new("STATE"), new("ATTEMPTS", true), new("KEY", false, 3), new("ID", false, 4), new("WORKER", false, 2),
-        new("RETRY IN", true, 1), new("LAST ERROR OR PAYLOAD", Least: 28),
+        new("JOB"), new("STATE"), new("AGE", true), new("ATTEMPTS", true, 2), new("KEY", false, 5), new("ID", false, 6),
+        new("WORKER", false, 4), new("RETRY IN", true, 3), new("PAYLOAD"), new("LAST ERROR OR PROGRESS", Least: 36),
     ];
+
+    private static readonly GridColumn[] Runs = [new("TIME (UTC)"), new("STATE"), new("QUEUE"), new("RUN")];
 
     private static readonly GridColumn[] Partitions =
         [new("TOPIC"), new("PARTITION", true), new("OFFSET", true), new("END", true), new("LAG", true), new("MEMBER")];
@@ -66,6 +68,7 @@ internal static class ListRows
         GroupPage group => Rows(Partitions, group.Rows, partition => Partition(partition, group.MemberOf(partition))),
         JobsPage jobs => Rows(JobColumns, jobs.Rows, job => Job(job, jobs.WorkerOf(job), state.Now)),
         SchedulesPage schedules => Rows(Schedules, schedules.Rows, schedule => Schedule(schedule, state.Now)),
+        RunsPage runs => Rows(Runs, runs.Rows, Run),
         DeadLettersPage letters => Rows(DeadLetters, letters.Rows, letter => DeadLetter(letter, state.Now)),
         CommandsPage commands => Rows(Commands, commands.Commands, binding => Command(binding, state)),
         _ => Rows(Notes, ((NotesPage)list).Rows, Note),
@@ -76,7 +79,7 @@ internal static class ListRows
     {
         if (page is not GroupPage group)
         {
-            return page is JobsPage jobs ? [.. Counts(jobs.Queue)] : [];
+            return page is JobsPage { Queue: { } queue } ? [.. Counts(queue)] : [];
         }
 
         string oldest = "oldest unfinished job: " + (group.Oldest is { } job
@@ -114,7 +117,16 @@ internal static class ListRows
         new Cell(schedule.LastRun is { } last ? $"{ShortText.Of(now - last)} ago" : "-"),
         schedule.Error is { } error ? new Cell(ActionText.Line(error), Tone.Bad)
             : schedule.Paused ? new Cell("paused", Tone.Warning)
+            : JobsText.DescribeRuns(schedule) is { HasValue: true } runs ? runs
             : new Cell("active"),
+    ];
+
+    private static Cell[] Run(ScheduleRun run) =>
+    [
+        new Cell(ShortText.WholeTime(run.Time), Tone.Faint),
+        new Cell(Short(run.State), JobsText.ToneOf(run.State)),
+        new Cell(Short(run.Queue)),
+        new Cell(run.Id),
     ];
 
     private static Cell[] DeadLetter(DeadLetter letter, DateTimeOffset now) =>
@@ -130,13 +142,15 @@ internal static class ListRows
     private static Cell[] Job(QueueJob job, string? worker, DateTimeOffset now) =>
     [
         new Cell(JobsPage.NameOf(job)),
-        new Cell(Short(job.State), job.State is "dead" or "expired" ? Tone.Bad : job.State == "retrying" ? Tone.Warning : Tone.Plain),
+        new Cell(Short(job.State), JobsText.ToneOf(job.State)),
+        new Cell(ShortText.Of(now - job.Time)),
         new Cell(job.Attempts == 0 ? "-" : ShortText.Of(job.Attempts)),
         new Cell(Short(job.Key)),
         new Cell(Short(job.Id)),
         new Cell(Short(worker)),
         new Cell(ShortText.Of(job.NextRetry < now ? TimeSpan.Zero : job.NextRetry - now)),
-        new Cell(ActionText.Line(job.LastError ?? job.Preview ?? "-"), job.LastError is null ? Tone.Faint : Tone.Plain),
+        new Cell(Short(job.Preview?.ReplaceLineEndings(" "))),
+        JobsText.DescribeLatest(job),
     ];
 
     private static GridRows Rows<TRow>(GridColumn[] columns, IReadOnlyList<TRow> rows, Func<TRow, Cell[]> cells) =>

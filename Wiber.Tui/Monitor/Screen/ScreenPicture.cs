@@ -4,6 +4,7 @@ using System.Text;
 using Terminal.Gui.Drawing;
 using Attribute = Terminal.Gui.Drawing.Attribute;
 using TerminalCell = Terminal.Gui.Drawing.Cell;
+using Wiber.Tui.Formatting;
 
 namespace Wiber.Tui.Monitor.Screen;
 

@@ -1,6 +1,9 @@
+using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Text;
 using Wiber.Gateway.Hosting;
+using Wiber.Gateway.Problems;
 
 namespace Wiber.Gateway.Live;
 
@@ -15,9 +18,17 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
     {
         string queue = GroupSegment.Decode((string)context.Request.RouteValues["group"]!);
         IQueryCollection query = context.Request.Query;
-        JobPage page = await gateway.Client.GetJobsAsync(
-            queue, query["state"], query["key"], query["id"], query["after"], PageSize, context.RequestAborted);
-        GroupDescription? group = page.Jobs.Any(job => job.Worker is not null)
+        var filter = new JobFilter
+        {
+            State = query["state"],
+            Key = query["key"],
+            Id = query["id"],
+            Run = query["run"],
+            Since = ReadTime(query, "since"),
+            Until = ReadTime(query, "until"),
+        };
+        JobPage page = await gateway.Client.PollJobsAsync(queue, filter, query["after"], PageSize, context.RequestAborted);
+        GroupDescription? group = page.Jobs.Any(job => job is { Worker: not null, Client: null })
             ? await gateway.Client.GetGroupAsync(queue, context.RequestAborted)
             : null;
         JobView[] jobs = [.. page.Jobs.Select(job => JobView.Of(job, group))];
@@ -28,10 +39,15 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
     public async Task HandleOutputAsync(HttpContext context)
     {
         QueueJob job = await JsonAnswer.ReadAsync(context, GatewayJsonContext.Default.QueueJob, JobBytesMax);
-        JobOutput? output = await gateway.Client.GetJobOutputAsync(job, context.RequestAborted);
-        await JsonAnswer.WriteAsync(
-            context, new OutputView(output?.GetText(), output?.Truncated ?? false), GatewayJsonContext.Default.OutputView);
+        JobOutput? output = await gateway.Client.GetLastOutputAsync(job, context.RequestAborted);
+        var view = new OutputView(output is null ? null : PlainText.Of(output.GetText()), output?.Truncated ?? false);
+        await JsonAnswer.WriteAsync(context, view, GatewayJsonContext.Default.OutputView);
     }
+
+    private static DateTimeOffset? ReadTime(IQueryCollection query, string name) =>
+        (string?)query[name] is not { } text ? null
+        : Instant.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out DateTimeOffset time) ? time
+        : throw new ProblemException(GatewayProblem.Invalid($"{name} must be a timestamp such as 2026-01-31T12:00:00Z"));
 }
 
 /// <summary>The text is null if the job has no output.</summary>
@@ -40,9 +56,14 @@ internal sealed record OutputView(string? Text, bool Truncated);
 /// <inheritdoc cref="JobPage"/>
 internal sealed record JobViewPage(IReadOnlyList<JobView> Jobs, string? Next);
 
-/// <summary>A job with its worker's display name and its allowed actions.</summary>
-internal sealed record JobView(QueueJob Job, string? WorkerName, bool CanRetry, bool CanCancel)
+/// <summary>A job with the values of its table row and its allowed actions.</summary>
+internal sealed record JobView(QueueJob Job, string? WorkerName, DateTimeOffset? Time, string? ErrorSummary, bool CanRetry, bool CanCancel)
 {
-    public static JobView Of(QueueJob job, GroupDescription? queue) =>
-        new(job, job.Worker is null ? null : queue?.NameOf(job.Worker), job.CanRetry, job.CanCancel);
+    public static JobView Of(QueueJob job, GroupDescription? queue) => new(
+        job,
+        queue?.WorkerOf(job) ?? job.WorkerLabel,
+        job.Time,
+        job.LastError is { } error ? JobError.Summarize(error) : null,
+        job.CanRetry,
+        job.CanCancel);
 }

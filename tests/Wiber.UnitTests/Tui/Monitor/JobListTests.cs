@@ -1,4 +1,7 @@
+using System.Text.Json;
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Diagnostics;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
@@ -46,7 +49,7 @@ public sealed class JobListTests
 
         Assert.Equal(
             ["||", "||more", "running||", "running|a b|"],
-            cluster.Effects.OfType<Effect.LoadJobs>().Select(load => $"{load.State}|{load.Key}|{load.After}"));
+            cluster.Effects.OfType<Effect.LoadJobs>().Select(load => $"{load.Filter.State}|{load.Filter.Key}|{load.After}"));
     }
 
     [Fact]
@@ -61,6 +64,40 @@ public sealed class JobListTests
         Assert.Equal(["output:", "clip-1.mp4"], Assert.IsType<JobDetailPage>(cluster.State.Top).Lines(80).TakeLast(2));
     }
 
+    [Theory]
+    [InlineData(2, "dead")]
+    [InlineData(0, null)]
+    public void A_problem_leads_to_the_dead_jobs_if_there_are_any(int dead, string? state)
+    {
+        var problem = new ClusterProblem(ClusterFinding.Error("Queue", "render", "jobs fail", null), ProblemSubject.Queue);
+        SampleCluster cluster = SampleCluster.Running().Happen(new MonitorEvent.ProblemsFound([problem])).Press('!', 'J');
+
+        cluster.Happen(new MonitorEvent.JobsLoaded(
+            cluster.State.LatestRequest, Queue with { Jobs = Queue.Jobs! with { Dead = dead } }, new JobPage { Jobs = [] }));
+
+        Effect.LoadJobs load = cluster.Effects.OfType<Effect.LoadJobs>().Last();
+        Assert.Equal(("render", state), (load.Queue, load.Filter.State));
+    }
+
+    [Fact]
+    public void Jobs_are_selected_by_run_and_by_age()
+    {
+        var job = new { topic = "videos", partition = 0, offset = 1 };
+        SampleCluster cluster = SampleCluster.Running().Press('a');
+        var schedule = new Schedule(JsonSerializer.SerializeToElement(new
+        {
+            name = "nightly",
+            recentRuns = Enumerable.Range(0, 2).Select(i => new { id = $"run{i}", time = cluster.Now, job, queue = "render", state = "dead" }),
+        }));
+
+        cluster.Happen(new MonitorEvent.SchedulesLoaded(cluster.State.LatestRequest, [schedule]))
+            .Press('J', 'j', KeyCode.Enter, '/').Write("since=12h");
+
+        Assert.Equal(
+            [new JobFilter { Run = "run1" }, new JobFilter { Since = cluster.State.Now.AddHours(-12) }],
+            cluster.Effects.OfType<Effect.LoadJobs>().Select(load => load.Filter));
+    }
+
     internal static SampleCluster Open(SampleCluster cluster) => Load(
         cluster.Press('g').Happen(new MonitorEvent.GroupsLoaded(cluster.State.LatestRequest, [Queue])).Press('J'), "retrying", "running", "waiting");
 
@@ -72,6 +109,8 @@ public sealed class JobListTests
             Topic = "videos",
             Offset = 10 + i,
             State = state,
+            Since = cluster.Now.AddSeconds(-40),
+            Progress = state == "running" ? "frame 120 of 900" : null,
             Preview = $"clip-{i}.mp4",
             Attempts = state == "retrying" ? 5 : state == "running" ? 1 : 0,
             Worker = state == "waiting" ? null : "gpu-1",

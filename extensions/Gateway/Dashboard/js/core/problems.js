@@ -38,7 +38,7 @@ export function sectionOf({ subject }) {
 function causeOf(problem) {
   const { subject, target } = problem;
   return addressOf(sectionOf(problem), ['node', 'topic', 'group', 'queue'].includes(subject) ? [target] : [],
-    { filter: subject === 'schedule' ? target : '' });
+    { filter: subject === 'schedule' ? target : '', prefer: subject === 'queue' ? 'dead' : '' });
 }
 
 /** @param {Problem} problem */

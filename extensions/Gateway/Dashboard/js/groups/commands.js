@@ -50,15 +50,17 @@ export function resetCommands(group, reset) {
 
 /**
  * @param {string} queue
- * @param {{ state: string, key: string, id: string }} view
+ * @param {Record<string, string>} view
  * @returns {Record<string, import('../core/commands.js').Commands>}
  */
-export function jobCommands(queue, { state, key, id }) {
+export function jobCommands(queue, { state, key, id, run, since, until }) {
   return {
     'List these jobs': {
-      curl: curl('GET', path`/v1/groups/${queue}/jobs` + query({ state, key, id })),
-      console: withOptions(`wiber jobs ${sh(queue)}`, sh, [['--state', state], ['--key', key], ['--id', id]]),
-      powerShell: withOptions(`Get-WiberJob ${powerShell(queue)}`, powerShell, [['-State', state], ['-Key', key], ['-Id', id]]),
+      curl: curl('GET', path`/v1/groups/${queue}/jobs` + query({ state, key, id, run, since, until })),
+      console: withOptions(`wiber jobs ${sh(queue)}`, sh,
+        [['--state', state], ['--key', key], ['--id', id], ['--run', run], ['--since', since], ['--until', until]]),
+      powerShell: withOptions(`Get-WiberJob ${powerShell(queue)}`, powerShell,
+        [['-State', state], ['-Key', key], ['-Id', id], ['-Run', run], ['-After', since], ['-Before', until]]),
     },
   };
 }

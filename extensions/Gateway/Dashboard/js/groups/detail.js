@@ -1,6 +1,6 @@
 // One consumer group: how far behind it was and is, its members and its partitions.
 
-import { addressOf, visit } from '../core/address.js';
+import { addressOf, note, visit } from '../core/address.js';
 import { get, path, post, remove } from '../core/api.js';
 import { commandButton } from '../core/commands.js';
 import { h, isAvailable, setAvailable, setHidden, setText } from '../core/dom.js';
@@ -103,6 +103,13 @@ export function groupDetail(app, section) {
 
   function draw({ described, past, history, oldest }) {
     group = described;
+
+    // A problem links to the dead jobs if there are any, and otherwise to the unfinished ones.
+    if (parameters.has('prefer')) {
+      note({ prefer: '', state: group.jobs?.dead > 0 ? 'dead' : '' });
+      return;
+    }
+
     frame.ready();
     activity.ready();
     setHidden(activity.element, false);

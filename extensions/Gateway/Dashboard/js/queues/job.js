@@ -5,17 +5,19 @@ import { post } from '../core/api.js';
 import { button } from '../core/controls.js';
 import { openDialog } from '../core/dialog.js';
 import { h, setAvailable, setClass, setText } from '../core/dom.js';
-import { moment, relative } from '../core/format.js';
+import { duration, moment, ms, relative } from '../core/format.js';
 import { tones } from './states.js';
 
 /**
+ * @typedef {{ number: number, startedAt: string, durationMs: number, host: string, processId: number }} Attempt
  * @typedef {{ queue: string, topic: string, topicNumber: number, partition: number, offset: number, state: string, attempts?: number,
  *   id?: string, key?: string, preview?: string, workerName?: string, since?: string, nextRetry?: string, lastError?: string,
+ *   time?: string, failedAt?: string, errorSummary?: string, progress?: string, lastAttempt?: Attempt,
  *   canRetry: boolean, canCancel: boolean }} Job
  * @typedef {(pressed: HTMLElement, action: 'retry' | 'cancel', jobs: Job[]) => unknown} Act
  */
 
-export const jobTitles = ['Job', 'State', 'Payload', 'Last error', 'Attempts', 'Next retry', 'Key', 'Worker'];
+export const jobTitles = ['Job', 'State', 'Time', 'Payload', 'Last error or progress', 'Attempts', 'Next retry', 'Key', 'Worker'];
 
 /** @param {Job} job */
 export const nameOf = job => `${job.topic}/${job.partition} @ ${job.offset}`;
@@ -30,8 +32,9 @@ export function jobRow(job, choose, act) {
   const state = h('span');
   const open = () => showDetails(job, act);
   const cells = [
+    h('td'),
     ...['job-payload', 'job-error'].map(name => h('td', { class: name, on: { click: open } })),
-    ...jobTitles.slice(4).map(title => h('td', { data: { title } })),
+    ...jobTitles.slice(5).map(title => h('td', { data: { title } })),
   ];
   return {
     element: h('tr', {},
@@ -46,8 +49,10 @@ export function jobRow(job, choose, act) {
       box.checked = isSelected;
       setText(state, job.state);
       setClass(state, tones[job.state] ?? '');
-      [job.preview, job.lastError, job.attempts || null, job.nextRetry && relative(job.nextRetry), job.key, job.workerName]
-        .forEach((value, i) => setText(cells[i], value));
+      [
+        job.time && moment(job.time), job.preview, job.progress ?? job.errorSummary, job.attempts || null,
+        job.nextRetry && relative(job.nextRetry), job.key, job.workerName,
+      ].forEach((value, i) => setText(cells[i], value));
     },
   };
 }
@@ -57,15 +62,19 @@ export function jobRow(job, choose, act) {
  * @param {Act} act
  */
 function showDetails(job, act) {
-  const { topic, partition, offset } = job;
+  const { topic, partition, offset, lastAttempt: last } = job;
   const facts = Object.entries({
     State: job.state,
     Since: job.since && moment(job.since),
+    Progress: job.progress,
+    'Last failure': job.state !== 'dead' && job.failedAt && moment(job.failedAt),
     Attempts: job.attempts,
     'Next retry': job.nextRetry && moment(job.nextRetry),
     Key: job.key,
     Id: job.id,
     Worker: job.workerName,
+    Recorded: last && `attempt ${last.number} on ${last.host}, PID ${last.processId}`,
+    Started: last && `${moment(last.startedAt)}, ran for ${last.durationMs < 60_000 ? ms(last.durationMs) : duration(last.durationMs)}`,
   });
   const close = () => dialog.close();
 
@@ -82,18 +91,18 @@ function showDetails(job, act) {
 
   /** @type {HTMLDialogElement} */
   const dialog = openDialog(`Job ${nameOf(job)}`, [
-    textBlock('Payload (first 200 bytes)', job.preview ?? 'The message was removed.'),
-    job.state === 'done' ? outputBlock(job) : null,
-    job.lastError ? textBlock('Last error', job.lastError) : null,
     h('dl', { class: 'detail' }, facts.filter(([, value]) => value).flatMap(([name, text]) => [h('dt', { text: name }), h('dd', { text })])),
+    textBlock('Payload (first 200 bytes)', job.preview ?? 'The message was removed.'),
+    job.lastError ? textBlock('Last error', job.lastError) : null,
+    last || job.state === 'done' ? outputBlock(job) : null,
   ], [h('a', { class: 'button', text: 'Open message', href, on: { click: close } }), retry, cancel, button('Close', 'plain', close)]);
   dialog.classList.add('wide-dialog');
 }
 
 /** @param {Job} job */
-function outputBlock({ queue, topic, topicNumber, partition, offset, state }) {
+function outputBlock({ queue, topic, topicNumber, partition, offset, state, lastAttempt }) {
   const status = h('p', { class: 'hint', role: 'status', text: 'Loading the output …' });
-  post('/live/job-output', { queue, topic, topicNumber, partition, offset, state }).then(({ text, truncated }) => {
+  post('/live/job-output', { queue, topic, topicNumber, partition, offset, state, lastAttempt }).then(({ text, truncated }) => {
     if (text === null) {
       setText(status, 'No output is stored. Workers keep it with wiber run --keep-output or Register-WiberHandler -KeepOutput.');
     } else {

@@ -10,6 +10,7 @@ import { count, plural } from '../core/format.js';
 import { field, panel, scrollBox, select, tableHead } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
 import { jobCommands } from '../groups/commands.js';
+import { apiTime, localTime } from '../messages/view.js';
 import { jobRow, jobTitles, nameOf } from './job.js';
 
 /**
@@ -28,10 +29,14 @@ const actions = {
 /** @param {Job} job */
 const keyOf = job => `${job.topicNumber}/${job.partition}/${job.offset}`;
 
+/** @param {URLSearchParams} parameters */
+const viewOf = parameters =>
+  Object.fromEntries(['state', 'key', 'id', 'run', 'since', 'until', 'after'].map(name => [name, parameters.get(name) ?? '']));
+
 /** @param {() => void} changed called after jobs were cancelled or retried */
 export function jobsPanel(changed) {
   let queue = '';
-  let view = { state: '', key: '', id: '', after: '' };
+  let view = viewOf(new URLSearchParams());
 
   /** @type {JobPage} */
   let page = { jobs: [] };
@@ -39,9 +44,12 @@ export function jobsPanel(changed) {
   /** @type {Set<string>} Selected by position, so that an action never hits a row that has moved under the pointer. */
   const selected = new Set();
 
-  const filter = () => note({ state: state.value, key: key.value, id: id.value, after: '' });
+  const filter = () => note({
+    state: state.value, key: key.value, id: id.value, run: run.value, since: apiTime(since.value), until: apiTime(until.value), after: '',
+  });
   const state = select([['', 'unfinished'], ...states.map(each => [each, each])], { on: { change: filter } });
-  const [key, id] = [0, 1].map(() => h('input', { type: 'search', autocomplete: 'off', on: { change: filter } }));
+  const [key, id, run] = [0, 1, 2].map(() => h('input', { type: 'search', autocomplete: 'off', on: { change: filter } }));
+  const [since, until] = [0, 1].map(() => h('input', { type: 'datetime-local', step: '1', on: { change: filter } }));
   const retry = button('Retry now', 'plain', () => act(retry, 'retry', targets('retry')));
   const cancel = button('Cancel jobs', 'danger', () => act(cancel, 'cancel', targets('cancel')));
   const first = button('First page', 'plain', () => note({ after: '' }));
@@ -54,7 +62,8 @@ export function jobsPanel(changed) {
   const status = h('p', { class: 'hint', role: 'status' });
   const tools = [retry, cancel, commandButton(() => jobCommands(queue, view))];
   const frame = panel({ title: 'Jobs', className: 'job-panel', tools, fold: 'Options' },
-    h('div', { class: 'filter foldable' }, field('State', state), field('Key', key), field('Id', id)),
+    h('div', { class: 'filter foldable' },
+      field('State', state), field('Key', key), field('Id', id), field('Schedule or run', run), field('Since', since), field('Until', until)),
     table, h('div', { class: 'pages' }, first, next, status));
   const poll = new Poll(signal => read(queue, view, signal), show, error => say('bad', error.message));
   frame.ready();
@@ -128,8 +137,7 @@ export function jobsPanel(changed) {
      * @param {URLSearchParams} parameters
      */
     open(name, parameters) {
-      const value = (/** @type {string} */ parameter) => parameters.get(parameter) ?? '';
-      const wanted = { state: value('state'), key: value('key'), id: value('id'), after: value('after') };
+      const wanted = viewOf(parameters);
       if (poll.isRunning && name === queue && query(wanted) === query(view)) {
         return;
       }
@@ -138,7 +146,10 @@ export function jobsPanel(changed) {
       setValue(state, view.state);
       setValue(key, view.key);
       setValue(id, view.id);
-      setText(state.options[0], view.key || view.id ? 'any' : 'unfinished');
+      setValue(run, view.run);
+      setValue(since, localTime(view.since));
+      setValue(until, localTime(view.until));
+      setText(state.options[0], query({ ...view, state: '', after: '' }) ? 'any' : 'unfinished');
       selected.clear();
       show({ jobs: [] });
       say('hint', 'Loading …');

@@ -10,10 +10,12 @@ import { plural, relative } from '../core/format.js';
 import { polledList } from '../core/polledlist.js';
 import { problemsOf, toneOf } from '../core/problems.js';
 import { powerShell, sh } from '../core/shell.js';
+import { recentRuns } from './runs.js';
 
 /**
  * @typedef {{ name: string, cron: string, timeZone: string, ianaTimeZone?: string, topic: string, paused: boolean,
- *   nextRun: string | null, lastRun: string | null, error: string | null, skipped?: number }} Schedule
+ *   nextRun: string | null, lastRun: string | null, error: string | null, skipped?: number,
+ *   recentRuns?: import('./runs.js').Run[] }} Schedule
  */
 
 /** @type {Map<string, Intl.DateTimeFormat>} By zone, because a formatter is slow to create. */
@@ -28,6 +30,7 @@ export function schedulesSection() {
     { title: 'Topic', value: each => each.topic, href: each => addressOf('messages', [each.topic], { header: `wiber-schedule:${each.name}` }) },
     runColumn('Next run', 'nextRun'),
     runColumn('Last run', 'lastRun'),
+    { title: 'Recent runs', value: each => each.recentRuns?.[0]?.state ?? '', make: recentRuns },
     { title: 'Actions', value: () => null, make: each => actions(each, () => list.refresh()), className: 'actions' },
   ];
   const list = polledList({

@@ -2,12 +2,15 @@ using System.Globalization;
 using System.Text;
 using Terminal.Gui.Text;
 
-namespace Wiber.Tui.Monitor.Screen;
+namespace Wiber.Tui.Formatting;
 
 /// <summary>Text measured in columns of a terminal, as Terminal.Gui measures it.</summary>
 internal static class TextColumns
 {
     public static int Width(string text) => Ascii.IsValid(text) ? text.Length : text.GetColumns();
+
+    /// <summary>Ends a text that is too wide with an ellipsis.</summary>
+    public static string Truncate(string text, int width) => Width(text) <= width ? text : text[..End(text, 0, width - 1)] + "…";
 
     /// <summary>The text cut into pieces that fit, at blanks where there are some near the end; at least one piece.</summary>
     /// <remarks>With an indent for the later pieces, only a word that is longer than a row is split.</remarks>
