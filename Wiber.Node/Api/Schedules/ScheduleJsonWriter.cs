@@ -154,7 +154,9 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
                 Queue = queue,
                 State = queue is null ? null : JobReader.StateNames[(int)status],
             };
-            JsonSerializer.Serialize(json, run, WiberJsonContext.Default.ScheduleRun);
+
+            // Serializing into the writer would flush it synchronously, which Kestrel rejects.
+            json.WriteRawValue(JsonSerializer.SerializeToUtf8Bytes(run, WiberJsonContext.Default.ScheduleRun));
         }
 
         json.WriteEndArray();
