@@ -1,3 +1,4 @@
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Clock;
 using Wiber.Node.Jobs.Leases;
@@ -19,8 +20,8 @@ public sealed class LeaseExchangeTests
         var queue = new QueueBench("m");
         ExchangeJobs poll = queue.Command("m") with { Max = 1 };
         QueueOutlook outlook = queue.Groups.Groups.Foresee(poll, default, out _)!;
-        var exchange = new LeaseExchange(
-            TestBroker.Open(new MemoryBrokerStore(), new TestLog()), caller: null!, poll, [], outlook, waitMs);
+        MessageBroker broker = TestBroker.Open(new MemoryBrokerStore(), new TestLog());
+        var exchange = new LeaseExchange(broker, new FailingWorkers(broker.Groups, () => true), caller: null!, poll, [], outlook, waitMs);
         var waits = new List<int>();
 
         for (long nowMs = 0; exchange.Next(new(nowMs * 1_000), new(nowMs * 1_000)) is { } step; nowMs = waits.Sum())
