@@ -18,6 +18,7 @@
         'Complete-WiberMessage'
         'Connect-WiberCluster'
         'Connect-WiberNode'
+        'Deny-WiberMessage'
         'Disconnect-WiberCluster'
         'Disconnect-WiberNode'
         'Export-WiberDiagnostic'

@@ -26,7 +26,8 @@ namespace Wiber.PowerShell.Handlers;
 ///
 /// With -Group, each partition is assigned to one handler. With -Queue, any number of handlers share the messages, even of one
 /// partition; only messages with the same key keep their order, and a failed message blocks only its key. $_.Attempt is the number
-/// of the attempt. In a queue, call $_.Postpone('5m') and return to run the job again later without using an attempt. See Get-WiberJob.
+/// of the attempt. In a queue, call $_.Postpone('5m') and return to run the job again later without using an attempt, or
+/// $_.FailPermanently('reason') to dead-letter it without further attempts. See Get-WiberJob.
 ///
 /// A handler processes one message at a time, unless you specify -Parallel. It survives node failures, and runs until you call
 /// Unregister-WiberHandler, remove or reload the module, or end the session. In a worker script, add -Wait to the last handler.
@@ -164,7 +165,10 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [Parameter]
     public SwitchParameter AsJson { get; set; }
 
-    /// <summary>Stores up to 512 KiB of each successful job's serialized output in the cluster, for Receive-WiberJob.</summary>
+    /// <summary>
+    /// Stores each job's last attempt in the cluster, even if it fails: its start, duration and host, and up to 512 KiB of output for
+    /// Receive-WiberJob.
+    /// </summary>
     [Parameter(ParameterSetName = nameof(Queue))]
     public SwitchParameter KeepOutput { get; set; }
 
@@ -230,6 +234,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         {
             Topics = [Topic],
             Queue = Queue is not null,
+            KeepOutput = KeepOutput,
             Member = Member,
             Start = (FetchStart)From,
             Parallel = Parallel,
@@ -284,7 +289,10 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         run.Idle.WriteOnce(this);
         if (_foreground is null)
         {
-            WriteObject(Await(run.DescribeAsync));
+            // This view has fixed widths. A table that measures its columns would not appear until a later -Wait ends.
+            var handler = PSObject.AsPSObject(Await(run.DescribeAsync));
+            handler.TypeNames.Insert(0, $"{typeof(WiberHandler)}#Registered");
+            WriteObject(handler);
         }
     }
 }

@@ -7,9 +7,17 @@ using System.Security;
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>The host of a handler's runspace. PowerShell reports an action that -WhatIf skips only to the host.</summary>
-/// <param name="writeLine">Receives each line that is written to the host.</param>
-internal sealed class HandlerHost(Action<string> writeLine) : PSHost
+/// <param name="write">Receives each text that is written to the host, and whether it ends its line.</param>
+internal sealed class HandlerHost(Action<string, bool> write) : PSHost
 {
+    private UserInterface? _interface;
+
+    /// <summary>Receives the text instead while an <see cref="OutputFormatter"/> is running.</summary>
+    public Action<string>? Redirect { get; set; }
+
+    /// <summary>The number of transcripts that scripts have started and not stopped.</summary>
+    public int Transcripts { get; set; }
+
     /// <summary>The code with which a script has asked the host to exit, or 0.</summary>
     public int ExitCode { get; set; }
 
@@ -23,7 +31,10 @@ internal sealed class HandlerHost(Action<string> writeLine) : PSHost
 
     public override CultureInfo CurrentUICulture => CultureInfo.CurrentUICulture;
 
-    public override PSHostUserInterface UI { get; } = new UserInterface(writeLine);
+    public override PSHostUserInterface UI => _interface ??= new UserInterface(Write);
+
+    public static HostException CannotPrompt() =>
+        new("a handler cannot prompt for input; specify all mandatory parameters, and -Confirm:$false");
 
     public override void EnterNestedPrompt() => throw CannotPrompt();
 
@@ -39,14 +50,31 @@ internal sealed class HandlerHost(Action<string> writeLine) : PSHost
 
     public override void SetShouldExit(int exitCode) => ExitCode = exitCode;
 
-    private static HostException CannotPrompt() =>
-        new("a handler cannot prompt for input; specify all mandatory parameters, and -Confirm:$false");
-
-    private sealed class UserInterface(Action<string> writeLine) : PSHostUserInterface
+    private void Write(string? text, bool endsLine)
     {
-        public override PSHostRawUserInterface? RawUI => null;
+        if (Redirect is { } redirect)
+        {
+            redirect(text + (endsLine ? "\n" : ""));
+        }
+        else
+        {
+            write(text ?? "", endsLine);
+        }
+    }
 
-        public override void WriteLine(string value) => writeLine(value);
+    private sealed class UserInterface(Action<string?, bool> write) : PSHostUserInterface
+    {
+        public override PSHostRawUserInterface RawUI { get; } = new HandlerConsole();
+
+        public override void Write(string value) => write(value, false);
+
+        public override void Write(ConsoleColor foregroundColor, ConsoleColor backgroundColor, string value) => Write(value);
+
+        public override void WriteLine(string value) => write(value, true);
+
+        public override void WriteLine(ConsoleColor foregroundColor, ConsoleColor backgroundColor, string value) => WriteLine(value);
+
+        public override void WriteErrorLine(string value) => WriteLine(value);
 
         public override string ReadLine() => throw CannotPrompt();
 
@@ -71,19 +99,7 @@ internal sealed class HandlerHost(Action<string> writeLine) : PSHost
             throw CannotPrompt();
 
         // The rest also arrives through the streams.
-        public override void Write(string value)
-        {
-        }
-
-        public override void Write(ConsoleColor foregroundColor, ConsoleColor backgroundColor, string value)
-        {
-        }
-
         public override void WriteDebugLine(string message)
-        {
-        }
-
-        public override void WriteErrorLine(string value)
         {
         }
 

@@ -31,22 +31,17 @@ internal sealed class HandlerLog
 
     private readonly Queue<WiberHandlerLogEntry> _entries = new();
 
-    /// <summary>Adds a value that the script block wrote while it processed a message. Null is skipped.</summary>
-    public void Add(WiberMessage? message, object? value)
+    /// <summary>Adds a text that the script block wrote while it processed a message. Only the worker's log shows the prefix.</summary>
+    public void Add(WiberMessage? message, string text, string prefix = "")
     {
-        if (value is null)
-        {
-            return;
-        }
-
         var entry = new WiberHandlerLogEntry
         {
             Time = DateTimeOffset.Now,
             Partition = message?.Partition ?? -1,
             Offset = message?.Offset ?? -1,
-            Text = Truncate(Describe(PSObject.AsPSObject(value))),
+            Text = Truncate(text),
         };
-        WorkerSession.Log(entry.Text);
+        WorkerSession.Log(prefix + entry.Text, message?.Stored);
         lock (_entries)
         {
             if (_entries.Count == EntriesMax)
@@ -67,8 +62,9 @@ internal sealed class HandlerLog
         }
     }
 
-    public static string Describe(PSObject value)
+    public static string Describe(object? written)
     {
+        var value = PSObject.AsPSObject(written ?? "");
         try
         {
             // A hashtable would print as its type name.

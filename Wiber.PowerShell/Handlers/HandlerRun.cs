@@ -217,7 +217,7 @@ internal sealed class HandlerRun
             throw new AttemptInterruptedException();
         }
 
-        if (message.Job?.Postponement is null)
+        if (message.Job is null or { Postponement: null, PermanentError: null })
         {
             _rate.Count();
         }
@@ -280,7 +280,7 @@ internal sealed class HandlerFailures
 
     public void Add(MessageFailure failure)
     {
-        WorkerSession.Log($"wiber: {failure.Message.Topic}[{failure.Message.Partition}]@{failure.Message.Offset} failed: {failure.Reason}");
+        WorkerSession.Log($"failed: {failure.Reason}", failure.Message);
         _lastReason = failure.Reason;
         Interlocked.Increment(ref _count);
         Interlocked.Add(ref _deadLetters, failure.DeadLetter is null ? 0 : 1);

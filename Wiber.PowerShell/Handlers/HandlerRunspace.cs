@@ -33,7 +33,7 @@ internal sealed class HandlerRunspace : IDisposable
     public HandlerRunspace(RunspaceTemplate template, HandlerSource source, HandlerLog output, HandlerLog warnings)
     {
         (_source, _output, _warnings) = (source, output, warnings);
-        _host = new HandlerHost(OnHostLine);
+        _host = new HandlerHost(OnHostText);
         _runspace = template.Open(_host);
         var engine = (EngineIntrinsics)_runspace.SessionStateProxy.GetVariable("ExecutionContext");
         _session = engine.SessionState;
@@ -44,6 +44,8 @@ internal sealed class HandlerRunspace : IDisposable
             _session.PSVariable.Set(name, value);
         }
 
+        // On Unix, the built-in function runs a program that fails without a terminal.
+        _session.InvokeProvider.Item.Set("function:Clear-Host", ScriptBlock.Create(""));
         Define(BlockName, source.Block);
         Define(InitializationName, source.Initialization);
         _jumps = new StrayJumps(_runspace);
@@ -76,7 +78,14 @@ internal sealed class HandlerRunspace : IDisposable
 
         // [CmdletBinding()] param() rejects arguments.
         bool takesArgument = _source.Block.Ast is not ScriptBlockAst { ParamBlock: { Attributes.Count: > 0, Parameters.Count: 0 } };
-        return Invoke(takesArgument ? shell.AddArgument(message) : shell, attempt);
+        int transcripts = _host.Transcripts;
+        string? reason = Invoke(takesArgument ? shell.AddArgument(message) : shell, attempt);
+        for (; _host.Transcripts > transcripts; _host.Transcripts--)
+        {
+            StopTranscript();
+        }
+
+        return reason;
     }
 
     public void Dispose()
@@ -93,20 +102,27 @@ internal sealed class HandlerRunspace : IDisposable
     private string? Invoke(Shell shell, ScriptAttempt attempt)
     {
         shell.AddParameter(UsingValues.Parameter, _source.Using);
-        Forward(shell.Streams.Warning, _warnings);
-        Forward(shell.Streams.Information, _output);
-        Forward(shell.Streams.Error, _output);
-        Forward(shell.Streams.Verbose, _output);
-        Forward(shell.Streams.Debug, _output);
-        Forward(shell.Streams.Progress, null);
+        AttemptOutput output = attempt.Output = new(attempt, _host, _output, _warnings);
+        Forward(shell.Streams.Warning);
+        Forward(shell.Streams.Information);
+        Forward(shell.Streams.Error);
+        Forward(shell.Streams.Verbose);
+        Forward(shell.Streams.Debug);
+        Forward(shell.Streams.Progress);
 
         _skipped.Clear();
         _jumps.Clear();
         _current = attempt;
         _host.ExitCode = 0;
         _exitCode.Reset(_session.PSVariable);
-        string? failure = attempt.Invoke(shell, new Output(Write), _children);
+        string? failure = attempt.Invoke(shell, new Output(output.WriteObject), _children);
         _current = null;
+        output.Flush();
+        if (attempt.Error is { } error)
+        {
+            output.KeepFailure(error);
+        }
+
         attempt.UsesPrograms |= _exitCode.WasSetByProgram;
         attempt.SkippedCommand = _skipped.First;
         failure ??= _jumps.StackTrace is { } jump
@@ -116,21 +132,28 @@ internal sealed class HandlerRunspace : IDisposable
         object code = exit?.Code ?? _host.ExitCode;
         return failure ?? (code is 0 ? null : attempt.Describe($"exit code {code}", exit?.StackTrace));
 
-        void Write(PSObject? value)
-        {
-            attempt.Transcript?.AddOutput(value);
-            _output.Add(attempt.Message, value);
-        }
-
-        void Forward<T>(PSDataCollection<T> stream, HandlerLog? log) => stream.DataAdded += (_, _) =>
+        void Forward<T>(PSDataCollection<T> stream) => stream.DataAdded += (_, _) =>
         {
             foreach (T record in stream.ReadAll())
             {
-                attempt.KeepStandardError(record);
-                attempt.Transcript?.AddRecord(record);
-                log?.Add(attempt.Message, record);
+                output.WriteRecord(record);
             }
         };
+    }
+
+    /// <summary>A transcript that an attempt leaves open would record all later messages.</summary>
+    private void StopTranscript()
+    {
+        using var shell = Shell.Create();
+        shell.Runspace = _runspace;
+        try
+        {
+            shell.AddCommand(@"Microsoft.PowerShell.Host\Stop-Transcript").AddParameter("WhatIf", false).Invoke();
+        }
+        catch (RuntimeException)
+        {
+            // The transcript had failed to start.
+        }
     }
 
     private void OnLookup(object? sender, CommandLookupEventArgs lookup)
@@ -139,18 +162,20 @@ internal sealed class HandlerRunspace : IDisposable
         {
             string? name = lookup.Command is AliasInfo alias ? alias.Definition : lookup.Command?.Name;
             attempt.UsesPrograms |= lookup.Command is ApplicationInfo || name is "Start-Process" or "Start-Job";
+            if (lookup.Command is CmdletInfo && name is "Start-Transcript" or "Stop-Transcript")
+            {
+                attempt.Output!.Flush();
+                _host.Transcripts = Math.Max(0, _host.Transcripts + (name == "Start-Transcript" ? 1 : -1));
+            }
         }
     }
 
-    private void OnHostLine(string line)
+    private void OnHostText(string text, bool endsLine)
     {
-        // Write-Host and Write-Information also write to the information stream.
-        if (_current is { } attempt && Runspace.DefaultRunspace == _runspace
-            && EngineInternals.CurrentCommand is PSCmdlet command
-            && command.MyInvocation.MyCommand.Name is not ("Write-Host" or "Write-Information"))
+        if (_current?.Output?.WriteHost(text, endsLine) is true && endsLine && Runspace.DefaultRunspace == _runspace
+            && EngineInternals.CurrentCommand is PSCmdlet command)
         {
             _skipped.Observe(command);
-            _output.Add(attempt.Message, line);
         }
     }
 

@@ -33,7 +33,7 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     private readonly SignalSentinel _signals = new();
     private TimeSpan? _replacementLimit;
 
-    /// <summary>Whether a job that succeeds stores its output.</summary>
+    /// <summary>Whether each attempt records its output.</summary>
     public bool KeepsOutput { get; init; }
 
     /// <summary>The block's recent output.</summary>
@@ -75,9 +75,11 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
             await AddRunspaceAsync(_replacementLimit, shutdown).ConfigureAwait(false);
         }
 
-        var attempt = new ScriptAttempt(message, cancellationToken) { Transcript = KeepsOutput ? new() : null };
+        var attempt = new ScriptAttempt(message, cancellationToken) { Kept = KeepsOutput ? new() : null };
         int signals = _signals.Mark();
         await RunOrStopAsync(runner, attempt, cancellationToken).ConfigureAwait(false);
+        attempt.Output?.KeepPending();
+        attempt.Kept?.CopyTo(message.Stored.Job!);
         Task<string?> outcome = attempt.Outcome.Task;
         if (!outcome.IsCompleted)
         {
@@ -104,11 +106,6 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         if (!allowsWhatIf && attempt.SkippedCommand is { } command)
         {
             throw DryRunError(command);
-        }
-
-        if (attempt.Transcript is { } transcript && message.Stored.Job is { Postponement: null } job)
-        {
-            transcript.Keep(job);
         }
 
         return true;

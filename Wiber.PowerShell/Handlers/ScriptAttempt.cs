@@ -18,18 +18,24 @@ internal sealed class ScriptAttempt(WiberMessage? message, CancellationToken can
     private const int EndFrames = 4;
 
     private readonly object _gate = new();
+    private readonly LastText? _initializationOutput = message is null ? new() : null;
     private string? _location;
-    private LastText? _standardError;
     private (Shell Shell, ChildProcesses Children)? _running;
     private Task? _stopping;
 
     public WiberMessage? Message => message;
 
-    /// <summary>Records the output for -KeepOutput, or is null.</summary>
-    public JobTranscript? Transcript { get; init; }
+    /// <summary>The output for -KeepOutput, or null.</summary>
+    public KeptOutput? Kept { get; init; }
 
-    /// <summary>The call stack of the error, and the end of its programs' standard error.</summary>
-    public string Detail => $"{_location}\n{_standardError}".Trim();
+    /// <summary>Null until the attempt starts.</summary>
+    public AttemptOutput? Output { get; set; }
+
+    /// <summary>The error that ended the script, or null.</summary>
+    public ErrorRecord? Error { get; private set; }
+
+    /// <summary>The call stack of the error, and the end of an initialization's output.</summary>
+    public string Detail => $"{_location}\n{_initializationOutput}".Trim();
 
     /// <summary>A command that skipped its work because of -WhatIf, or null.</summary>
     public string? SkippedCommand { get; set; }
@@ -73,7 +79,8 @@ internal sealed class ScriptAttempt(WiberMessage? message, CancellationToken can
         }
         catch (RuntimeException error)
         {
-            return error is PipelineStoppedException ? Stopped : Describe($"{error.ErrorRecord}", error.ErrorRecord.ScriptStackTrace);
+            Error = error is PipelineStoppedException ? null : error.ErrorRecord;
+            return Error is null ? Stopped : Describe($"{Error}", Error.ScriptStackTrace);
         }
         finally
         {
@@ -118,12 +125,10 @@ internal sealed class ScriptAttempt(WiberMessage? message, CancellationToken can
         }
     }
 
-    /// <summary>Keeps a record if it is a line that a program wrote to its standard error.</summary>
-    public void KeepStandardError(object? record)
+    /// <summary>Adds text to the output whose end explains a failure.</summary>
+    public void Print(string text)
     {
-        if (record is ErrorRecord { FullyQualifiedErrorId: "NativeCommandError" or "NativeCommandErrorMessage" } line)
-        {
-            (_standardError ??= new LastText()).Add($"{line.Exception.Message}\n");
-        }
+        message?.Stored.Job?.Print(text);
+        _initializationOutput?.Add(text);
     }
 }

@@ -1,5 +1,7 @@
 using System.ComponentModel;
+using System.Globalization;
 using System.Text;
+using Wiber.Client.Api;
 using Wiber.Client.Services;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Connection;
@@ -40,12 +42,16 @@ public static class WorkerSession
         return ended < runs.Count ? 1 : 0;
     }
 
-    /// <summary>Logs a line in a service or a foreground worker, because Get-WiberHandler cannot reach their sessions.</summary>
-    internal static void Log(string line)
+    /// <summary>Logs a text in a service or a foreground worker, because Get-WiberHandler cannot reach their sessions.</summary>
+    internal static void Log(string text, Message? message = null)
     {
         if (ServiceLink.IsOpen || ForegroundWorker.IsLogging)
         {
-            Console.Error.WriteLine(Console.IsErrorRedirected ? line : TerminalText.EscapeLines(line));
+            // The log of a service adds the time itself.
+            string prefix = (ServiceLink.IsOpen ? "" : DateTime.Now.ToString("yyyy-MM-dd HH:mm:ss ", CultureInfo.InvariantCulture))
+                + (message is null ? "" : $"{message.Topic}[{message.Partition}]@{message.Offset} ");
+            string lines = prefix + PlainText.Of(text).ReplaceLineEndings(Environment.NewLine + prefix);
+            Console.Error.WriteLine(Console.IsErrorRedirected ? lines : TerminalText.EscapeLines(lines));
         }
     }
 }

@@ -10,16 +10,17 @@ namespace Wiber.PowerShell.Jobs;
 
 /// <summary>Gets the jobs of queues with their state, attempts, worker, next retry and last error.</summary>
 /// <remarks>
-/// By default, the cmdlet returns the unfinished jobs. With -Key or -Id, it also returns jobs that have ended. Pipe the jobs to
-/// Stop-WiberJob, Restart-WiberJob or Wait-WiberJob. A piped job, message or publish result selects only its own job.
+/// By default, the cmdlet returns the unfinished jobs. With -Key, -Id, -After, -Before or -Run, it also returns jobs that have ended.
+/// Format-List shows all details. Pipe the jobs to Receive-WiberJob, Stop-WiberJob, Restart-WiberJob or Wait-WiberJob. A piped job,
+/// message or publish result selects only its own job.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberJob render -First 20</code>
 /// Lists the first unfinished jobs of a queue.
 /// </example>
 /// <example>
-/// <code>Get-WiberJob render -State Retrying, Dead | Format-List Id, Attempts, LastError</code>
-/// Shows why jobs failed.
+/// <code>Get-WiberJob render -State Retrying, Dead -After 12h | Format-List</code>
+/// Shows why jobs failed in the last 12 hours.
 /// </example>
 [Cmdlet(VerbsCommon.Get, "WiberJob", DefaultParameterSetName = ByFilter)]
 [OutputType(typeof(WiberJob))]
@@ -56,6 +57,41 @@ public sealed class GetWiberJobCommand : ClusterCommand
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     public string? Id { get; set; }
+
+    /// <summary>Selects the jobs that were published or have failed since this time. Specify a timestamp, or an age such as 12h.</summary>
+    [Parameter(ParameterSetName = ByFilter)]
+    [InstantTransformation]
+    [ArgumentCompleter(typeof(AgeCompleter))]
+    [ValidateNotNull]
+    public object? After { get; set; }
+
+    /// <summary>Selects the jobs that were published before this time. Specify a timestamp, or an age such as 12h.</summary>
+    [Parameter(ParameterSetName = ByFilter)]
+    [InstantTransformation]
+    [ArgumentCompleter(typeof(AgeCompleter))]
+    [ValidateNotNull]
+    public object? Before { get; set; }
+
+    /// <summary>
+    /// Selects the job of a schedule's run, and the jobs whose IDs start with its ID and a slash. Specify an ID from the schedule's
+    /// RecentRuns, or the schedule's name for its latest run.
+    /// </summary>
+    [Parameter(ParameterSetName = ByFilter)]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? Run { get; set; }
+
+    /// <summary>
+    /// Specifies the timeout for a request to the cluster, including all retries, in seconds or as a duration such as 500ms or 2m.
+    /// If omitted, a request fails after 10 seconds without progress.
+    /// </summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(100, 3_600_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    [Alias("R")] // -Run would make this abbreviation ambiguous.
+    public new object RequestTimeout { get => base.RequestTimeout; set => base.RequestTimeout = value; }
 
     /// <summary>Specifies the maximum number of jobs. Default: unlimited.</summary>
     [Parameter(ParameterSetName = ByFilter)]
@@ -118,8 +154,13 @@ public sealed class GetWiberJobCommand : ClusterCommand
             return ReadOne(new() { Topic = Topic, Partition = Partition, Offset = Offset });
         }
 
-        if (Piped?.Message is { Position: var (topic, partition, offset) })
+        if (Piped?.Message is { Position: var (topic, partition, offset) } piped)
         {
+            if ((After ?? Before ?? Run) is not null)
+            {
+                throw piped.Reject("-After, -Before and -Run search its queue");
+            }
+
             _check.Run(this, topic, partition, offset);
             int? number = LanguagePrimitives.ConvertTo<int?>(Piped.Find(nameof(WiberJob.TopicNumber)));
             return ReadOne(new() { Topic = topic, TopicNumber = number, Partition = partition, Offset = offset }).Where(Matches);
@@ -135,10 +176,19 @@ public sealed class GetWiberJobCommand : ClusterCommand
 
     private IEnumerable<QueueJob> List(string queue, WiberJobState? state)
     {
-        IEnumerable<QueueJob> jobs = JobList.Read(this, queue, state, Key, Id, First - _count ?? long.MaxValue);
+        var filter = new JobFilter
+        {
+            State = state?.ToString().ToLowerInvariant(),
+            Key = Key,
+            Id = Id,
+            Run = Run,
+            Since = (DateTimeOffset?)After,
+            Until = (DateTimeOffset?)Before,
+        };
+        IEnumerable<QueueJob> jobs = JobList.Read(this, queue, filter, First - _count ?? long.MaxValue);
 
         // A dead job that the pipeline retries gets a later offset, where a later page would find it again.
-        bool mayBeDead = state is null ? (Key ?? Id) is not null : state == WiberJobState.Dead;
+        bool mayBeDead = state is null ? filter != default : state == WiberJobState.Dead;
         return mayBeDead ? [.. jobs] : jobs;
     }
 }

@@ -72,7 +72,8 @@ public sealed class RestartWiberJobCommand : JobCommand
 /// <remarks>
 /// Pipe in jobs, or the results of Send-WiberMessage -PassThru. The cmdlet shows its progress, and continues through node failures. Each
 /// returned job is Done, Dead, Cancelled or Expired, or Unknown if the queue has no record of it. A delayed message is not a job until
-/// it is delivered. If the queue has not had a worker yet, the cmdlet waits for one.
+/// it is delivered. If the queue has not had a worker yet, the cmdlet waits for one. While jobs are retried, it writes each new error
+/// once as a warning.
 /// </remarks>
 /// <example>
 /// <code>'a.mp4', 'b.mp4' | Send-WiberMessage videos -PassThru | Wait-WiberJob render | Where-Object State -ne Done</code>
@@ -223,7 +224,7 @@ public abstract class JobCommand : ClusterCommand
 
     private protected virtual void ProcessMatches(ClusterConnection connection)
     {
-        QueueJob[] jobs = [.. JobList.Read(this, Queue, state: null, Key, Id, long.MaxValue)];
+        QueueJob[] jobs = [.. JobList.Read(this, Queue, new JobFilter { Key = Key, Id = Id }, long.MaxValue)];
         RequireMatch(jobs.Length);
         foreach (QueueJob job in jobs.Where(each => Id is not null || Operation is null
             || WiberJob.StateOf(each) is not (WiberJobState.Done or WiberJobState.Cancelled or WiberJobState.Expired)))

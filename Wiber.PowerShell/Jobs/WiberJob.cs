@@ -1,11 +1,15 @@
+using System.Globalization;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Client.Text;
 
 namespace Wiber.PowerShell.Jobs;
 
-/// <summary>A job of a queue.</summary>
+/// <summary>A job of a queue. Control characters are escaped, except in the names that select it: Queue, Id and Key.</summary>
 public sealed class WiberJob
 {
+    private const int StatusCharsMax = 100;
+
     private readonly QueueJob _job;
 
     internal WiberJob(QueueJob job, string config) => (_job, Config) = (job, config);
@@ -34,14 +38,38 @@ public sealed class WiberJob
     /// <summary>The message key, or null.</summary>
     public string? Key => _job.Key;
 
-    /// <summary>The first 200 bytes of the payload, or null if the message was removed.</summary>
-    public string? Preview => _job.Preview;
+    /// <summary>The first 200 bytes of the payload, or null if the message was removed. Its alias is Payload.</summary>
+    public string? Preview => Escape(_job.Preview);
 
-    /// <summary>The number of attempts, including a running one. Null for a job that is done, which keeps no record.</summary>
+    /// <summary>The number of attempts, including a running one. A job that is done has it only with kept output.</summary>
     public int? Attempts => _job.RecordedAttempts;
 
     /// <summary>The member that holds the job, or else the one whose attempt failed last, or null.</summary>
-    public string? Worker => _job.Worker;
+    public string? Worker => Escape(_job.Worker);
+
+    /// <summary>The current or last worker for display, by default HOST/PID, or null.</summary>
+    public string? WorkerName => Escape(_job.WorkerLabel);
+
+    /// <summary>The host of that worker, or null if it is unknown.</summary>
+    public string? Host => Escape(Process?.Host);
+
+    /// <summary>The process ID of that worker, or null if it is unknown.</summary>
+    public int? ProcessId => Process?.Id;
+
+    /// <summary>The local time of the job's latest known event: its publication, start or failure.</summary>
+    public DateTimeOffset? Time => _job.Time?.ToLocalTime();
+
+    /// <summary>The local time at which the latest attempt started. Null unless that attempt has ended and its output was kept.</summary>
+    public DateTimeOffset? StartedAt => LatestAttempt?.StartedAt.ToLocalTime();
+
+    /// <summary>The duration of that attempt, or null.</summary>
+    public TimeSpan? Duration => LatestAttempt is { } attempt ? TimeSpan.FromMilliseconds(attempt.DurationMs) : null;
+
+    /// <summary>The latest Write-Progress or line of output of a running job, or null.</summary>
+    public string? Progress => Escape(_job.Progress);
+
+    /// <summary>The progress, or else the last error in one line, or null.</summary>
+    public string? StatusMessage => Progress ?? (_job.LastError is { } error ? Escape(JobError.Summarize(error, StatusCharsMax)) : null);
 
     /// <summary>When a waiting job was published, a running job was leased, or an unsuccessful job ended.</summary>
     public DateTimeOffset? Since => _job.Since;
@@ -49,17 +77,26 @@ public sealed class WiberJob
     /// <summary>When a retrying or postponed job can run again.</summary>
     public DateTimeOffset? NextRetry => _job.NextRetry;
 
-    /// <summary>The last failure with its script, line and the end of standard error, or null.</summary>
-    public string? LastError => _job.LastError;
+    /// <summary>The last failure with its script, line and the end of its output, or null.</summary>
+    public string? LastError => Escape(_job.LastError);
 
     /// <summary>The cluster, as -Config takes it.</summary>
     public string Config { get; }
+
+    /// <summary>The record describes an earlier attempt while the job runs again, or if its last worker was killed.</summary>
+    private JobAttempt? LatestAttempt => _job.LastAttempt is { } last && last.Number >= _job.Attempts ? last : null;
+
+    private (string Host, int Id)? Process => LatestAttempt is { } attempt ? (attempt.Host, attempt.ProcessId)
+        : _job.Client?.Split('/') is [var host, var number] && int.TryParse(number, CultureInfo.InvariantCulture, out int id) ? (host, id)
+        : null;
 
     /// <summary>Returns the position, such as videos[0]@41.</summary>
     public override string ToString() => JobControl.PositionOf(_job);
 
     internal static WiberJobState StateOf(QueueJob job) =>
         Enum.TryParse(job.State, ignoreCase: true, out WiberJobState state) ? state : WiberJobState.Unknown;
+
+    private static string? Escape(string? text) => text is null ? null : TerminalText.EscapeLines(text);
 }
 
 /// <summary>The state of a job.</summary>

@@ -59,7 +59,8 @@ internal sealed class MessageRow
             }
         }
 
-        HasPayload = Find(PayloadName) is not null;
+        // A job has only the start of its payload.
+        HasPayload = whole.BaseObject is not Jobs.WiberJob && Find(PayloadName) is not null;
     }
 
     /// <summary>True if it says what is its payload; else it is the payload.</summary>

@@ -59,12 +59,44 @@ public sealed class SuspendWiberMessageCommand : WiberCommand
     internal override void ProcessInput() => Settlement.Apply(this, InputObject, "Postpone", () => InputObject.Postpone(Delay));
 }
 
+/// <summary>Fails a running job of a queue without further attempts, which dead-letters it.</summary>
+/// <remarks>
+/// The cmdlet is equivalent to $_.FailPermanently(), which Constrained Language Mode does not allow. The script block continues, so
+/// return after the call. With -ManualCommit, call it instead of Complete-WiberMessage.
+/// </remarks>
+/// <example>
+/// <code>Receive-WiberMessage orders -Queue screening -MaxMessages 1 | Deny-WiberMessage -Reason 'sent by mistake'</code>
+/// Dead-letters the next job.
+/// </example>
+/// <example>
+/// <code>Register-WiberHandler orders { if ($_.Payload) { $_.Payload } else { Deny-WiberMessage $_ 'empty order' } } -Queue screening</code>
+/// Dead-letters jobs that no retry can fix.
+/// </example>
+[Cmdlet(VerbsLifecycle.Deny, "WiberMessage", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
+public sealed class DenyWiberMessageCommand : WiberCommand
+{
+    /// <summary>Specifies the message of a handler, or one from Receive-WiberMessage -Queue.</summary>
+    [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true)]
+    public WiberGroupMessage InputObject { get; set; } = null!;
+
+    /// <summary>Specifies the job's last error.</summary>
+    [Parameter(Mandatory = true, Position = 1)]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [NoScriptBlock]
+    public string Reason { get; set; } = "";
+
+    internal override ObjectKind? RelatedKind => ObjectKind.Message;
+
+    internal override void ProcessInput() =>
+        Settlement.Apply(this, InputObject, "Fail permanently", () => InputObject.FailPermanently(Reason));
+}
+
 /// <summary>Calls a method of a received message for a cmdlet.</summary>
 internal static class Settlement
 {
     /// <summary>It ends the pipeline, because the consumer would otherwise commit a job that was to be postponed.</summary>
     private static readonly Failure Rejected = new(
-        "InvalidArgument", ErrorCategory.InvalidArgument, "Use -ManualCommit to commit, and -Queue to postpone.", EndsPipeline: true);
+        "InvalidArgument", ErrorCategory.InvalidArgument, "Use -ManualCommit to commit, and -Queue to postpone or fail.", EndsPipeline: true);
 
     public static void Apply(WiberCommand cmdlet, WiberGroupMessage message, string operation, Action settle)
     {

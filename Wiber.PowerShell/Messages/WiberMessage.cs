@@ -166,6 +166,21 @@ public sealed class WiberGroupMessage : WiberMessage
     }
 
     /// <summary>
+    /// Fails this job of a queue without further attempts, which dead-letters it. The script block continues, so return after the call.
+    /// With -ManualCommit, call it instead of Commit().
+    /// </summary>
+    /// <param name="reason">The job's last error.</param>
+    /// <exception cref="InvalidOperationException">The message is not a running job of a queue.</exception>
+    public void FailPermanently(string reason)
+    {
+        if (!IsPreview)
+        {
+            Stored.FailPermanently(reason);
+            _commit?.Invoke();
+        }
+    }
+
+    /// <summary>
     /// Commits this message and the earlier ones of its partition. Requires Receive-WiberMessage -ManualCommit. In ForEach-Object
     /// -Parallel or a thread job, it marks only this message as finished, and the group advances to the first unfinished message.
     /// In a queue, it acknowledges only this message, and must be called before the pipeline ends.

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.PowerShell.Jobs;
 
 namespace Wiber.PowerShell.Schedules;
 
@@ -41,6 +42,13 @@ public sealed class WiberSchedule
 
     /// <summary>The time of the last message, or null.</summary>
     public DateTimeOffset? LastRun => _schedule.LastRun;
+
+    /// <summary>The state of the last run's job, or null if no queue runs it.</summary>
+    public WiberJobState? LastOutcome =>
+        RecentRuns is [var last, ..] && Enum.TryParse(last.State, ignoreCase: true, out WiberJobState state) ? state : null;
+
+    /// <summary>The last ten runs and their states, newest first. Get-WiberJob -Run takes their IDs.</summary>
+    public IReadOnlyList<ScheduleRun> RecentRuns => _schedule.RecentRuns;
 
     /// <summary>The token that created the schedule, or null.</summary>
     public string? Owner => _schedule.Owner;

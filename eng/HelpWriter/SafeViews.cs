@@ -44,7 +44,7 @@ internal static class SafeViews
 
         Type TypeOf(XElement view)
         {
-            string name = view.Descendants("TypeName").Single().Value;
+            string name = view.Descendants("TypeName").Single().Value.Split('#')[0];
             return module.GetType(name) ?? typeof(Client.WiberClient).Assembly.GetType(name, throwOnError: true)!;
         }
     }

@@ -313,7 +313,7 @@ Describe 'Binding' {
             $pairs = @(
                 @($job, $ofJob), @(($job | ConvertTo-Csv | ConvertFrom-Csv), $ofJob), @(($job | Select-Object Topic, Queue, Id), 'none'),
                 @((Get-WiberMessage jobs -Last 1), $ofMessage), @((Get-WiberDeadLetter jobs.dead)[0], $ofMessage),
-                @((Receive-WiberMessage two -Group pairs -WhatIf)[0], "$ofMessage|Suspend-WiberMessage"),
+                @((Receive-WiberMessage two -Group pairs -WhatIf)[0], "$ofMessage|(Suspend|Deny)-WiberMessage"),
                 @((Send-WiberMessage paired x -PassThru), $ofMessage), @((Send-WiberMessage paired x -Delay 1h -PassThru), $ofMessage),
                 @((Get-WiberMessage wiber.delayed -Last 1), $ofMessage), @((Get-WiberTopic jobs), "$ofTopic|$ofCluster"),
                 @($group, "$ofGroup|$ofCluster"), @($handlers[0], "$ofGroup|$ofTopic|$ofCluster"),

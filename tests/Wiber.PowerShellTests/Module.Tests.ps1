@@ -167,7 +167,7 @@ Describe 'What is shown' {
         @{ Name = 'what was sent'; Object = { Send-WiberMessage other x -PassThru }; Header = 'Topic\s+Part\s+Offset\s+Duplicate\s+Id' }
         @{ Name = 'topics'; Object = { Get-WiberTopic chat }; Header = 'Topic\s+Parts\s+Messages\s+Retention\s+Acks' }
         @{ Name = 'partitions'; Object = { (Get-WiberTopic chat).Partitions }; Header = 'Partition\s+FirstOffset\s+EndOffset\s+Messages' }
-        @{ Name = 'groups'; Object = { Get-WiberConsumerGroup g }; Header = 'Group\s+State\s+Members\s+Lag\s+Topics' }
+        @{ Name = 'groups'; Object = { Get-WiberConsumerGroup g }; Header = 'Group\s+State\s+Members\s+Lag\s+Dead\s+Topics' }
         @{ Name = 'findings'; Object = { Test-WiberCluster }; Header = 'Severity\s+Check\s+Target\s+Message' }
     ) {
         $shown = & $Object | Show-Plain

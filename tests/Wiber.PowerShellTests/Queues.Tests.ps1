@@ -137,6 +137,7 @@ Describe 'A dry run' {
     It 'is recognized for every cmdlet that takes messages from the pipeline' {
         $arguments = @{ 'Invoke-WiberRequest' = @{ Topic = 'unsent' }; 'Set-WiberConsumerGroup' = @{ MaxRunning = 1 } }
         $arguments['Suspend-WiberMessage'] = @{ Delay = 1 }
+        $arguments['Deny-WiberMessage'] = @{ Reason = 'no' }
         $cmdlets = Get-Command -Module Wiber -CommandType Cmdlet | Where-Object Noun -Match 'Message|Request|Reply|DeadLetter|Topic|Group'
         foreach ($cmdlet in $cmdlets | Where-Object { $_.Parameters.WhatIf }) {
             $required = $arguments[$cmdlet.Name] ?? @{}
@@ -350,7 +351,7 @@ Describe 'A job' {
         Register-WiberHandler located $block -Queue located -Attempts 1 | Out-Null
         $jobs = 1..5 | Send-WiberMessage located -PassThru | Wait-WiberJob located -Timeout 60
 
-        $jobs[0].LastError | Should -BeLike "*exit code: 3*Queues.Tests.ps1: line $($block.StartPosition.StartLine)`nno price"
+        $jobs[0].LastError | Should -BeLike "*exit code: 3*Queues.Tests.ps1: line $($block.StartPosition.StartLine)`nLast output:`nno price"
         Get-WiberConsumerGroup located | Out-String | Should -Match Failing
         Unregister-WiberHandler located
     }
@@ -447,40 +448,5 @@ Describe 'The guide to nightly jobs' {
         finally {
             Pop-Location
         }
-    }
-}
-
-Describe 'Receive-WiberJob' {
-    BeforeAll {
-        Register-WiberHandler kept -Queue kept -KeepOutput -Attempts 1 {
-            switch ($_.Payload) {
-                objects {
-                    $row = [pscustomobject] @{ Day = [datetime] '2026-03-04'; Sizes = @{ Small = 1L } }
-                    $row
-                    $row.Day = 'changed'
-                    Write-Warning careful
-                    , (1, 2)
-                    Write-Host shown
-                    "a`0b"
-                }
-                large { 1..10 | ForEach-Object { 'x' * 100000 } }
-                failing { 'partial'; throw 'no price' }
-            }
-        } | Out-Null
-        $jobs = 'objects', 'silent', 'large', 'failing' | Send-WiberMessage kept -PassThru | Wait-WiberJob kept -Timeout 60
-    }
-
-    It 'returns the objects as they were written, and the other streams in order' {
-        $row, $warning, $pair, $shown, $text = $jobs[0, 1] | Receive-WiberJob -ErrorAction Stop *>&1
-        $row.Day | Should -Be ([datetime] '2026-03-04')
-        $row.Sizes.Small | Should -BeOfType long
-        $warning | Should -BeOfType System.Management.Automation.WarningRecord
-        "$warning|$pair|$shown|$text" | Should -BeExactly "careful|1 2|shown|a`0b"
-    }
-
-    It 'reports truncated output and the error of a dead job' {
-        $jobs[2, 3] | Receive-WiberJob -ErrorAction SilentlyContinue -ErrorVariable errors | Should -HaveCount 2
-        $errors.FullyQualifiedErrorId -replace ',.*' | Should -Be IncompleteJobOutput, NoJobOutput
-        "$($errors[1])" | Should -BeLike '*dead: no price*'
     }
 }

@@ -38,7 +38,7 @@ AfterAll {
 Describe 'A token from a vault' -Tag NotOnWine {
     It 'is taken by every cmdlet that asks a cluster' {
         $without = 'Disconnect-WiberCluster', 'Get-WiberHandler', 'Unregister-WiberHandler', 'Test-WiberBackup', 'New-WiberCluster', 'Install-WiberNode',
-            'Get-WiberWorker', 'Uninstall-WiberWorker', 'Complete-WiberMessage', 'Suspend-WiberMessage'
+            'Get-WiberWorker', 'Uninstall-WiberWorker', 'Complete-WiberMessage', 'Suspend-WiberMessage', 'Deny-WiberMessage'
         foreach ($command in Get-Command -Module Wiber -CommandType Cmdlet | Where-Object Name -NotIn $without) {
             $command.Parameters.Token.ParameterType | Should -Be ([securestring]) -Because $command.Name
         }

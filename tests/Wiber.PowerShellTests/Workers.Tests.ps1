@@ -293,7 +293,7 @@ Describe 'A worker' {
             `$null = Register-WiberHandler $name -Queue $name -Attempts 1 { 'written' + [char] 7; throw 'broken' }
             Send-WiberMessage $name 5 -Id fifth -PassThru | Wait-WiberJob $name -Timeout 60 | Out-String -Width 200
             (Get-WiberHandler).Output | Out-String -Width 200"
-        "$lines" | Should -Match 'Dead +1 +fifth +broken.* written\?'
+        "$lines" | Should -Match '\d\d:\d\d .* Dead +\S+ +5 +broken.* written\?'
     }
 
     It 'runs, fails, postpones and commits jobs in Constrained Language Mode' {
@@ -306,7 +306,7 @@ Describe 'A worker' {
                 process {
                     if ("$Job" -eq 2) { Suspend-WiberMessage $_ 1h }
                     elseif ("$Job" -eq 3) { & "$using:Folder/fail.ps1"; 'ignored' }
-                    else { throw "$(Get-Mode) $input" }
+                    else { Deny-WiberMessage $_ "$(Get-Mode) $input" }
                 }
             }
         }

@@ -16,6 +16,9 @@ public sealed class JobOutput
     /// <summary>The text, followed by the serialized objects. A NUL character precedes each object.</summary>
     internal const string PowerShellType = "application/vnd.wiber.powershell";
 
+    /// <summary>Like <see cref="PowerShellType"/>, with compressed objects. They are in base64, so older readers still show the text.</summary>
+    internal const string CompressedPowerShellType = PowerShellType + ".compressed";
+
     /// <summary>Gets the position of the job.</summary>
     public required JobRange Job { get; init; }
 
@@ -35,10 +38,12 @@ public sealed class JobOutput
 
     internal bool IsText => Utf8.IsValid(Payload.Span);
 
-    /// <summary>Returns the output for display: PowerShell objects as one line each, and binary output in base64.</summary>
+    internal bool HasObjects => ContentType is PowerShellType or CompressedPowerShellType;
+
+    /// <summary>Returns the output for display: PowerShell objects as their worker formatted them, and binary output in base64.</summary>
     public string GetText() =>
         !IsText ? Convert.ToBase64String(Payload.Span)
-        : ContentType == PowerShellType && Payload.Span.IndexOf((byte)0) is >= 0 and var end ? Encoding.UTF8.GetString(Payload.Span[..end])
+        : HasObjects && Payload.Span.IndexOf((byte)0) is >= 0 and var end ? Encoding.UTF8.GetString(Payload.Span[..end])
         : Encoding.UTF8.GetString(Payload.Span);
 
     /// <summary>Why the jobs of a topic cannot store output, or null.</summary>

@@ -11,7 +11,7 @@ namespace Wiber.Benchmarks.Everyday;
 /// <param name="Goal">The lowest acceptable ratio of rates, or the highest of latencies. Null if the case is only reported.</param>
 internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Baseline, double? Goal)
 {
-    public static readonly string[] Ids = ["send-loop", "handler", "ids", "keys", "ndjson", "tls", "follower"];
+    public static readonly string[] Ids = ["send-loop", "handler", "output", "ids", "keys", "ndjson", "tls", "follower"];
 
     public string GoalText => Goal is null ? "none" : $"{(Measured.IsLatency ? "at most" : "at least")} {Goal:0.##}";
 
@@ -50,6 +50,8 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
             new("tls", Secure(loop), Secure(one), 0.7),
             new("handler", handler, oldHandler, Goal: null),
             new("tls", Secure(handler), oldHandler, Goal: null),
+            Kept("a string", "'copied 12 files'"),
+            Kept("an object", "[pscustomobject] @{ Job = $_.Offset; Result = 'copied' }"),
             new("ids", ids, plain, 0.7),
             .. options.Lines.Except([fewest]).Select(
                 count => new EverydayCase("ids", SendIds(count) with { RunsOnce = true }, ids, 0.7)),
@@ -68,6 +70,12 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
 
         CaseSide Script(string name, Func<WiberCluster, CancellationToken, Task<double>> measure) =>
             OfWiber(name, measure) with { Obstacle = ModuleLoad.Obstacle };
+
+        EverydayCase Kept(string output, string block) => new(
+            "output",
+            Script($"4 handlers keep {output}", (cluster, token) => module.RunJobsAsync(cluster, block, "-KeepOutput", token)),
+            Script($"4 handlers emit {output}", (cluster, token) => module.RunJobsAsync(cluster, block, "", token)),
+            0.5);
 
         CaseSide Send(string input, long count, LineField field) =>
             OfWiber($"`wiber send --ndjson`, {input}", (cluster, token) => cli.SendAsync(cluster, count, field, token));

@@ -62,6 +62,27 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
     public Task<double> HandleWithBaselineAsync(WiberCluster cluster, CancellationToken cancellationToken) =>
         RunAsync(cluster, Path.GetFullPath(BaselineModule!), Handle, storedCount, cancellationToken);
 
+    /// <summary>Counts the jobs that the cluster has acknowledged, which includes storing their output.</summary>
+    public Task<double> RunJobsAsync(WiberCluster cluster, string block, string options, CancellationToken cancellationToken)
+    {
+        string script = $$"""
+            foreach ($run in @{ Queue = 'warm-up'; Time = $warmUp }, @{ Queue = 'measured'; Time = $seconds }) {
+                $null = Register-WiberHandler $topic { {{block}} } -Queue $run.Queue -Parallel 4 {{options}}
+                $first = (Get-WiberQueue $run.Queue).Done
+                $clock = [Diagnostics.Stopwatch]::StartNew()
+                do {
+                    Start-Sleep -Milliseconds 100
+                    $done = (Get-WiberQueue $run.Queue).Done
+                } while ($clock.Elapsed.TotalSeconds -lt $run.Time -and $done -lt $stored)
+                $rate = ($done - $first) / $clock.Elapsed.TotalSeconds
+                if ($failure = (Get-WiberHandler).LastError) { throw $failure }
+                Unregister-WiberHandler $topic
+            }
+            $rate
+            """;
+        return RunAsync(cluster, Module, script, storedCount, cancellationToken);
+    }
+
     private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 
     private async Task<double> RunAsync(WiberCluster cluster, string module, string script, long stored, CancellationToken cancellationToken)

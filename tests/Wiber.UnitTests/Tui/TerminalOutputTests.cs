@@ -33,7 +33,7 @@ public sealed class TerminalOutputTests(SingleNode node) : IClassFixture<SingleN
 
         // These either escape their text, or write only paths and validated topic names.
         Assert.Equal(
-            ["CommitGuard", "EphemeralClusters", "HandlerRun", "JobTranscript", "ModuleCleanup", "WiberCommand", "WorkerSession"],
+            ["CommitGuard", "EphemeralClusters", "HandlerRun", "ModuleCleanup", "OutputRecord", "WiberCommand", "WorkerSession"],
             FindDirectWriters(typeof(WiberCommand)));
     }
 

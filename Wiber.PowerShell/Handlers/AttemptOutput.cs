@@ -1,0 +1,150 @@
+using System.Management.Automation;
+using Wiber.Client.Text;
+using Wiber.PowerShell.Jobs;
+using Wiber.PowerShell.Parameters;
+
+namespace Wiber.PowerShell.Handlers;
+
+/// <summary>
+/// The one path of everything that an attempt writes to its streams or its host. The handler's log and the job's progress and last
+/// error get a line for each object at once. Kept output and transcripts get the text of PowerShell's formatter.
+/// </summary>
+internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, HandlerLog log, HandlerLog warnings)
+{
+    private const string FormatNamespace = "Microsoft.PowerShell.Commands.Internal.Format";
+
+    private readonly int _thread = Environment.CurrentManagedThreadId;
+    private readonly KeptOutput? _kept = attempt.Kept;
+
+    /// <summary>Formats objects with their default views.</summary>
+    private OutputFormatter? _objects;
+
+    /// <summary>Converts the output of Format-Table and similar cmdlets to lines.</summary>
+    private OutputFormatter? _views;
+
+    /// <summary>The last information record, which PowerShell may also write to the host.</summary>
+    private string? _echo;
+
+    public void WriteObject(PSObject? value)
+    {
+        if (value?.BaseObject.GetType() is not { Namespace: FormatNamespace } type)
+        {
+            Write(OutputKind.Success, value, isTranscribed: false);
+            return;
+        }
+
+        _objects?.Close();
+        (_views ??= new OutputFormatter(host, line => Write(OutputKind.Success, PlainText.Of(line).TrimEnd('\n')))).Write(value, "");
+        if (type.Name == "FormatEndData")
+        {
+            _views.Close();
+        }
+    }
+
+    public void WriteRecord(object? record)
+    {
+        switch (record)
+        {
+            case ErrorRecord error:
+                Write(OutputKind.Error, error, PrefixOf(error));
+                break;
+            case WarningRecord warning:
+                Write(OutputKind.Warning, warning.Message, "WARNING: ");
+                break;
+            case VerboseRecord verbose:
+                Write(OutputKind.Verbose, verbose.Message, "VERBOSE: ");
+                break;
+            case DebugRecord debug:
+                Write(OutputKind.Debug, debug.Message, "DEBUG: ");
+                break;
+            case InformationRecord { MessageData: HostInformationMessage shown }:
+                Write(OutputKind.Host, shown.Message, endsLine: shown.NoNewLine is not true);
+                _echo = shown.Message;
+                break;
+            case InformationRecord information:
+                Write(OutputKind.Information, information.MessageData);
+                _echo = HandlerLog.Describe(information);
+                break;
+            case ProgressRecord progress:
+                attempt.Message?.Stored.Job?.SetProgress(progress.RecordType == ProgressRecordType.Completed ? null : Describe(progress));
+                break;
+        }
+    }
+
+    /// <returns>False if the text only repeats an information record.</returns>
+    public bool WriteHost(string text, bool endsLine)
+    {
+        bool isNew = Interlocked.Exchange(ref _echo, null) != text;
+        if (isNew)
+        {
+            Write(OutputKind.Host, PlainText.Of(text), endsLine: endsLine);
+        }
+
+        return isNew;
+    }
+
+    /// <summary>Writes the rows that a table holds back.</summary>
+    public void Flush()
+    {
+        _views?.Close();
+        _objects?.Close();
+    }
+
+    /// <summary>Keeps the error that ended the attempt. The log and the job's last error get it as the reason.</summary>
+    public void KeepFailure(ErrorRecord error)
+    {
+        _kept?.AddRecord(new OutputRecord(OutputKind.TerminatingError, error).Serialize());
+        _kept?.AddText($"{PrefixOf(error)}{error}\n");
+    }
+
+    /// <summary>Replaces <see cref="Flush"/> if the runspace is stuck. Thread-safe.</summary>
+    public void KeepPending() => _kept?.AddText(_objects?.TakePending() ?? "");
+
+    private static string PrefixOf(ErrorRecord error) =>
+        error.FullyQualifiedErrorId is "NativeCommandError" or "NativeCommandErrorMessage" ? ""
+        : error.CategoryInfo.Activity is { Length: > 0 } command ? $"{command}: "
+        : "ERROR: ";
+
+    private static string Describe(ProgressRecord progress) =>
+        $"{(progress.PercentComplete < 0 ? "" : $"{progress.PercentComplete}% ")}{progress.Activity}: {progress.StatusDescription}";
+
+    /// <summary>PowerShell has already transcribed everything except objects.</summary>
+    private void Write(OutputKind kind, object? value, string prefix = "", bool endsLine = true, bool isTranscribed = true)
+    {
+        // The script block may change the object later.
+        if (_kept is { AcceptsRecords: true })
+        {
+            _kept.AddRecord(new OutputRecord(kind, value).Serialize());
+        }
+
+        if (value is null)
+        {
+            return;
+        }
+
+        string text = HandlerLog.Describe(value);
+        string line = prefix + text + (endsLine ? "\n" : "");
+        (kind == OutputKind.Warning ? warnings : log).Add(attempt.Message, text, prefix);
+        attempt.Print(line);
+
+        // Text follows an open table through the formatter, to stay in order.
+        bool isObject = kind == OutputKind.Success && Argument.Base(value) is not (string or int or long or bool);
+        bool needsFormatter = host.Transcripts > 0 ? !isTranscribed
+            : _kept is { AcceptsText: true } && (isObject || (endsLine && _objects is { IsOpen: true }));
+
+        // A thread job, or a script in a view, can write while the formatter is running.
+        bool canFormat = Environment.CurrentManagedThreadId == _thread && host.Redirect is null;
+        if (needsFormatter && canFormat)
+        {
+            (_objects ??= new OutputFormatter(host, shown => _kept?.AddText(shown))).Write(isObject ? value : prefix + text, line);
+            return;
+        }
+
+        if (canFormat)
+        {
+            _objects?.Close();
+        }
+
+        _kept?.AddText(line);
+    }
+}

@@ -1,0 +1,126 @@
+using System.Buffers;
+using System.IO.Compression;
+using System.Text;
+using System.Text.Unicode;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Text;
+
+namespace Wiber.PowerShell.Jobs;
+
+/// <summary>
+/// The payload that -KeepOutput stores: the text, followed by each <see cref="OutputRecord"/>. Records are compressed only when they
+/// would not fit otherwise, which keeps short jobs fast and their objects readable by 0.5.0. Thread-safe.
+/// </summary>
+internal sealed class KeptOutput
+{
+    /// <summary>The limit of all records before compression.</summary>
+    public const int ExpandedBytesMax = 32 * 1024 * 1024;
+
+    private const char Separator = '\0';
+    private const char Compressed = 'Z';
+
+    private readonly object _gate = new();
+    private readonly ArrayBufferWriter<byte> _text = new();
+    private readonly ArrayBufferWriter<byte> _chunks = new();
+    private readonly ArrayBufferWriter<byte> _records = new();
+    private long _expandedBytes;
+
+    public bool AcceptsText { get; private set; } = true;
+
+    public bool AcceptsRecords { get; private set; } = true;
+
+    private int FreeBytes => JobOutput.BytesMax - _text.WrittenCount - _chunks.WrittenCount - _records.WrittenCount;
+
+    /// <exception cref="InvalidDataException">A chunk is corrupt, or exceeds <see cref="ExpandedBytesMax"/>.</exception>
+    /// <exception cref="FormatException">A chunk is not base64.</exception>
+    public static IEnumerable<string> ReadRecords(ReadOnlyMemory<byte> payload)
+    {
+        int left = ExpandedBytesMax;
+        return Split(payload.Span).SelectMany(record => record[0] == Compressed ? Split(Expand(record, ref left)) : [record]);
+    }
+
+    public void AddText(string text)
+    {
+        text = PlainText.Of(text).Replace(Separator, ' ');
+        int length = Encoding.UTF8.GetByteCount(text);
+        lock (_gate)
+        {
+            if (AcceptsText)
+            {
+                AcceptsText = length <= FreeBytes || (TryCompress([]) && length <= FreeBytes);
+                length = Math.Min(length, FreeBytes);
+                Utf8.FromUtf16(text, _text.GetSpan(length)[..length], out _, out int written);
+                _text.Advance(written);
+            }
+        }
+    }
+
+    public void AddRecord(string record)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(Separator + record);
+        lock (_gate)
+        {
+            AcceptsRecords &= (_expandedBytes += bytes.Length) <= ExpandedBytesMax;
+            if (AcceptsRecords && bytes.Length <= FreeBytes)
+            {
+                _records.Write(bytes);
+            }
+            else
+            {
+                AcceptsRecords = AcceptsRecords && TryCompress(bytes);
+            }
+        }
+    }
+
+    public void CopyTo(IRunningJob job)
+    {
+        lock (_gate)
+        {
+            byte[] payload = [.. _text.WrittenSpan, .. _chunks.WrittenSpan, .. _records.WrittenSpan];
+            string type = _chunks.WrittenCount == 0 ? JobOutput.PowerShellType : JobOutput.CompressedPowerShellType;
+            job.SetOutput(OutgoingMessage.Binary(payload, type), isTruncated: !AcceptsText || !AcceptsRecords);
+        }
+    }
+
+    private static IEnumerable<string> Split(ReadOnlySpan<byte> bytes) =>
+        Encoding.UTF8.GetString(bytes).Split(Separator).Skip(1).Where(record => record.Length > 0);
+
+    private static ReadOnlySpan<byte> Expand(string chunk, ref int left)
+    {
+        using var source = new DeflateStream(new MemoryStream(Convert.FromBase64String(chunk[1..])), CompressionMode.Decompress);
+        var expanded = new ArrayBufferWriter<byte>();
+        while (source.Read(expanded.GetSpan()) is > 0 and var count)
+        {
+            expanded.Advance(count);
+            left -= count;
+            if (left < 0)
+            {
+                throw new InvalidDataException($"its objects exceed the limit of {ExpandedBytesMax} bytes");
+            }
+        }
+
+        return expanded.WrittenSpan;
+    }
+
+    /// <summary>Replaces the uncompressed records and one more with a chunk, if that fits.</summary>
+    private bool TryCompress(ReadOnlySpan<byte> next)
+    {
+        using var buffer = new MemoryStream();
+        using (var deflate = new DeflateStream(buffer, CompressionLevel.Optimal))
+        {
+            deflate.Write(_records.WrittenSpan);
+            deflate.Write(next);
+        }
+
+        string chunk = $"{Separator}{Compressed}{Convert.ToBase64String(buffer.ToArray())}";
+        if (chunk.Length > _records.WrittenCount + Math.Min(next.Length, FreeBytes))
+        {
+            return false;
+        }
+
+        Encoding.UTF8.GetBytes(chunk, _chunks);
+        _records.ResetWrittenCount();
+        return true;
+    }
+}

@@ -1,0 +1,98 @@
+using System.Management.Automation;
+using Wiber.Client.Text;
+using Wiber.PowerShell.Handlers;
+using Wiber.PowerShell.Parameters;
+
+namespace Wiber.PowerShell.Jobs;
+
+/// <summary>The stream of an <see cref="OutputRecord"/>. The values are stored.</summary>
+internal enum OutputKind
+{
+    Success = '1',
+    Error = '2',
+    Warning = '3',
+    Verbose = '4',
+    Debug = '5',
+    Information = '6',
+    Host = 'H',
+    TerminatingError = 'T',
+}
+
+/// <summary>One value that a script block wrote. It is stored as the character of its stream, followed by CLIXML.</summary>
+internal readonly record struct OutputRecord(OutputKind Kind, object? Value)
+{
+    /// <exception cref="System.Xml.XmlException">The record is not CLIXML.</exception>
+    public static OutputRecord Parse(string stored) => new((OutputKind)stored[0], PSSerializer.Deserialize(stored[1..]));
+
+    /// <summary>A value that cannot be serialized is kept as text, because its job has not failed.</summary>
+    public string Serialize() => (char)Kind + (Kind != OutputKind.Success && Value is ErrorRecord error
+        ? TrySerialize(Flatten(error, error.TargetObject)) ?? TrySerialize(Flatten(error, ToXmlText(error.TargetObject)))
+        : TrySerialize(Value) ?? TrySerialize(ToXmlText(Value)));
+
+    /// <summary>Rebuilds a parsed error. Workers of 0.5.0 stored only its message.</summary>
+    public ErrorRecord ToError(WiberJob job)
+    {
+        PSMemberInfoCollection<PSPropertyInfo>? parts = (Value as PSObject)?.Properties;
+        return new ErrorRecord(
+            new RemoteException(Escape(Value)),
+            Escape(parts?["Id"]?.Value ?? "JobError"),
+            Enum.TryParse($"{parts?["Category"]?.Value}", out ErrorCategory category) ? category : ErrorCategory.NotSpecified,
+            parts?["Target"] is { } target ? target.Value : job);
+    }
+
+    /// <summary>Writes a parsed record to its stream.</summary>
+    public void Replay(WiberJob job, PSCmdlet cmdlet)
+    {
+        switch (Kind)
+        {
+            case OutputKind.Success:
+                cmdlet.WriteObject(Value);
+                break;
+            case OutputKind.Error:
+                cmdlet.WriteError(ToError(job));
+                break;
+            case OutputKind.Warning:
+                cmdlet.WriteWarning(Escape(Value));
+                break;
+            case OutputKind.Verbose:
+                cmdlet.WriteVerbose(Escape(Value));
+                break;
+            case OutputKind.Debug:
+                cmdlet.WriteDebug(Escape(Value));
+                break;
+            case OutputKind.Host:
+                cmdlet.WriteInformation(new HostInformationMessage { Message = Escape(Value) }, ["PSHOST"]);
+                break;
+            default:
+                cmdlet.WriteInformation(Argument.Base(Value) is string ? Escape(Value) : Value, []);
+                break;
+        }
+    }
+
+    private static string Escape(object? value) => TerminalText.EscapeLines(PlainText.Of($"{value}"));
+
+    /// <summary>The serializer escapes all other characters that XML forbids.</summary>
+    private static string ToXmlText(object? value) => HandlerLog.Describe(value).Replace('\ufffe', '\ufffd').Replace('\uffff', '\ufffd');
+
+    /// <summary>A message with properties, which readers of 0.5.0 take for the message alone.</summary>
+    private static PSObject Flatten(ErrorRecord error, object? target)
+    {
+        var flat = new PSObject(ToXmlText(error));
+        flat.Properties.Add(new PSNoteProperty("Id", ToXmlText(error.FullyQualifiedErrorId)));
+        flat.Properties.Add(new PSNoteProperty("Category", error.CategoryInfo.Category.ToString()));
+        flat.Properties.Add(new PSNoteProperty("Target", target));
+        return flat;
+    }
+
+    private static string? TrySerialize(object? value)
+    {
+        try
+        {
+            return PSSerializer.Serialize(value);
+        }
+        catch (Exception error) when (error is not PipelineStoppedException)
+        {
+            return null;
+        }
+    }
+}

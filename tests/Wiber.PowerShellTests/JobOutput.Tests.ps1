@@ -1,0 +1,204 @@
+# The record of a job: what its handler printed, when and where it ran, and why it failed.
+
+BeforeAll {
+    Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
+    $cluster = Start-ScenarioCluster -Nodes 1
+    Push-Location $TestDrive
+    $null = Register-WiberHandler kept -Queue kept -KeepOutput -Attempts 1 { & ([scriptblock]::Create($_.Payload)) }
+    $null = Register-WiberHandler plain -Queue plain -Attempts 1 { & ([scriptblock]::Create($_.Payload)) }
+
+    function Invoke-Job {
+        param([scriptblock] $Code, [string] $Queue = 'kept')
+        Send-WiberMessage $Queue "$Code" -PassThru | Wait-WiberJob $Queue -Timeout 60
+    }
+
+    # Returns the text of the latest output, as the CLI and the dashboard show it.
+    function Get-Text {
+        param([string] $Topic = 'kept')
+        $stored = Get-WiberMessage "$Topic.job-output" -Last 1
+        $output = [Wiber.Client.Api.Groups.JobOutput] @{
+            Payload = [byte[]] ($stored.Payload -is [string] ? [Text.Encoding]::UTF8.GetBytes($stored.Payload) : $stored.Payload)
+            ContentType = $stored.ContentType
+        }
+        $output.GetText()
+    }
+
+    # Returns a job whose output was replaced.
+    function New-StoredJob {
+        param([string] $Payload, [string] $ContentType)
+        Invoke-Job { 1 }
+        Send-WiberMessage kept.job-output $Payload -ContentType $ContentType -Key (Get-WiberMessage kept.job-output -Last 1).Key
+    }
+}
+
+AfterAll {
+    Get-WiberHandler | Unregister-WiberHandler
+    Pop-Location
+    Stop-ScenarioCluster $cluster
+}
+
+Describe 'Kept output' {
+    It 'has the objects as they were written, and the other streams in order' {
+        $row, $warning, $pair, $shown, $text = Invoke-Job {
+            $row = [pscustomobject] @{ Day = [datetime] '2026-03-04'; Sizes = @{ Small = 1L } }
+            $row
+            $row.Day = 'changed'
+            Write-Warning careful
+            , (1, 2)
+            Write-Host shown
+            "a`0b"
+        } | Receive-WiberJob -ErrorAction Stop *>&1
+        $row.Day | Should -Be ([datetime] '2026-03-04')
+        $row.Sizes.Small | Should -BeOfType long
+        $warning | Should -BeOfType System.Management.Automation.WarningRecord
+        "$warning|$pair|$shown|$text" | Should -BeExactly "careful|1 2|shown|a`0b"
+        Get-Text | Should -Not -Match changed
+        Invoke-Job { } | Receive-WiberJob -ErrorAction Stop | Should -BeNullOrEmpty
+    }
+
+    It 'reads <Text> after <Code>' -ForEach @(
+        @{ Code = { 1, 2 | ForEach-Object { [pscustomobject] @{ N = $_ }; Write-Host "h$_" } }; Text = 'N|-|1|h1|2|h2' }
+        @{ Code = { [pscustomobject] @{ N = 1 }; [pscustomobject] @{ M = 2 } | Format-List; 'end' }; Text = 'N|-|1|M : 2|end' }
+        @{ Code = { [pscustomobject] @{ N = 1 }; [pscustomobject] @{ M = 2 } | Out-Host }; Text = 'N|-|1|M|-|2' }
+        @{ Code = { [pscustomobject] @{ N = 1 }; exit 1 }; Text = 'N|-|1' }
+        @{ Code = { [pscustomobject] @{ N = 1 }; throw 'no' }; Text = 'N|-|1|ERROR: no' }
+        @{ Code = { Write-Host a -NoNewline; Write-Host b -ForegroundColor Red; $Host.UI.WriteErrorLine('c') }; Text = 'ab|c' }
+        @{ Code = { Write-Warning a; Write-Verbose b -Verbose; Write-Information c -InformationAction 2 }; Text = 'WARNING: a|VERBOSE: b|c' }
+        @{ Code = { 1 | ForEach-Object -Parallel { Write-Host once } }; Text = 'once' }
+        @{ Code = { Clear-Host; $Host.UI.RawUI.WindowTitle = 'x'; "`e[31mred`e[0m" }; Text = 'red' }
+        @{ Code = { ([pscustomobject] @{ N = 1 } | Format-Table)[-1]; 'survived' }; Text = 'survived' }
+    ) {
+        $null = Invoke-Job $Code
+        (Get-Text) -split '\s*\n' -ne '' -join '|' | Should -BeExactly $Text
+    }
+
+    It 'is compressed before the limit applies' {
+        Set-Content app.log (1..1000)
+        Invoke-Job { Get-Content app.log } | Receive-WiberJob -ErrorAction Stop | Should -Be (1..1000)
+        Get-Text | Should -Be "$(1..1000 -join "`n")`n"
+        $job = Invoke-Job { 1..10 | ForEach-Object { 'x' * 100000 } }
+        ($job | Receive-WiberJob -ErrorAction SilentlyContinue -ErrorVariable errors).Count | Should -BeIn 5, 6
+        $errors.FullyQualifiedErrorId | Should -BeLike 'IncompleteJobOutput,*'
+    }
+
+    It 'can contain every character' {
+        $job = Invoke-Job {
+            $text = -join [char[]] (0..160 + 0xdc00, 0xd800, 0xfffe, 0xffff)
+            $text, [pscustomobject] @{ $text = $text }
+            Write-Warning $text
+            Write-Progress $text
+            Write-Error $text -ErrorId $text -TargetObject $text -ErrorAction Continue
+        }
+        $job.LastError | Should -BeNullOrEmpty
+        $job | Receive-WiberJob -ErrorAction Continue *>&1 | Should -HaveCount 4
+    }
+
+    It 'of a failed job precedes its error, and errors keep their ID, category and target' {
+        $text, $allowed, $failure = Invoke-Job {
+            'partial'
+            Write-Error busy -ErrorId Locked -Category ResourceBusy -TargetObject 7 -ErrorAction Continue
+            Get-Item gone
+        } | Receive-WiberJob -ErrorAction Continue 2>&1
+        $text, "$allowed", $allowed.CategoryInfo.Category, $allowed.TargetObject | Should -Be partial, busy, ResourceBusy, 7
+        ($allowed, $failure, $failure.Exception.InnerException.ErrorRecord).FullyQualifiedErrorId -replace ',.*' |
+            Should -Be Locked, NoJobOutput, PathNotFound
+        "$failure" | Should -BeLike '*is dead: *gone*'
+    }
+
+    It 'survives a time limit during <_>' -ForEach 'Start-Sleep 60', '[Threading.Thread]::Sleep(20000)' {
+        $null = Register-WiberHandler limited -Queue limited -KeepOutput -Attempts 1 -TimeLimit 2s (
+            [scriptblock]::Create("[pscustomobject] @{ Host = 'db1' }; 'connecting'; $_"))
+        $job = Invoke-Job { } limited
+        Unregister-WiberHandler limited
+        $job.LastError | Should -BeLike 'time limit*connecting'
+        Get-Text limited | Should -BeLike '*db1*connecting*'
+    }
+
+    It 'of 0.5.0 is readable' {
+        $start = '<Objs Version="1.1.0.1" xmlns="http://schemas.microsoft.com/powershell/2004/04">'
+        $sample = "12`nbusy`n`01$start`n  <I32>12</I32>`n</Objs>`02$start`n  <S>busy</S>`n</Objs>"
+        $number, $failure = New-StoredJob $sample application/vnd.wiber.powershell | Receive-WiberJob -ErrorAction Continue 2>&1
+        $number | Should -BeOfType int
+        "$failure $($failure.FullyQualifiedErrorId)" | Should -BeLike 'busy JobError,*'
+        Get-Text | Should -Be "12`nbusy`n"
+    }
+
+    It 'is rejected if it is corrupt, or if its chunks together expand past the limit' {
+        $buffer = [IO.MemoryStream]::new()
+        $deflate = [IO.Compression.DeflateStream]::new($buffer, [IO.Compression.CompressionLevel]::Optimal)
+        $deflate.Write([Text.Encoding]::UTF8.GetBytes('x' * 1MB), 0, 1MB)
+        $deflate.Dispose()
+        foreach ($payload in "`0Z?", "`0Z////", ("`0Z$([Convert]::ToBase64String($buffer.ToArray()))" * 33)) {
+            $job = New-StoredJob $payload application/vnd.wiber.powershell.compressed
+            { $job | Receive-WiberJob -ErrorAction Stop } | Should -Throw -ErrorId 'IncompleteJobOutput,*'
+        }
+    }
+}
+
+Describe 'The record of a job' {
+    It 'has a transcript with each line once, which ends with the attempt, in the queue <_>' -ForEach kept, plain {
+        $null = Invoke-Job {
+            Start-Transcript job.log -UseMinimalHeader
+            'line1'; Write-Host line2; Write-Error line3 -ErrorAction Continue; [pscustomobject] @{ N = 'line4' }
+            exit 1
+        } $_
+        $null = Invoke-Job { Write-Host line5 } $_
+        (Select-String 'line\d' job.log).Matches.Value | Should -Be line1, line2, line3, line4
+    }
+
+    It 'has the cause, worker and payload without any option, and no control characters' {
+        $job = Invoke-Job { [pscustomobject] @{ Disk = 'archive' } | Format-Table; Write-Host "`e[31mlocked`a"; exit 1 } plain
+        $job.LastError | Should -BeLike 'exit code 1*archive*locked\x07'
+        $job.Host, $job.ProcessId, $job.WorkerName | Should -Be ([Environment]::MachineName), $PID, "$([Environment]::MachineName)/$PID"
+        $job.Payload | Should -BeLike '*Format-Table*'
+        $job | Out-String -Width 80 | Should -Match '(?s)\d\d:\d\d.*locked'
+        $job | Send-WiberMessage alerts -AsJson
+        (Get-WiberMessage alerts -AsJson).Payload.Queue | Should -Be plain
+    }
+
+    It 'is selected by time and by run, and has its start and duration' {
+        $null = New-WiberSchedule nightly '0 2 29 2 *' kept 'Start-Sleep -Milliseconds 100; exit 1' *>&1
+        $null = Start-WiberSchedule nightly
+        $job = Get-WiberJob kept -Run nightly | Wait-WiberJob -Timeout 60
+        $job.Duration.TotalMilliseconds | Should -BeGreaterThan 50
+        $job.StartedAt | Should -Not -BeNullOrEmpty
+        $schedule = Get-WiberSchedule nightly
+        $schedule.RecentRuns.Id, $schedule.LastOutcome | Should -Be $job.Id, Dead
+        (Get-WiberJob kept -After 1h).Id | Should -Contain $job.Id
+        Get-WiberJob kept -Before 1h | Should -BeNullOrEmpty
+    }
+
+    It 'shows the progress of a running job' {
+        $sent = Send-WiberMessage plain 'Write-Progress Copying a.txt -PercentComplete 40; Start-Sleep 600' -PassThru
+        try { Wait-Until { ($sent | Get-WiberJob plain).Progress -eq '40% Copying: a.txt' } -For 'the progress' }
+        finally { $null = $sent | Stop-WiberJob plain -PassThru | Wait-WiberJob -Timeout 60 }
+    }
+
+    It 'is dead after a permanent failure, in a handler and in a pipeline' {
+        $sent = 1..3 | Send-WiberMessage denied -PassThru
+        Receive-WiberMessage denied -Queue denied -MaxMessages 1 | Deny-WiberMessage -Reason first
+        Receive-WiberMessage denied -Queue denied -MaxMessages 1 -ManualCommit | ForEach-Object { $_.FailPermanently('second') }
+        $null = Register-WiberHandler denied -Queue denied { $_.FailPermanently('third') }
+        $sent | Wait-WiberJob denied -Timeout 60 | ForEach-Object { "$($_.State) $($_.Attempts) $($_.LastError)" } |
+            Should -Be 'Dead 1 first', 'Dead 1 second', 'Dead 1 third'
+        (Get-WiberHandler denied).Handled | Should -Be 0
+    }
+
+    It 'is reported by every form of Wait-WiberJob while the job is retried' {
+        $null = Register-WiberHandler typo -Queue typo -Pause 1h { Get-Itme }
+        Send-WiberMessage typo x -Id a -Key k
+        foreach ($form in @{ All = $true }, @{ Id = 'a' }, @{ Key = 'k' }, @{ Topic = 'typo'; Offset = 0 }) {
+            Wait-WiberJob typo @form -Timeout 60 3>&1 | Select-Object -First 1 | Should -BeLike '*Get-Itme*'
+        }
+    }
+
+    It 'is logged by a foreground worker with the time and the job, after the table of an earlier handler' {
+        Send-WiberMessage logged x
+        $lines = Invoke-PowerShell "Import-Module '$(Get-ModulePath)'; Connect-WiberCluster -Config '$($cluster.Config)'
+            Register-WiberHandler earlier -Queue earlier { }
+            [Console]::WriteLine('registered')
+            Register-WiberHandler logged -Queue logged -Wait { 'a', 'b' -join [char] 10; Invoke-Expression 'Set-Variable x -WhatIf' }" 2>&1
+        $lines -match '\d\d:\d\d:\d\d.* logged\[0\]@0 [ab]$' | Should -HaveCount 2
+        "$lines" | Should -Match 'earlier +Running.*registered'
+    }
+}
