@@ -12,7 +12,7 @@ internal static class JobsText
     private const int PayloadWidthMax = 60;
 
     /// <summary>Returns a table that fits into a terminal's width, or without a width one line per job with every column.</summary>
-    public static IEnumerable<string> ToTable(IReadOnlyList<QueueJob> jobs, Palette palette, int? width)
+    public static IEnumerable<string> ToTable(IEnumerable<QueueJob> jobs, Palette palette, int? width, bool needsQueue)
     {
         var table = new TextTable(
             "queue", "job", "state", ">attempts", "id", "key", "worker", "retry in", "time (UTC)", "payload", "last error or progress");
@@ -34,9 +34,9 @@ internal static class JobsText
                 DescribeLatest(job) with { Tone = Tone.Faint });
         }
 
-        string[] sameQueue = jobs.All(job => job.Queue == jobs[0].Queue) ? ["queue"] : [];
+        string[] queue = needsQueue ? [] : ["queue"];
         return width is { } columns
-            ? table.Fit(palette, columns, ["id", "key", .. sameQueue, ">attempts", "retry in", "worker"])
+            ? table.Fit(palette, columns, ["id", "key", .. queue, ">attempts", "retry in", "worker"])
             : table.Lines(palette);
     }
 

@@ -166,12 +166,11 @@ internal static class GroupsText
         var members = new TextTable("member", isQueue ? ">running" : ">partitions", ">timeout", "client", "topics");
         foreach (GroupMemberDescription member in group.Members)
         {
-            string name = isQueue ? WorkerName.Of(member.Member, member.Client) : member.Member;
             members.Add(
-                new Cell(name),
+                new Cell(isQueue ? WorkerName.Of(member.Member, member.Client) : member.Member),
                 Cell.Of(isQueue ? member.Running : member.PartitionCount),
                 new Cell(Quantity.Time(member.SessionTimeoutMs)),
-                Cell.Of(isQueue && member.Client == name ? null : member.Client),
+                Cell.Of(member.Client),
                 new Cell(string.Join(", ", member.Topics)));
         }
 

@@ -99,7 +99,7 @@ internal static class JobsVerb
             }
         }
 
-        Print(context, rows);
+        Print(context, rows, needsQueue: !queues.Contains(queue));
         await context.Output.FlushAsync(context.CancellationToken);
         if (max is null && count == limit)
         {
@@ -289,10 +289,10 @@ internal static class JobsVerb
         parent.Subcommands.Add(verb);
     }
 
-    private static void Print(CommandContext context, IEnumerable<QueueJob> jobs)
+    private static void Print(CommandContext context, IEnumerable<QueueJob> jobs, bool needsQueue = false)
     {
         int? width = context.Streams.IsOutputTerminal ? context.Streams.MeasureWidth() : null;
-        foreach (string line in context.IsJson ? jobs.Select(JsonLine.Of) : JobsText.ToTable([.. jobs], context.Palette, width))
+        foreach (string line in context.IsJson ? jobs.Select(JsonLine.Of) : JobsText.ToTable(jobs, context.Palette, width, needsQueue))
         {
             context.Output.WriteLine(line);
         }

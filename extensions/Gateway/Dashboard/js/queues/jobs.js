@@ -147,8 +147,8 @@ export function jobsPanel(changed) {
       setValue(key, view.key);
       setValue(id, view.id);
       setValue(run, view.run);
-      setValue(since, localTime(view.since));
-      setValue(until, localTime(view.until));
+      setTime(since, view.since);
+      setTime(until, view.until);
       setText(state.options[0], query({ ...view, state: '', after: '' }) ? 'any' : 'unfinished');
       selected.clear();
       show({ jobs: [] });
@@ -161,6 +161,17 @@ export function jobsPanel(changed) {
       setHidden(frame.element, true);
     },
   };
+}
+
+/**
+ * Leaves a field alone that already has the time, because the user may be typing in it.
+ * @param {HTMLInputElement} input
+ * @param {string} time
+ */
+function setTime(input, time) {
+  if (apiTime(input.value) !== time) {
+    setValue(input, localTime(time));
+  }
 }
 
 /**
