@@ -6,20 +6,25 @@ using Wiber.Client.Messages;
 
 namespace Wiber.Tui.Handlers;
 
-/// <summary>Reads a program's standard output to its end, and keeps slightly more than a message may contain.</summary>
+/// <summary>Keeps the start of a program's standard output: slightly more than a message may contain.</summary>
 internal sealed class CapturedOutput
 {
     private readonly List<byte> _kept = [];
 
-    /// <param name="output">The stream, or null if the output is not redirected.</param>
-    public CapturedOutput(Stream? output) => Reading = output is null ? Task.CompletedTask : ReadAsync(output);
-
-    /// <summary>A child process can keep the stream open after the program has exited.</summary>
-    public Task Reading { get; }
+    public void Add(ReadOnlySpan<byte> bytes)
+    {
+        lock (_kept)
+        {
+            if (_kept.Count <= MessageBatchLimits.PayloadBytesMax)
+            {
+                _kept.AddRange(bytes);
+            }
+        }
+    }
 
     /// <exception cref="MessageFailedException">The output is incomplete or too large.</exception>
-    public byte[] ToReply() =>
-        !Reading.IsCompletedSuccessfully ? throw new MessageFailedException(
+    public byte[] ToReply(bool isComplete) =>
+        !isComplete ? throw new MessageFailedException(
             "cannot read the reply: the program exited, but its standard output is still open, "
             + "probably in a child process; redirect that process's output, or wait for it")
         : _kept.Count > MessageBatchLimits.PayloadBytesMax ? throw new MessageFailedException(
@@ -28,9 +33,9 @@ internal sealed class CapturedOutput
         : [.. _kept];
 
     /// <summary>Stores as much as is read and fits, because the job has succeeded anyway.</summary>
-    public void Keep(IRunningJob job)
+    public void Keep(IRunningJob job, bool isComplete)
     {
-        bool isTruncated = !Reading.IsCompletedSuccessfully;
+        bool isTruncated = !isComplete;
         byte[] bytes;
         lock (_kept)
         {
@@ -42,21 +47,5 @@ internal sealed class CapturedOutput
         int length = Enumerable.Range(0, isTruncated ? 4 : 1).Select(cut => bytes.Length - cut)
             .FirstOrDefault(end => end >= 0 && Utf8.IsValid(bytes.AsSpan(0, end)), -1);
         job.SetOutput(length < 0 ? OutgoingMessage.Binary(bytes) : new() { Payload = bytes.AsMemory(0, length) }, isTruncated);
-    }
-
-    private async Task ReadAsync(Stream output)
-    {
-        using Stream owned = output;
-        byte[] buffer = new byte[16 * 1024];
-        while (await output.ReadAsync(buffer) is > 0 and var count)
-        {
-            lock (_kept)
-            {
-                if (_kept.Count <= MessageBatchLimits.PayloadBytesMax)
-                {
-                    _kept.AddRange(buffer.AsSpan(0, count));
-                }
-            }
-        }
     }
 }

@@ -2,16 +2,14 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.IO.Pipes;
 using System.Runtime.InteropServices;
-using Microsoft.Win32.SafeHandles;
 using Wiber.Client.Processes;
 
 namespace Wiber.Tui.Handlers;
 
 /// <summary>A standard input that pauses at given offsets. When the pipe has been read, its reader is running and can be checked.</summary>
-internal sealed partial class GatedInput(byte[] input, List<int> gates) : IDisposable
+internal sealed class GatedInput(byte[] input, List<int> gates) : IDisposable
 {
     private const int PollMs = 10;
-    private const short Readable = 1;
 
     private AnonymousPipeServerStream? _pipe;
     private Process? _holder;
@@ -35,14 +33,14 @@ internal sealed partial class GatedInput(byte[] input, List<int> gates) : IDispo
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
             };
-            _holder = ProgramStarter.Start(sleep, () => Borrow(_pipe.SafePipeHandle));
+            _holder = ProgramStarter.Start(sleep, () => UnixPipe.Borrow(_pipe.SafePipeHandle));
         }
         catch (Win32Exception)
         {
             // Only a minimal container lacks sleep, and its programs end with the worker.
         }
 
-        return Borrow(_pipe.ClientSafePipeHandle);
+        return UnixPipe.Borrow(_pipe.ClientSafePipeHandle);
     }
 
     /// <summary>Writes the input. Returns false if the check fails; stop the program then, before disposal ends its input.</summary>
@@ -82,8 +80,6 @@ internal sealed partial class GatedInput(byte[] input, List<int> gates) : IDispo
         _ = _writing.ContinueWith(_ => _pipe?.Dispose(), TaskScheduler.Default);
     }
 
-    private static SafeFileHandle Borrow(SafeHandle handle) => new(handle.DangerousGetHandle(), ownsHandle: false);
-
     private void Write(Range range, Action then) => _writing = _writing.ContinueWith(
         _ =>
         {
@@ -110,15 +106,9 @@ internal sealed partial class GatedInput(byte[] input, List<int> gates) : IDispo
         }
 
         SafeHandle reader = _pipe!.ClientSafePipeHandle;
-        var request = new PollRequest((int)reader.DangerousGetHandle(), Readable, 0);
-        while (!reader.IsClosed && Poll(ref request, 1, 0) != 0)
+        while (!reader.IsClosed && UnixPipe.IsReadable(reader))
         {
             Thread.Sleep(PollMs);
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "poll")]
-    private static partial int Poll(ref PollRequest request, nuint count, int timeoutMs);
-
-    private readonly record struct PollRequest(int Descriptor, short Events, short Returned);
 }

@@ -1,11 +1,10 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using System.Runtime.InteropServices;
 using System.Text;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Processes;
-using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 
@@ -18,15 +17,12 @@ namespace Wiber.Tui.Handlers;
 /// <param name="command">The program and its arguments.</param>
 /// <param name="group">The group that it works for.</param>
 /// <param name="takesJson">Whether it gets the whole message, as a line of JSON.</param>
-/// <param name="error">Gets what the program writes to its standard error.</param>
+/// <param name="streams">Receives its output.</param>
 /// <param name="answers">Whether what it writes to its standard output is kept, and not shown.</param>
 /// <param name="interrupt">Signals the start of a shutdown, during which a failure is not counted.</param>
 internal sealed class MessageProgram(
-    IReadOnlyList<string> command, string group, bool takesJson, TextWriter error, bool answers, CancellationToken interrupt)
+    IReadOnlyList<string> command, string group, bool takesJson, WorkerStreams streams, bool answers, CancellationToken interrupt)
 {
-    /// <summary>How long to wait for what it wrote last; what it started may hold its standard error open.</summary>
-    private static readonly TimeSpan ErrorPatience = TimeSpan.FromSeconds(1);
-
     /// <summary>How long a signal that ended the program may take to reach this process too.</summary>
     private static readonly TimeSpan SignalDelay = TimeSpan.FromMilliseconds(500);
 
@@ -36,8 +32,13 @@ internal sealed class MessageProgram(
     /// <summary>Whether the standard output is stored as the job's output instead of being shown.</summary>
     public bool KeepsOutput { get; init; }
 
+    /// <summary>Whether the payload is in a private file, and standard input is empty.</summary>
+    public bool UsesPayloadFile { get; init; }
+
     /// <summary>Detects a signal to the worker's process group; null if the programs are not in that group.</summary>
     public SignalSentinel? Signals { get; init; }
+
+    private bool CapturesOutput => answers || KeepsOutput;
 
     /// <summary>Handles a message; gives what the program wrote to its standard output, if that is kept.</summary>
     /// <exception cref="MessageFailedException">It failed.</exception>
@@ -46,16 +47,15 @@ internal sealed class MessageProgram(
     public async Task<ReadOnlyMemory<byte>> RunAsync(Message message, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        using var postponement = new PostponeFile();
+        using var files = new AttemptFiles();
         int mark = Signals?.Mark() ?? 0;
-        byte[] input = takesJson ? Encoding.UTF8.GetBytes(JsonLine.Of(message) + "\n") : message.GetBytes();
-        List<int> gates = PowerShellPrompts.MayStartPowerShell(command) ? SuspendLines.Find(input) : [];
-        using GatedInput? gated = gates.Count > 0 && !PowerShellPrompts.IsPowerShell(command[0]) ? new GatedInput(input, gates) : null;
+        byte[] payload = takesJson ? Encoding.UTF8.GetBytes(JsonLine.Of(message) + "\n") : message.GetBytes();
+        List<int> gates = !UsesPayloadFile && PowerShellPrompts.MayStartPowerShell(command) ? SuspendLines.Find(payload) : [];
+        using GatedInput? gated = gates.Count > 0 ? new GatedInput(payload, gates) : null;
         DateTime started = DateTime.UtcNow;
-        using RunningProgram program = Start(message, postponement, () => gated?.Open() ?? ProgramStarter.Fill(input), gates.Count > 0);
-        var lastWords = new LastText();
-        Task listening = ListenAsync(program.Error, lastWords);
-        var output = new CapturedOutput(program.Output);
+        using RunningProgram program = Start(message, payload, files, gated);
+        var captured = new CapturedOutput();
+        using var output = new AttemptOutput(program, streams, message.Job, CapturesOutput ? captured : null);
         if (gated is not null
             && !await gated.FeedAsync(program.Exit, () => !PowerShellPrompts.ArePossibleUnder(program.Id, started), cancellationToken))
         {
@@ -71,20 +71,23 @@ internal sealed class MessageProgram(
         }
 
         int exitCode = await program.Exit;
-        await Task.WhenAny(Task.WhenAll(listening, output.Reading), Task.Delay(ErrorPatience, CancellationToken.None));
+        await output.DrainAsync(cancellationToken);
 
-        // Many programs exit with 0 after SIGINT or SIGTERM, without having finished their work.
+        // After SIGINT or SIGTERM, many programs exit with 0 without having finished their work, or blame the job for the failure.
         bool isSignaled = Signals?.WasSignaledSince(mark) == true;
-        if (exitCode == 0 && !isStopped && !isSignaled)
+        if (!isStopped && !isSignaled)
         {
-            postponement.Apply(message);
-            byte[] reply = answers ? output.ToReply() : [];
-            if (KeepsOutput && message.Job is { Postponement: null } job)
+            if (files.ReadFailure() is { } written)
             {
-                output.Keep(job);
+                string reason = written.Length == 0 && exitCode != 0 ? JobError.OfProgram(exitCode, output.ErrorEnd) : written;
+                message.FailPermanently(reason);
+                throw new MessageFailedException(reason);
             }
 
-            return reply;
+            if (exitCode == 0 && output.RelayError is null)
+            {
+                return Succeed(message, files, captured, output.IsComplete);
+            }
         }
 
         if ((isSignaled || IsInterrupted(exitCode)) && !isStopped)
@@ -93,29 +96,46 @@ internal sealed class MessageProgram(
             await Task.Delay(SignalDelay, interrupt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        string words = lastWords.ToString().Trim();
-        throw cancellationToken.IsCancellationRequested
-            ? AttemptError.WithDetail(new OperationCanceledException(cancellationToken), words)
+        // The empty detail keeps this source line out of the job's last error.
+        throw cancellationToken.IsCancellationRequested ? AttemptError.WithDetail(new OperationCanceledException(cancellationToken), "")
             : interrupt.IsCancellationRequested ? new AttemptInterruptedException()
-            : exitCode == 0 ? new MessageFailedException("a signal may have interrupted the program")
-            : new MessageFailedException(words.Length > 0 ? $"exit code {exitCode}: {words}" : $"exit code {exitCode}");
+            : new MessageFailedException(
+                exitCode != 0 ? JobError.OfProgram(exitCode, output.ErrorEnd)
+                : isSignaled ? "a signal may have interrupted the program"
+                : $"cannot write the program's output to the worker's standard output: {output.RelayError}");
     }
 
     /// <summary>SIGHUP, SIGINT, SIGTERM, or STATUS_CONTROL_C_EXIT.</summary>
     private static bool IsInterrupted(int exitCode) => exitCode is 129 or 130 or 143 or unchecked((int)0xC000013A);
 
-    private RunningProgram Start(Message message, PostponeFile postponement, Func<SafeHandle> openInput, bool couldSuspend)
+    private byte[] Succeed(Message message, AttemptFiles files, CapturedOutput captured, bool isComplete)
     {
-        var start = new ProcessStartInfo(command[0], couldSuspend ? PowerShellPrompts.Disable(command) : command.Skip(1))
+        if (files.ReadPostponement() is { } delay)
+        {
+            message.Postpone(delay);
+        }
+
+        byte[] reply = answers ? captured.ToReply(isComplete) : [];
+        if (KeepsOutput && message.Job is { Postponement: null } job)
+        {
+            captured.Keep(job, isComplete);
+        }
+
+        return reply;
+    }
+
+    private RunningProgram Start(Message message, byte[] payload, AttemptFiles files, GatedInput? gated)
+    {
+        var start = new ProcessStartInfo(command[0], gated is not null ? PowerShellPrompts.Disable(command) : command.Skip(1))
         {
             RedirectStandardError = true,
-            RedirectStandardOutput = answers || KeepsOutput,
+            RedirectStandardOutput = CapturesOutput || streams.RelaysOutput(message),
         };
         MessageEnvironment.Set(start.Environment, message, group);
-        start.Environment[PostponeFile.Variable] = postponement.Location;
         try
         {
-            return RunningProgram.Start(start, openInput, UsesTerminal);
+            files.Prepare(start.Environment, UsesPayloadFile ? payload : null);
+            return RunningProgram.Start(start, () => gated?.Open() ?? ProgramStarter.Fill(UsesPayloadFile ? [] : payload), UsesTerminal);
         }
         catch (Exception fault) when (fault is Win32Exception or IOException or UnauthorizedAccessException)
         {
@@ -123,25 +143,6 @@ internal sealed class MessageProgram(
                 ? $"; specify its interpreter first, as in: pwsh -NonInteractive -File {command[0]}"
                 : "";
             throw new CommandException(ExitCode.Usage, $"cannot start {command[0]}: {fault.Message}{hint}");
-        }
-    }
-
-    private async Task ListenAsync(StreamReader source, LastText lastWords)
-    {
-        using StreamReader owned = source;
-        char[] buffer = new char[4_096];
-        try
-        {
-            while (await source.ReadAsync(buffer) is > 0 and var count)
-            {
-                lastWords.Add(buffer.AsSpan(0, count));
-                await error.WriteAsync(buffer.AsMemory(0, count));
-                await error.FlushAsync();
-            }
-        }
-        catch (Exception fault) when (fault is IOException or ObjectDisposedException)
-        {
-            // Nobody reads our own standard error any more, or the program is gone.
         }
     }
 }

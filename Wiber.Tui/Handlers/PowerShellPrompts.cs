@@ -13,7 +13,7 @@ internal static partial class PowerShellPrompts
 {
     public const string Reason =
         "the job was stopped, because a line of its payload could choose Suspend at a PowerShell prompt, which executes the following "
-        + "lines; start PowerShell with -NonInteractive";
+        + "lines; start PowerShell with -NonInteractive, or pass the payload in a file with --payload-file";
 
     private const int ScriptBytesMax = 64 * 1024;
 

@@ -16,13 +16,13 @@ namespace Wiber.Tui.Handlers;
 /// </summary>
 internal static partial class ProgramStarter
 {
+    /// <summary>The default of fs.pipe-max-size.</summary>
+    public const int PipeBytesMaxLinux = 1 << 20;
+
     private const int StandardInputWindows = -10;
 
     /// <summary>Every system's pipes hold this much.</summary>
     private const int PipeBytesMin = 4_096;
-
-    /// <summary>The default of fs.pipe-max-size.</summary>
-    private const int PipeBytesMaxLinux = 1 << 20;
 
     public static readonly Lock Gate = new();
 

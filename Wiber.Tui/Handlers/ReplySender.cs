@@ -2,16 +2,15 @@ using System.Text.Unicode;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
-using Wiber.Client.Text;
 
 namespace Wiber.Tui.Handlers;
 
 /// <summary>Answers requests with what a program writes to its standard output. Messages that are no requests it only handles.</summary>
 /// <param name="client">Sends the answers.</param>
 /// <param name="program">The program; it keeps its output.</param>
-/// <param name="error">Receives a line for each request that gets no reply.</param>
+/// <param name="streams">Receives a line for each request that gets no reply.</param>
 /// <param name="shutdown">Cancels a reply. An attempt's time limit does not, because the program has succeeded.</param>
-internal sealed class ReplySender(WiberClient client, MessageProgram program, TextWriter error, CancellationToken shutdown)
+internal sealed class ReplySender(WiberClient client, MessageProgram program, WorkerStreams streams, CancellationToken shutdown)
 {
     private readonly WorkerReplies _replies = new(client);
 
@@ -33,7 +32,7 @@ internal sealed class ReplySender(WiberClient client, MessageProgram program, Te
 
         if (ReplyAddress.Find(message) is not null)
         {
-            await _replies.SendAsync(message, Read(output), outcome => Report(message, TerminalText.Escape(outcome)), shutdown);
+            await _replies.SendAsync(message, Read(output), outcome => Report(message, outcome), shutdown);
         }
         else if (message.GetHeaders().Any(header => header.Name == ReplyHeaders.ReplyTo))
         {
@@ -42,7 +41,7 @@ internal sealed class ReplySender(WiberClient client, MessageProgram program, Te
     }
 
     private void Report(Message request, string outcome) =>
-        error.WriteLine($"wiber: request {request.Topic}[{request.Partition}]@{request.Offset} {outcome}");
+        streams.Log($"request {request.Topic}[{request.Partition}]@{request.Offset} {outcome}");
 
     /// <summary>Text without the line end behind it, as a shell takes the output of a command.</summary>
     private static OutgoingMessage Read(ReadOnlyMemory<byte> output) => Utf8.IsValid(output.Span)

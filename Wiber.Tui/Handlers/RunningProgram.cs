@@ -10,11 +10,8 @@ namespace Wiber.Tui.Handlers;
 /// <param name="exit">Completes with its exit code.</param>
 /// <param name="error">Its standard error, which the reader closes.</param>
 /// <param name="output">Its standard output, which the reader closes, or null if that is not redirected.</param>
-internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamReader error, Stream? output) : IDisposable
+internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamReader error, StreamReader? output) : IDisposable
 {
-    /// <summary>A process that the program left behind may hold its standard output open.</summary>
-    private static readonly TimeSpan RelayTimeout = TimeSpan.FromSeconds(1);
-
     private readonly ProcessTree _tree = new() { EndsWithOwner = true };
 
     public int Id => pid;
@@ -23,7 +20,7 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
 
     public StreamReader Error => error;
 
-    public Stream? Output => output;
+    public StreamReader? Output => output;
 
     public static bool SharesProcessGroup(bool usesTerminal) => !OperatingSystem.IsWindows() && (usesTerminal || !SessionStarter.IsNeeded);
 
@@ -36,13 +33,12 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
     /// <param name="usesTerminal">Whether the program may prompt on a Unix terminal, and therefore also receives its Ctrl+C.</param>
     public static RunningProgram Start(ProcessStartInfo start, Func<SafeHandle> openInput, bool usesTerminal)
     {
-        bool isOutputRead = start.RedirectStandardOutput;
+        PipeSignal.RestoreForPrograms();
         if (OperatingSystem.IsWindows())
         {
             // Ctrl+Break reaches every process of a console, and makes PowerShell execute its unread standard input. So the program
             // gets a hidden console of its own, from which it cannot write to the worker's.
             start.CreateNoWindow = true;
-            start.RedirectStandardOutput |= !Console.IsOutputRedirected;
 
             // A new console has the system's code page, whereas Process would decode with that of the worker's.
             start.StandardErrorEncoding = GetConsoleEncoding();
@@ -55,9 +51,8 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
 
         Process process = ProgramStarter.Start(start, openInput);
         (int id, StreamReader errors) = (process.Id, process.StandardError);
-        Stream? reply = isOutputRead ? process.StandardOutput.BaseStream : null;
-        Task relay = start.RedirectStandardOutput && !isOutputRead ? RelayAsync(process.StandardOutput) : Task.CompletedTask;
-        var program = new RunningProgram(id, WaitAsync(process, relay), errors, reply);
+        StreamReader? redirected = start.RedirectStandardOutput ? process.StandardOutput : null;
+        var program = new RunningProgram(id, WaitAsync(process), errors, redirected);
         if (OperatingSystem.IsWindows())
         {
             program._tree.Add(id);
@@ -72,23 +67,11 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
 
     public void Dispose() => _tree.Dispose();
 
-    /// <summary>Copies text, because the console's stream takes its bytes for UTF-16.</summary>
-    private static async Task RelayAsync(StreamReader output)
-    {
-        using StreamReader source = output;
-        char[] buffer = new char[4_096];
-        while (await source.ReadAsync(buffer) is > 0 and var count)
-        {
-            await Console.Out.WriteAsync(buffer.AsMemory(0, count));
-        }
-    }
-
-    private static async Task<int> WaitAsync(Process process, Task relay)
+    private static async Task<int> WaitAsync(Process process)
     {
         using (process)
         {
             await process.WaitForExitAsync();
-            await relay.WaitAsync(RelayTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return process.ExitCode;
         }
     }

@@ -12,6 +12,9 @@ namespace Wiber.Tui.Handlers;
 /// </summary>
 internal static partial class SessionStarter
 {
+    /// <summary>EINTR.</summary>
+    public const int ErrorInterrupted = 4;
+
     /// <summary>
     /// Without a terminal, programs stay in the worker's group, so that a supervisor can kill them with it. They also stay if the
     /// worker is process 1, whose runtime reaps all children and would discard their exit codes.
@@ -20,8 +23,6 @@ internal static partial class SessionStarter
 
     /// <summary>Exceeds the size of posix_spawnattr_t and posix_spawn_file_actions_t in glibc, musl and macOS.</summary>
     private const int OpaqueBytes = 1_024;
-
-    private const int ErrorInterrupted = 4;
 
     /// <exception cref="Win32Exception">The program cannot be started.</exception>
     public static RunningProgram Start(ProcessStartInfo start, Func<SafeHandle> openInput)
@@ -42,7 +43,7 @@ internal static partial class SessionStarter
                 int pid = Spawn(start, [filled, outputEnd, errorEnd]);
                 Task<int> exit = Task.Factory.StartNew(
                     () => Wait(pid), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-                return new RunningProgram(pid, exit, new StreamReader(error), output);
+                return new RunningProgram(pid, exit, new StreamReader(error), output is null ? null : new StreamReader(output));
             }
             catch
             {

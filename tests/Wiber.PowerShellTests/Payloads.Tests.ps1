@@ -30,6 +30,7 @@ Describe 'wiber run' -Skip:$IsWindows {
 
     It 'does not execute a payload in PowerShell that <Starter> starts' -ForEach @(
         @{ Starter = 'the worker'; Command = './pwsh', 'job.ps1'; Reason = 'exit code 1' }
+        @{ Starter = 'another PowerShell'; Command = './pwsh', '-Command', './pwsh job.ps1'; Reason = '--payload-file' }
         @{ Starter = 'a shebang line'; Command = './job.ps1'; Reason = 'start PowerShell with -NonInteractive' }
         @{ Starter = 'a wrapper'; Command = 'sh', '-c', 'read first; ./pwsh job.ps1; true'; Reason = 'start PowerShell with -NonInteractive' }
     ) {
@@ -47,6 +48,11 @@ Describe 'wiber run' -Skip:$IsWindows {
 
         (Invoke-Job $payload 'sh', '-c', "$Script > copy").State | Should -Be Done
         (Get-Content copy -Raw) -ceq $payload | Should -BeTrue
+    }
+
+    It 'passes all of such a payload to a PowerShell that the worker starts' {
+        (Invoke-Job "S`nM`nL`n" './pwsh', '-Command', '$input | Set-Content sizes').State | Should -Be Done
+        Get-Content sizes | Should -Be 'S', 'M', 'L'
     }
 
     It 'does not require a program to read such a payload' {

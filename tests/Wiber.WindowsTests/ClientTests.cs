@@ -79,7 +79,7 @@ public sealed class ClientTests(WindowsBuild windows) : IAsyncLifetime
             while ($true) { Start-Sleep -Milliseconds 200 }
             """);
 
-        // The job inherits the worker's standard output, which therefore ends only after the whole tree has.
+        // The job inherits the worker's handles, so the worker's standard output ends only after the whole tree has.
         Task<WindowsRun> worker = windows.BatchAsync(
             _folder, $"{Login}\ntitle the worker\nwiber run jobs --queue q --max 1 --timeout 100 -- .\\job.cmd");
         while (!File.Exists(Path.Combine(_folder, "started")))

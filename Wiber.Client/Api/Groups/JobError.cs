@@ -1,7 +1,9 @@
+using System.Text.RegularExpressions;
+
 namespace Wiber.Client.Api.Groups;
 
 /// <summary>The text of a job's last error: the reason, its location, and the end of the attempt's output.</summary>
-internal static class JobError
+internal static partial class JobError
 {
     /// <summary>A node keeps half of this from each end of a longer error.</summary>
     public const int CharsMax = 2_000;
@@ -14,21 +16,35 @@ internal static class JobError
 
     private const string TailHeading = "Last output:\n";
 
-    /// <summary>Returns the <see cref="JobFailure.Reason"/>. It omits a single line of output that the reason already quotes.</summary>
+    private const string Heading = JobFailure.DetailSeparator + TailHeading;
+
+    /// <summary>Returns the reason for a program's failure, which quotes the end of its standard error.</summary>
+    public static string OfProgram(int exitCode, string standardError) =>
+        FormattableString.Invariant($"exit code {exitCode}{(standardError.Length > 0 ? ": " : "")}{standardError}");
+
+    /// <summary>Returns the <see cref="JobFailure.Reason"/>. It omits the output that the reason already quotes.</summary>
     public static string Compose(string reason, string? location, string tail)
     {
+        if (string.IsNullOrEmpty(location) && ProgramPrefix().Match(reason) is { Success: true } prefix)
+        {
+            string quoted = reason[prefix.Length..];
+            tail = string.Join('\n', tail.Split('\n').Where(line => !quoted.Contains(line.Trim(), StringComparison.Ordinal)));
+
+            // A node would remove the middle of the error, which is the end of standard error.
+            reason = prefix.Value + TakeEnd(quoted, CharsMax - prefix.Length - Heading.Length - Math.Min(tail.Length, TailCharsMin));
+        }
+
         string head = string.IsNullOrEmpty(location) ? reason : reason + JobFailure.DetailSeparator + location;
         if (tail.Length == 0 || (!tail.Contains('\n') && reason.EndsWith($": {tail}", StringComparison.Ordinal)))
         {
             return TakeStart(head, SentCharsMax);
         }
 
-        const string Heading = JobFailure.DetailSeparator + TailHeading;
         tail = Heading + TakeEnd(tail, Math.Max(TailCharsMin, CharsMax - head.Length - Heading.Length));
         return TakeStart(head, SentCharsMax - tail.Length) + tail;
     }
 
-    /// <summary>Returns a <see cref="QueueJob.LastError"/> as one line: its first line, and the last line of the output.</summary>
+    /// <summary>Returns a <see cref="QueueJob.LastError"/> as one line: its first line, and the last line of each output.</summary>
     /// <param name="error">The error.</param>
     /// <param name="charsMax">A longer line loses its middle, because either end can have the cause.</param>
     public static string Summarize(string error, int charsMax = 200)
@@ -37,12 +53,27 @@ internal static class JobError
         bool addsOutput = error.Contains($"\n{TailHeading}", StringComparison.Ordinal)
             && !lines[0].EndsWith($": {lines[^1]}", StringComparison.Ordinal);
         string summary = addsOutput ? $"{lines[0]} | {lines[^1]}" : lines[0];
+        if (FindLastQuotedLine(error) is { } cause)
+        {
+            string whole = $"{lines[0]} | {cause} | {lines[^1]}";
+            summary = addsOutput && whole.Length <= charsMax ? whole : $"{lines[0]} | {cause}";
+        }
+
         return summary.Length <= charsMax ? summary : $"{TakeStart(summary, charsMax / 2)}…{TakeEnd(summary, (charsMax - 1) / 2)}";
     }
 
     /// <summary>Truncates a text without splitting a surrogate pair.</summary>
     public static string TakeStart(string text, int count) =>
         text.Length <= count ? text : text[..(char.IsLowSurrogate(text[count]) && count > 0 ? count - 1 : count)];
+
+    /// <summary>Returns the last of several lines of a program's standard error, without stack frames and PowerShell's margin.</summary>
+    private static string? FindLastQuotedLine(string error) => !ProgramPrefix().IsMatch(error)
+        ? null
+        : error.Split($"\n{TailHeading}")[0].Split('\n', StringSplitOptions.TrimEntries).Skip(1).Select(line => line.TrimStart('|', ' '))
+            .LastOrDefault(line => line.Length > 0 && !line.StartsWith("at ", StringComparison.Ordinal));
+
+    [GeneratedRegex("^exit code -?[0-9]{1,10}: ")]
+    private static partial Regex ProgramPrefix();
 
     private static string TakeEnd(string text, int count) =>
         text.Length <= count ? text : text[^(count > 0 && char.IsLowSurrogate(text[^count]) ? count - 1 : count)..];

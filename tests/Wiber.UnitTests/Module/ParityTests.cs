@@ -124,6 +124,8 @@ public sealed class ParityTests
         ["bench --csv"] = "Export-Csv formats the result",
         ["status --watch"] = "it only repeats the command; Show-WiberMonitor is the live view",
         ["run --max"] = "a handler runs in the background; Receive-WiberMessage -MaxMessages processes a fixed number",
+        ["run --payload-file"] = "a script block receives its message as an object, never on standard input",
+        ["worker install --payload-file"] = "it is an option of run",
         ["node accept-loss"] = "it is a last resort on the node's host, and the node reports the exact command",
         ["reclaim --accept-loss"] = "it is a last resort, and doctor reports the exact command",
         ["demo"] = "it is a guided tour of the CLI; the tutorial has the same steps as cmdlets",

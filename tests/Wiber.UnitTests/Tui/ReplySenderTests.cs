@@ -60,8 +60,9 @@ public sealed class ReplySenderTests
         using var shutdown = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         using var client = new WiberClient([node.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(2) });
         using var error = new StringWriter();
+        using var streams = new WorkerStreams(new() { Input = Stream.Null, Output = TextWriter.Null, Error = error });
         var program = new MessageProgram(
-            [StepProgram.Dotnet, StepProgram.Steps, "exit|0"], "g", takesJson: false, error, answers: true, shutdown.Token);
+            [StepProgram.Dotnet, StepProgram.Steps, "exit|0"], "g", takesJson: false, streams, answers: true, shutdown.Token);
         var request = new Message
         {
             Topic = "t",
@@ -74,7 +75,7 @@ public sealed class ReplySenderTests
             ],
         };
 
-        await new ReplySender(client, program, error, shutdown.Token).HandleAsync(request, attempt);
+        await new ReplySender(client, program, streams, shutdown.Token).HandleAsync(request, attempt);
         return error.ToString();
     }
 }

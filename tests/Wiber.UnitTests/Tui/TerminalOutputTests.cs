@@ -28,8 +28,7 @@ public sealed class TerminalOutputTests(SingleNode node) : IClassFixture<SingleN
 
         Assert.All(CmdletReader.ReadAll(typeof(WiberCommand).Assembly), cmdlet => Assert.True(cmdlet.Class.IsSubclassOf(typeof(WiberCommand))));
 
-        // On Windows, RunningProgram relays what a job's program writes directly to the terminal elsewhere.
-        Assert.Equal(["CommandStreams", "Panel", "RunningProgram"], FindDirectWriters(typeof(WiberCommandLine)));
+        Assert.Equal(["CommandStreams", "Panel"], FindDirectWriters(typeof(WiberCommandLine)));
 
         // These either escape their text, or write only paths and validated topic names.
         Assert.Equal(

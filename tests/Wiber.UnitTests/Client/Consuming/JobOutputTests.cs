@@ -66,12 +66,12 @@ public sealed class JobOutputTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNo
     [InlineData(JobOutput.BytesMax, true)]
     public async Task A_programs_text_is_truncated_between_characters(int count, bool isTruncated)
     {
-        var captured = new CapturedOutput(new MemoryStream(Encoding.UTF8.GetBytes(new string('€', count))));
-        await captured.Reading;
+        var captured = new CapturedOutput();
+        captured.Add(Encoding.UTF8.GetBytes(new string('€', count)));
 
         JobOutput? output = await _admin.GetJobOutputAsync(await RunAsync($"text{count}", (job, _) =>
         {
-            captured.Keep(job.Job!);
+            captured.Keep(job.Job!, isComplete: true);
             return Task.CompletedTask;
         }, keepsOutput: true));
 

@@ -1,0 +1,114 @@
+using System.Buffers;
+using System.ComponentModel;
+using System.Diagnostics;
+using System.IO.Pipes;
+using System.Runtime.InteropServices;
+using System.Text;
+
+namespace Wiber.Tui.Handlers;
+
+/// <summary>
+/// Reads a program's standard output or error to its end, and closes it. It has its own thread, because a slow reader of the worker's
+/// output blocks the receiver, which must not starve the heartbeats.
+/// </summary>
+internal sealed class OutputPipe
+{
+    /// <summary>One read empties a pipe of the usual size, so it does not split a line that was written at once.</summary>
+    private const int ChunkBytes = 64 * 1024;
+
+    private readonly Lock _gate = new();
+    private readonly SafeHandle? _unixHandle;
+    private bool _isClosed;
+    private volatile bool _isHandedOver;
+    private volatile bool _isReceiving;
+    private long _received;
+    private long _receivedAtExit;
+
+    /// <param name="source">The pipe. Only its stream and its encoding are used.</param>
+    /// <param name="receive">Receives each chunk, both as bytes and as text.</param>
+    public OutputPipe(StreamReader source, Action<ReadOnlySpan<byte>, ReadOnlySpan<char>> receive)
+    {
+        _unixHandle = OperatingSystem.IsWindows() ? null : ((PipeStream)source.BaseStream).SafePipeHandle;
+        Reading = Task.Factory.StartNew(
+            () => Read(source, receive), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    }
+
+    /// <summary>A child process can keep the pipe open after the program has exited.</summary>
+    public Task Reading { get; }
+
+    /// <summary>Whether everything that was written before <see cref="MarkExit"/> has been received.</summary>
+    public bool IsDrained
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _isClosed
+                    || ((_unixHandle is null || !UnixPipe.IsReadable(_unixHandle)) && !_isReceiving)
+                    || Interlocked.Read(ref _received) - _receivedAtExit > ProgramStarter.PipeBytesMaxLinux + ChunkBytes;
+            }
+        }
+    }
+
+    public void MarkExit() => _receivedAtExit = Interlocked.Read(ref _received);
+
+    /// <summary>On Unix, leaves an open pipe to <c>cat</c>, so that SIGPIPE does not kill its writer when this process has exited.</summary>
+    /// <param name="isShown">Whether the rest goes to this process's standard output. Otherwise it is discarded.</param>
+    public void HandOver(bool isShown)
+    {
+        lock (_gate)
+        {
+            if (_isClosed || _unixHandle is not { } handle)
+            {
+                return;
+            }
+
+            string script = $"trap '' HUP INT; exec /bin/cat -u 2>/dev/null{(isShown ? "" : " >/dev/null")}";
+            try
+            {
+                ProgramStarter.Start(new ProcessStartInfo("/bin/sh", ["-c", script]), () => UnixPipe.Borrow(handle)).Dispose();
+                _isHandedOver = true;
+            }
+            catch (Exception error) when (error is Win32Exception or IOException)
+            {
+                // Only a minimal container lacks a shell, and its programs end with the worker.
+            }
+        }
+    }
+
+    private void Read(StreamReader source, Action<ReadOnlySpan<byte>, ReadOnlySpan<char>> receive)
+    {
+        Decoder decoder = source.CurrentEncoding.GetDecoder();
+        byte[] bytes = GC.AllocateUninitializedArray<byte>(ChunkBytes);
+        try
+        {
+            int count;
+            do
+            {
+                // This is set before the read, so that IsDrained cannot miss a chunk that has just left the pipe.
+                _isReceiving = _unixHandle is not null && UnixPipe.IsReadable(_unixHandle, Timeout.Infinite);
+                count = _isHandedOver ? 0 : source.BaseStream.Read(bytes, 0, ChunkBytes);
+                _isReceiving = true;
+                char[] text = ArrayPool<char>.Shared.Rent(source.CurrentEncoding.GetMaxCharCount(count));
+                int length = decoder.GetChars(bytes.AsSpan(0, count), text, flush: count == 0);
+                if (count + length > 0)
+                {
+                    receive(bytes.AsSpan(0, count), text.AsSpan(0, length));
+                }
+
+                ArrayPool<char>.Shared.Return(text);
+                Interlocked.Add(ref _received, count);
+                _isReceiving = false;
+            }
+            while (count > 0);
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                _isClosed = true;
+                source.Dispose();
+            }
+        }
+    }
+}

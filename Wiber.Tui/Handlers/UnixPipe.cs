@@ -1,0 +1,31 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+
+namespace Wiber.Tui.Handlers;
+
+/// <summary>Operations on the descriptor of a pipe. The caller keeps the handle open.</summary>
+internal static partial class UnixPipe
+{
+    private const short Readable = 1;
+
+    /// <summary>Returns a handle whose disposal leaves the descriptor open.</summary>
+    public static SafeFileHandle Borrow(SafeHandle handle) => new(handle.DangerousGetHandle(), ownsHandle: false);
+
+    /// <summary>Whether a read would return at once, with data or at the end of the stream.</summary>
+    public static bool IsReadable(SafeHandle reader, int timeoutMs = 0)
+    {
+        var request = new PollRequest((int)reader.DangerousGetHandle(), Readable, 0);
+        int ready;
+        while ((ready = Poll(ref request, 1, timeoutMs)) < 0 && Marshal.GetLastPInvokeError() == SessionStarter.ErrorInterrupted)
+        {
+            // A signal handler ran on this thread.
+        }
+
+        return ready != 0;
+    }
+
+    [LibraryImport("libc", EntryPoint = "poll", SetLastError = true)]
+    private static partial int Poll(ref PollRequest request, nuint count, int timeoutMs);
+
+    private readonly record struct PollRequest(int Descriptor, short Events, short Returned);
+}

@@ -1,0 +1,127 @@
+using System.CommandLine;
+using System.Globalization;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Consuming;
+using Wiber.Client.Processes;
+using Wiber.Client.Services;
+using Wiber.Client.Text;
+using Wiber.Tui.CommandLine;
+using Wiber.Tui.Handlers;
+using Wiber.Tui.Workers;
+
+namespace Wiber.Tui.Verbs;
+
+/// <summary>The program of a worker and the options for running it, whichever way the command selects its messages.</summary>
+internal sealed class ProgramArguments
+{
+    private const long GraceMsDefault = 10_000;
+
+    private readonly Argument<string[]> _program = new("PROGRAM")
+    {
+        Description = "The program and its arguments, after --.",
+        Arity = ArgumentArity.OneOrMore,
+    };
+
+    private readonly Option<long?> _max = new("--max", "-n")
+    {
+        Description = "Exit after N messages are done, dead or cancelled. With --parallel, messages in flight also finish.",
+        HelpName = "N",
+        CustomParser = result => NumberRule.Whole("--max", 1)(result),
+    };
+
+    private readonly Option<long?> _parallel = new("--parallel")
+    {
+        Description = "Process up to N messages at a time, 1 to 256. Default: 1.",
+        HelpName = "N",
+        CustomParser = NumberRule.Whole("--parallel", 1, 256),
+    };
+
+    private readonly Option<long?> _timeLimit = new("--time-limit")
+    {
+        Description = "Stop the program and fail the attempt after this time, up to 7d. Default: 0, no limit.",
+        HelpName = "TIME",
+        CustomParser = QuantityRule.Time("--time-limit", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
+    };
+
+    private readonly Option<long?> _shutdownGrace = new("--shutdown-grace")
+    {
+        Description = "How long running programs may continue after Ctrl+C or SIGTERM, up to 7d. Default: 10s.",
+        HelpName = "TIME",
+        CustomParser = QuantityRule.Time("--shutdown-grace", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
+    };
+
+    private readonly Option<bool> _reply = new("--reply")
+    {
+        Description = "Reply to each request with the program's standard output. Requests that have already timed out are skipped.",
+    };
+
+    public Argument Program => _program;
+
+    public IEnumerable<Option> All => [_max, _parallel, _timeLimit, _shutdownGrace, _reply];
+
+    /// <summary>Joins a group or queue, and runs the program for its messages.</summary>
+    /// <param name="context">The command.</param>
+    /// <param name="group">The name of the group or queue.</param>
+    /// <param name="options">The consumer's options. Those that the user specified here override them.</param>
+    /// <param name="usesPayloadFile">Whether the payload is in a file instead of on standard input.</param>
+    public async Task<int> RunAsync(CommandContext context, string group, GroupConsumerOptions options, bool usesPayloadFile)
+    {
+        ParseResult arguments = context.Arguments;
+        string[] command = arguments.GetRequiredValue(_program);
+        if (ServiceLink.IsOpen)
+        {
+            ProgramCheck.Require(command);
+        }
+
+        var grace = TimeSpan.FromMilliseconds(arguments.GetValue(_shutdownGrace) ?? GraceMsDefault);
+        bool usesTerminal = arguments.GetValue(_shutdownGrace) is null or 0;
+        using SignalSentinel? signals = RunningProgram.SharesProcessGroup(usesTerminal) ? new() : null;
+        using var streams = new WorkerStreams(context.Streams);
+        var handler = new MessageProgram(command, group, context.IsJson, streams, arguments.GetValue(_reply), context.CancellationToken)
+        {
+            UsesTerminal = usesTerminal,
+            UsesPayloadFile = usesPayloadFile,
+            Signals = signals,
+            KeepsOutput = options.KeepOutput,
+        };
+        using var work = new ProgramWork(arguments.GetValue(_max) ?? long.MaxValue, grace, context.Error, context.CancellationToken);
+        options = options with
+        {
+            Parallel = (int?)arguments.GetValue(_parallel) ?? options.Parallel,
+            TimeLimit = arguments.GetValue(_timeLimit) switch
+            {
+                null => options.TimeLimit,
+                0 => null,
+                long limitMs => TimeSpan.FromMilliseconds(limitMs),
+            },
+            OnFailure = failure =>
+            {
+                streams.Log(Describe(failure));
+                work.Count(failure);
+            },
+        };
+        using WiberClient client = await context.ConnectAsync();
+        await using GroupConsumer consumer = await GroupConsumer.JoinAsync(client, group, options, context.CancellationToken);
+        context.Error.WriteLine($"wiber: {ConsumerArguments.Describe(consumer, options)}{(ServiceLink.IsOpen ? "" : "; press Ctrl+C to stop")}");
+        ServiceLink.ReportReady(grace);
+        ReplySender? replies = arguments.GetValue(_reply) ? new ReplySender(client, handler, streams, work.Abort) : null;
+        await work.RunAsync(consumer, replies is null ? handler.RunAsync : replies.HandleAsync);
+        return ExitCode.Done;
+    }
+
+    private static string Describe(MessageFailure failure)
+    {
+        Message message = failure.Message;
+        string next = failure switch
+        {
+            { DeadLetter: { } dead } => $"dead-lettered to {dead.Topic}[{dead.Partition}]@{dead.Offset}",
+            { Pause: { } pause } => $"retrying in {Quantity.Time((long)pause.TotalMilliseconds)}",
+            _ => "not retried, because it was cancelled or is no longer in its topic",
+        };
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{message.Topic}[{message.Partition}]@{message.Offset} failed, attempt {failure.Attempt}, ")
+            + $"{failure.Reason}; {next}";
+    }
+}

@@ -1,0 +1,150 @@
+using System.Diagnostics;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Processes;
+using Wiber.Testing;
+using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Consuming;
+using static Wiber.UnitTests.Tui.StepProgram;
+
+namespace Wiber.UnitTests.Tui;
+
+/// <summary>The streams, files and signals of a program that <c>wiber run</c> starts for a job.</summary>
+public sealed class ProgramJobTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
+{
+    private const string NeedsShell = "the job is a shell script";
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("wiber-job-").FullName;
+    private readonly string _name = $"q{Guid.NewGuid():n}";
+    private readonly WiberClient _client = new([node.Http.BaseAddress!], LongTimeouts.Client);
+    private readonly CancellationTokenSource _deadline = new(TimeSpan.FromMinutes(2));
+
+    public void Dispose()
+    {
+        _client.Dispose();
+        _deadline.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    [Theory]
+    [InlineData("\e[31mlocked\e[0m\n", "", "exit code 1\nLast output:\nlocked", "exit code 1 | locked")]
+    [InlineData("", "\e[31mTrace\n  locked\e[0m\n at f\n", "exit code 1: Trace\n  locked\n at f", "exit code 1: Trace | locked")]
+    [InlineData("step 1", "Trace\nlocked", "exit code 1: Trace\nlocked\nLast output:\nstep 1", "exit code 1: Trace | locked | step 1")]
+    public async Task The_last_error_has_each_stream_once(string output, string error, string expected, string summary)
+    {
+        string log = await RunAsync(["x"], "--attempts", "1", "--", Dotnet, Steps, $"write|stdout|{output}", $"write|stderr|{error}", "exit|1");
+
+        string lastError = (await GetJobAsync(0)).LastError!;
+        Assert.Equal((expected, summary), (lastError, JobError.Summarize(lastError)));
+        Assert.Matches($@"(?m)^wiber: [-\d]+ [:\d]+Z {_name}\[0\]@0 failed", log);
+    }
+
+    [Fact]
+    public void A_long_error_keeps_the_end_of_both_streams()
+    {
+        string error = JobError.Compose(JobError.OfProgram(1, $"{new string('e', 1_990)}\nlocked"), null, $"{new string('o', 1_980)}\nstep\nlocked");
+
+        Assert.InRange(error.Length, 0, JobError.CharsMax);
+        Assert.Matches($"^exit code 1: e+\nlocked{JobFailure.DetailSeparator}Last output:\no+\nstep$", error);
+    }
+
+    [Fact]
+    public async Task Only_a_failed_attempt_stores_standard_error()
+    {
+        await RunAsync(
+            ["0", "1"], "--attempts", "1", "--keep-output", "--", Dotnet, Steps, "write|stdout|out", "write|stderr|err", "require|%INPUT%|0");
+
+        Assert.Equal("out", (await _client.GetJobOutputAsync(await GetJobAsync(0)))!.GetText());
+        Assert.Matches("^(out\nerr|err\nout)", (await _client.GetLastOutputAsync(await GetJobAsync(1)))!.GetText());
+    }
+
+    [Fact]
+    public async Task A_permanent_failure_counts_once_with_any_exit_code()
+    {
+        const string Fail = "write|%WIBER_MESSAGE_FAIL_FILE%|";
+
+        await RunAsync([$"{Fail}no customer\n;write|%WIBER_MESSAGE_POSTPONE_FILE%|1h", $"{Fail};exit|3", "exit|0"], "--", Dotnet, Steps);
+
+        QueueJob[] jobs = [await GetJobAsync(0), await GetJobAsync(1), await GetJobAsync(2)];
+        Assert.Equal(["dead no customer", "dead exit code 3", "done "], jobs.Select(job => $"{job.State} {job.LastError}"));
+    }
+
+    [UnixFact(NeedsShell)]
+    public async Task A_payload_file_is_private_and_temporary_and_leaves_standard_input_empty()
+    {
+        await RunAsync(
+            ["S\ntext"], "--payload-file", "--keep-output", "--", "sh", "-c", "f=$WIBER_MESSAGE_PAYLOAD_FILE; find $f -perm 600; cat - $f");
+
+        string[] printed = (await _client.GetJobOutputAsync(await GetJobAsync(0)))!.GetText().Split('\n', 2);
+        Assert.Equal("S\ntext", printed[1]);
+        Assert.False(File.Exists(printed[0]));
+    }
+
+    [UnixFact(NeedsShell)]
+    public async Task A_program_has_the_default_action_for_SIGPIPE() => Assert.Contains(
+        "exit code 141", await RunAsync(["kill -PIPE $$"], "--attempts", "1", "--", "sh"), StringComparison.Ordinal);
+
+    [UnixFact(NeedsShell)]
+    public async Task A_slow_reader_gets_every_byte()
+    {
+        const string Job = "head -c 100000 /dev/urandom > sent; cat sent; : > ended";
+
+        await RunInShellAsync([Job], "\"$@\" | (until [ -e ended ]; do sleep 0.1; done; sleep 2; cat > got)");
+
+        Assert.Equal(await File.ReadAllBytesAsync(Path.Combine(_folder, "sent")), await File.ReadAllBytesAsync(Path.Combine(_folder, "got")));
+    }
+
+    [UnixFact(NeedsShell)]
+    public async Task A_background_process_can_write_after_the_worker_has_exited()
+    {
+        const string Job = "(until [ -e exited ]; do sleep 0.1; done; echo warning >&2; echo late) & echo early";
+
+        await RunInShellAsync([Job], "(\"$@\"; : > exited) | cat > got");
+
+        Assert.Equal("early\nlate\n", await File.ReadAllTextAsync(Path.Combine(_folder, "got")));
+    }
+
+    [UnixFact(NeedsShell)]
+    public async Task Lost_output_fails_its_attempt_and_later_programs_handle_the_error_themselves()
+    {
+        await RunInShellAsync(
+            ["until [ -e closed ]; do sleep 0.1; done; echo lost", "trap '' PIPE; echo ignored; true"], "\"$@\" | (exec <&-; : > closed)");
+
+        Assert.StartsWith("cannot write the program's output", (await GetJobAsync(0)).LastError, StringComparison.Ordinal);
+        Assert.Equal("done", (await GetJobAsync(1)).State);
+    }
+
+    private async Task<QueueJob> GetJobAsync(long offset) =>
+        (await _client.SendJobsAsync(_name, "status", [new JobRange { Topic = _name, Partition = 0, Offset = offset }], _deadline.Token))[0];
+
+    /// <summary>Returns the arguments of a worker for the jobs.</summary>
+    private async Task<string[]> PublishAsync(string[] jobs)
+    {
+        await _client.PublishAsync(_name, [.. jobs.Select(job => OutgoingMessage.Text(job))]);
+        return ["run", _name, "--queue", _name, "--max", $"{jobs.Length}", "--timeout", "60", "-c", $"{node.Http.BaseAddress}"];
+    }
+
+    private async Task<string> RunAsync(string[] jobs, params string[] args)
+    {
+        ConsoleRun run = await ConsoleRun.OfAsync([.. await PublishAsync(jobs), .. args], cancellationToken: _deadline.Token);
+        Assert.True(run.ExitCode == 0, run.Error);
+        return run.Error;
+    }
+
+    /// <summary>Runs a script in which "$@" is a worker process, whose jobs are shell scripts.</summary>
+    private async Task RunInShellAsync(string[] jobs, string script)
+    {
+        ProcessStartInfo wiber = ConsoleExecutable.CreateStart();
+        string[] worker = [wiber.FileName, .. wiber.ArgumentList, .. await PublishAsync(jobs), "--attempts", "1", "--", "sh"];
+        using Process shell = Process.Start(new ProcessStartInfo("sh", ["-c", script, "sh", .. worker]) { WorkingDirectory = _folder })!;
+        try
+        {
+            await shell.WaitForExitAsync(_deadline.Token);
+        }
+        finally
+        {
+            shell.Kill(entireProcessTree: true);
+        }
+    }
+}
