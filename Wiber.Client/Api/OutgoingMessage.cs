@@ -261,6 +261,13 @@ public sealed record PublishAnswer
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Cancelled { get; init; }
 
+    /// <summary>
+    /// Gets a value indicating whether an existing message has this ID and another payload, so that the new payload is discarded.
+    /// The order of JSON properties is ignored. It is false if that message was removed, or if the token may not read the topic.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool PayloadDiffers { get; init; }
+
     /// <summary>Gets the time at which the leader accepted the message, in UTC.</summary>
     public DateTimeOffset? Timestamp { get; init; }
 

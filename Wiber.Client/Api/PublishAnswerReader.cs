@@ -63,7 +63,7 @@ internal sealed class PublishAnswerReader
 
         (string? topic, int? partition, long? offset, string? id, bool isDuplicate) = (null, null, null, null, false);
         (DateTimeOffset? timestamp, DateTimeOffset? deliverAt) = (null, null);
-        bool isCancelled = false;
+        (bool isCancelled, bool payloadDiffers) = (false, false);
         while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
         {
             if (TryEnter(ref json, "topic"u8))
@@ -98,6 +98,10 @@ internal sealed class PublishAnswerReader
             {
                 isCancelled = json.GetBoolean();
             }
+            else if (TryEnter(ref json, "payloadDiffers"u8))
+            {
+                payloadDiffers = json.GetBoolean();
+            }
             else
             {
                 json.Skip();
@@ -112,6 +116,7 @@ internal sealed class PublishAnswerReader
             Id = id,
             Duplicate = isDuplicate,
             Cancelled = isCancelled,
+            PayloadDiffers = payloadDiffers,
             Timestamp = timestamp,
             DeliverAt = deliverAt,
         };

@@ -6,23 +6,26 @@ namespace Wiber.Client.Messages;
 internal static class JsonEquivalence
 {
     /// <summary>Whether two payloads are equal, or are equivalent JSON objects or arrays.</summary>
-    public static bool Holds(ReadOnlyMemory<byte> left, ReadOnlyMemory<byte> right)
+    public static bool Holds(ReadOnlyMemory<byte> left, ReadOnlyMemory<byte> right) =>
+        left.Span.SequenceEqual(right.Span) || (Normalize(left) is { } normalized && normalized == Normalize(right));
+
+    /// <summary>Returns the text that all equivalent payloads share, or null unless the payload is a JSON object or array.</summary>
+    public static string? Normalize(ReadOnlyMemory<byte> payload)
     {
-        if (left.Span.SequenceEqual(right.Span))
+        // Avoids an exception for each payload of plain text.
+        if (payload.Span.Trim(" \t\r\n"u8) is not ([(byte)'{', .., (byte)'}'] or [(byte)'[', .., (byte)']']))
         {
-            return true;
+            return null;
         }
 
         try
         {
-            using var first = JsonDocument.Parse(left);
-            using var second = JsonDocument.Parse(right);
-            return first.RootElement.ValueKind is JsonValueKind.Object or JsonValueKind.Array
-                && Normalize(first.RootElement) == Normalize(second.RootElement);
+            using var document = JsonDocument.Parse(payload);
+            return Normalize(document.RootElement);
         }
         catch (Exception error) when (error is JsonException or InvalidOperationException)
         {
-            return false;
+            return null;
         }
     }
 

@@ -14,7 +14,8 @@ namespace Wiber.Client.Messages;
 ///          10 u16 milliseconds to wait for a leader   12 u32 CRC-32C of the batch   16 batch of one message (MessageBatchReader)
 /// response  4 u32 number     8 u16 HTTP status             10 u16 seconds before a retry, 0 for none
 ///  stored: 12 u32 partition  16 i64 offset, -1 if it is not known yet   24 i64 timestamp in microseconds, or -1
-///          32 u8 1 for a duplicate   33 id in UTF-8; the u16 at 10 is 1 for a duplicate of a cancelled job
+///          32 u8 1 for a duplicate   33 id in UTF-8
+///          10 u8 1 for a duplicate of a cancelled job   11 u8 1 for a duplicate with another payload
 ///  else:   12 problem details in JSON
 /// </code>
 /// The client chooses the request numbers. Responses carry them back and can arrive in any order.
@@ -87,7 +88,9 @@ public static class PublishFrame
     {
         int bytes = StoredHeaderBytes + id.Length;
         Span<byte> frame = target.GetSpan(bytes);
-        WriteAnswerHeader(frame, bytes, number, status, place.IsCancelled ? 1 : 0);
+        WriteAnswerHeader(frame, bytes, number, status, 0);
+        frame[10] = place.IsCancelled ? (byte)1 : (byte)0;
+        frame[11] = place.PayloadDiffers ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteInt32LittleEndian(frame[12..], place.Partition);
         BinaryPrimitives.WriteInt64LittleEndian(frame[16..], place.Offset ?? Unknown);
         BinaryPrimitives.WriteInt64LittleEndian(frame[24..], place.TimestampUs ?? Unknown);
@@ -143,6 +146,7 @@ public static class PublishFrame
             frame[28] == 1)
         {
             IsCancelled = frame[6] == 1,
+            PayloadDiffers = frame[7] == 1,
         };
     }
 
@@ -182,4 +186,7 @@ public readonly record struct PublishFramePlace(int Partition, long? Offset, lon
 {
     /// <summary>Whether the existing message is a cancelled job.</summary>
     internal bool IsCancelled { get; init; }
+
+    /// <summary>Whether the existing message has another payload.</summary>
+    internal bool PayloadDiffers { get; init; }
 }

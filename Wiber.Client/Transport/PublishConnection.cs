@@ -237,6 +237,7 @@ internal sealed class PublishConnection : IDisposable
                     Id = id,
                     Duplicate = place.IsDuplicate,
                     Cancelled = place.IsCancelled,
+                    PayloadDiffers = place.PayloadDiffers,
                     Timestamp = place.TimestampUs is { } us ? DateTimeOffset.UnixEpoch.AddMicroseconds(us) : null,
                 },
             };

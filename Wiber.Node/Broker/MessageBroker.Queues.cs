@@ -1,7 +1,6 @@
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Node.Broker;
@@ -100,20 +99,20 @@ internal sealed partial class MessageBroker
 
     /// <summary>Whether a message is a duplicate of a cancelled job. A value that compaction removed was only superseded.</summary>
     public bool RepeatsCancelledJob(string topic, MessageOutcome message) =>
-        message.Duplicate && IsCancelled(_state.Topics.Find(topic)?.FindPartition(message.Partition), message.Offset);
+        message.Duplicate && IsCancelledJob(topic, message.Partition, message.Offset);
 
-    /// <summary>Whether a cancelled job has an ID, so that a delayed message with that ID would be dropped on delivery.</summary>
-    public bool RepeatsCancelledJob(string topic, string id) =>
+    /// <summary>The position of the message whose ID would make a delayed message a duplicate on delivery, or null.</summary>
+    public (int Partition, long Offset)? FindTakenId(string topic, string id) =>
         _state.Topics.Find(topic) is { } found
         && FindId(found.Number, Encoding.UTF8.GetBytes(id)) is { } place
-        && found.FindPartition(place.Partition) is { } partition
-        && partition.RemembersId(place.Offset)
-        && IsCancelled(partition, place.Offset);
+        && found.FindPartition(place.Partition)?.RemembersId(place.Offset) == true
+            ? (place.Partition, place.Offset)
+            : null;
 
-    private bool IsCancelled(PartitionState? partition, long offset) =>
-        partition is not null
-        && !(partition.IsCompacted && partition.IsHole(offset))
-        && Groups.IsCancelled(new JobId(new(partition.Topic, partition.Partition), offset));
+    public bool IsCancelledJob(string topic, int partition, long offset) =>
+        _state.Topics.Find(topic)?.FindPartition(partition) is { } found
+        && !(found.IsCompacted && found.IsHole(offset))
+        && Groups.IsCancelled(new JobId(new(found.Topic, partition), offset));
 
     private static void AddToRuns(List<JobRun> runs, JobRun job)
     {

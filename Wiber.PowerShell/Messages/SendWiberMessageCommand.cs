@@ -38,6 +38,7 @@ namespace Wiber.PowerShell.Messages;
 /// terminating error reports how many messages were stored. If another command in the pipeline fails, the messages already passed to this
 /// cmdlet are still sent. Ctrl+C does not wait for messages in flight, which may or may not be stored.
 /// If an ID belongs to a cancelled job, the error JobCancelled occurs after the other messages are sent.
+/// If it belongs to a message with another payload, the new message is discarded with a warning.
 /// </remarks>
 /// <example>
 /// <code>Send-WiberMessage chat "hello" -Sender ana -PassThru</code>
@@ -100,7 +101,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     private readonly Dictionary<(string Cluster, string Topic), bool> _isWanted = [];
     private readonly HashSet<string> _warned = [];
     private readonly IdCollisions _ids = new();
-    private readonly CancelledDuplicates _cancelled = new();
+    private readonly DroppedDuplicates _dropped = new();
     private SendLanes? _lanes;
     private MessageArguments _given = MessageArguments.None;
     private MessageTemplate? _template;
@@ -108,6 +109,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     private bool _isPayloadGiven;
     private long _lastInput;
     private long _count;
+    private long _collisionCount;
 
     /// <summary>Specifies the topic, which is created if it does not exist. A script block selects a topic for each object.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
@@ -272,6 +274,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
 
         if (message.Id is { } id && _given.TryGet(nameof(Id), out _) && _ids.Add(lane.Cluster, Topic, id, message.Payload.Span))
         {
+            _collisionCount++;
             WarnOnce(
                 nameof(IdCollisions),
                 $"Different payloads have the ID \"{TerminalText.Escape(id)}\". All but the first are discarded as duplicates. "
@@ -313,8 +316,13 @@ public sealed class SendWiberMessageCommand : ClusterCommand
                 $"{tally}. A duplicate has the ID of an earlier message, even if its content differs, or was resent after a failover. To "
                 + "store another copy, add -Id { New-Guid }.");
         }
+        else if (_dropped.DifferentCount > _collisionCount)
+        {
+            // Collisions within the input already have a warning.
+            WriteWarning($"{_dropped.Warning}. Publish again with a new ID.");
+        }
 
-        if (_cancelled.Problem is { } problem)
+        if (_dropped.Problem is { } problem)
         {
             var failure = new Failure("JobCancelled", ErrorCategory.ResourceExists, "Publish again with a new ID.", EndsPipeline: false);
             Tell(new CommandException(failure, problem), failure, Topic);
@@ -452,7 +460,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
             }
 
             PublishAnswer answer = outcome.Answer!;
-            _cancelled.Add(answer);
+            _dropped.Add(answer);
             if (PassThru)
             {
                 WriteObject(answer.DeliverAt is null

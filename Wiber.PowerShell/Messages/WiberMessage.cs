@@ -243,6 +243,9 @@ public class WiberSendResult
     /// <summary>Whether it is a duplicate of a cancelled job, and therefore will not run.</summary>
     public bool Cancelled => _answer.Cancelled;
 
+    /// <summary>Whether an earlier message has its ID and another payload, so that the new payload is discarded.</summary>
+    public bool PayloadDiffers => _answer.PayloadDiffers;
+
     /// <summary>When the leader accepted it.</summary>
     public DateTimeOffset? Timestamp => _answer.Timestamp;
 

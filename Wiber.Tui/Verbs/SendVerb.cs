@@ -26,6 +26,7 @@ internal static class SendVerb
 
             With --json, prints one line per message: {"topic", "partition", "offset", "id", "duplicate", "timestamp"}, plus
             "deliverAt" for a delayed message. If an ID belongs to a cancelled job, the line has "cancelled", and the exit code is 1.
+            If it belongs to a message with another payload, the line has "payloadDiffers", and the command prints a warning.
 
             Examples:
               wiber send chat "hello" --sender alice
@@ -83,9 +84,9 @@ internal static class SendVerb
             await client.PublishAsync(topic, [single], import.Acks, import.Partition, context.CancellationToken);
         PublishAnswer result = PublishTally.HideRetries([single], answers)[0];
         Print(context, result);
-        var cancelled = new CancelledDuplicates();
-        cancelled.Add(result);
-        return Finish(cancelled);
+        var dropped = new DroppedDuplicates();
+        dropped.Add(result);
+        return Finish(context, dropped);
     }
 
     private static async Task<int> SendLinesAsync(CommandContext context, WiberClient client, MessageImport import, bool isJson)
@@ -98,11 +99,11 @@ internal static class SendVerb
         long start = Stopwatch.GetTimestamp();
         PublishAnswer? last = null;
         PublishTally tally = default;
-        var cancelled = new CancelledDuplicates();
+        var dropped = new DroppedDuplicates();
         async Task AcknowledgedAsync(IReadOnlyList<PublishAnswer> answers)
         {
             tally = tally.Add(answers);
-            cancelled.Add(answers);
+            dropped.Add(answers);
             last = answers[^1];
             if (context.IsJson)
             {
@@ -143,12 +144,19 @@ internal static class SendVerb
             context.Error.WriteLine($"{tally} in {seconds:0.0} s ({count / seconds:0}/s){where}");
         }
 
-        return Finish(cancelled);
+        return Finish(context, dropped);
     }
 
-    private static int Finish(CancelledDuplicates cancelled) => cancelled.Problem is { } problem
-        ? throw new CommandException(ExitCode.Failed, $"{problem}; publish again with a new ID")
-        : ExitCode.Done;
+    private static int Finish(CommandContext context, DroppedDuplicates dropped)
+    {
+        const string Remedy = "publish again with a new ID";
+        if (dropped.Warning is { } warning)
+        {
+            context.Error.WriteLine($"wiber: warning: {warning}; {Remedy}");
+        }
+
+        return dropped.Problem is { } problem ? throw new CommandException(ExitCode.Failed, $"{problem}; {Remedy}") : ExitCode.Done;
+    }
 
     private static void Print(CommandContext context, PublishAnswer answer) => context.Output.WriteLine(
         context.IsJson ? JsonLine.Of(answer) : MessageLine.Of(answer, context.Streams.IsOutputTerminal));

@@ -537,5 +537,6 @@ Describe 'Data that an object hides' {
     It 'causes a warning if its -Id belongs to another payload' {
         'a', 'a' | Send-WiberMessage collided -Id { 'same' } 3>&1 | Should -BeNullOrEmpty
         'a', 'b' | Send-WiberMessage collided -Id { 'other' } 3>&1 | Should -BeLike 'Different payloads have the ID "other"*'
+        Send-WiberMessage collided c -Id other 3>&1 | Should -BeLike '1 message is discarded*"other"*another payload*'
     }
 }

@@ -235,9 +235,12 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
     private void AnswerDuplicate(PipelinedMessage message, ApplyOutcome outcome)
     {
         long? timestampUs = null;
+        bool payloadDiffers = false;
         try
         {
-            timestampUs = node.Broker.FindMessage(outcome.Topic, outcome[0].Partition, outcome[0].Offset)?.TimestampUs;
+            var originals = Originals.Of(node.Broker, [outcome]);
+            timestampUs = originals.FindTime(outcome, outcome[0]);
+            payloadDiffers = originals.PayloadDiffers(0, 0) && caller.May(ClientAction.ReadTopic, outcome.Topic);
         }
 #pragma warning disable CA1031 // It is stored whatever the log says of its time; what shows damage stops the node.
         catch (Exception exception)
@@ -246,14 +249,14 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
             node.StopIfDamaged(exception);
         }
 
-        AnswerStored(message, outcome, timestampUs);
+        AnswerStored(message, outcome, timestampUs, payloadDiffers);
         output.Flush();
     }
 
-    private void AnswerStored(PipelinedMessage message, ApplyOutcome outcome, long? timestampUs)
+    private void AnswerStored(PipelinedMessage message, ApplyOutcome outcome, long? timestampUs, bool payloadDiffers = false)
     {
         bool isCancelled = node.Broker.RepeatsCancelledJob(outcome.Topic, outcome[0]);
-        output.Add((message, outcome, timestampUs, isCancelled), static (target, told) =>
+        output.Add((message, outcome, timestampUs, isCancelled, payloadDiffers), static (target, told) =>
         {
             MessageOutcome place = told.outcome[0];
             MessageBatchReader batch = told.outcome.OpenBatch();
@@ -262,7 +265,11 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
                 target,
                 told.message.Number,
                 StatusCodes.Status200OK,
-                new PublishFramePlace(place.Partition, place.Offset, told.timestampUs, place.Duplicate) { IsCancelled = told.isCancelled },
+                new PublishFramePlace(place.Partition, place.Offset, told.timestampUs, place.Duplicate)
+                {
+                    IsCancelled = told.isCancelled,
+                    PayloadDiffers = told.payloadDiffers,
+                },
                 MessageId.Of(batch.Current, told.outcome.IdIndex, 0, stackalloc byte[MessageId.BytesMax]));
         });
         message.End(StatusCodes.Status200OK);

@@ -179,18 +179,36 @@ internal static class PublishAnswer
         AnswerShape shape,
         string? destination = null)
     {
-        var times = new OriginalTimes(broker, outcomes);
-        string[][] ids = [.. outcomes.Select(outcome => ReadIds(outcome, (broker, times)))];
+        var originals = Originals.Of(broker, outcomes);
+        string[][] ids = [.. outcomes.Select(outcome => ReadIds(outcome, (broker, originals)))];
+        (int Partition, long Offset)?[] taken = [];
+        for (int part = 0; part < outcomes.Count; part++)
+        {
+            // All delayed messages of a request are in one part.
+            if (destination is not null && outcomes[part].Topic == PlannedDelivery.WaitingTopic)
+            {
+                taken = Array.ConvertAll(ids[part], id => broker.FindTakenId(destination, id));
+                originals.LoadDelayed(destination, outcomes[part], part, taken);
+            }
+        }
+
         return WriteAllAsync(response, shape, places, (json, place) =>
         {
             ApplyOutcome outcome = outcomes[place.Part];
             MessageOutcome message = outcome[place.Position];
-            WriteFields(json, outcome, message, ids[place.Part][place.Position], times.Of(outcome, message));
+            WriteFields(json, outcome, message, ids[place.Part][place.Position], originals.FindTime(outcome, message));
             if (place.DeliverAt is null
                 ? broker.RepeatsCancelledJob(outcome.Topic, message)
-                : broker.RepeatsCancelledJob(destination!, ids[place.Part][place.Position]))
+                : taken.ElementAtOrDefault(place.Position) is var (partition, offset) && broker.IsCancelledJob(destination!, partition, offset))
             {
                 json.WriteBoolean("cancelled"u8, true);
+            }
+
+            // Without the right to read, the result would confirm a guess of another sender's payload.
+            if (originals.PayloadDiffers(place.Part, place.Position)
+                && Caller.Of(response.HttpContext.Request).May(ClientAction.ReadTopic, destination ?? outcome.Topic))
+            {
+                json.WriteBoolean("payloadDiffers"u8, true);
             }
 
             if (place.DeliverAt is { } deliverAt)
@@ -264,7 +282,7 @@ internal static class PublishAnswer
             ContentTypeOf(shape));
 
     /// <summary><paramref name="delays"/> is needed only if the messages may be delayed.</summary>
-    private static string[] ReadIds(ApplyOutcome outcome, (MessageBroker Broker, OriginalTimes Times)? delays)
+    private static string[] ReadIds(ApplyOutcome outcome, (MessageBroker Broker, Originals Originals)? delays)
     {
         string[] ids = new string[outcome.Count];
         MessageBatchReader batch = outcome.OpenBatch();
@@ -279,11 +297,11 @@ internal static class PublishAnswer
 
     /// <summary>The id with which a delayed message will be delivered. Its sender's id is in a header.</summary>
     private static string? FindPlannedId(
-        (MessageBroker Broker, OriginalTimes Times)? delays, ApplyOutcome outcome, in MessageView message, int position) =>
+        (MessageBroker Broker, Originals Originals)? delays, ApplyOutcome outcome, in MessageView message, int position) =>
         outcome.Topic == PlannedDelivery.WaitingTopic
             ? PlannedDelivery.Find(message.Headers.ToArray(), out _)?.Id
                 ?? delays?.Broker.GenerateDelayedId(
-                    message, outcome.IdIndex, position, delays.Value.Times.Of(outcome, outcome[position]))
+                    message, outcome.IdIndex, position, delays.Value.Originals.FindTime(outcome, outcome[position]))
             : null;
 
     private static void WriteFields(

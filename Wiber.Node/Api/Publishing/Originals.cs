@@ -1,0 +1,118 @@
+using Wiber.Client.Messages;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Reading;
+
+namespace Wiber.Node.Api.Publishing;
+
+/// <summary>
+/// Compares the duplicates of a request with their originals. Originals with nearby offsets share one read, because a read for
+/// each would load their log entry again and again: the retry of a large request would take longer than its timeout.
+/// </summary>
+internal sealed class Originals(MessageBroker broker)
+{
+    /// <summary>The largest distance between two offsets of one read.</summary>
+    private const int GapMax = 16;
+
+    private readonly Dictionary<(string Topic, int Partition, long Offset), long> _timesUs = [];
+    private HashSet<(int Part, int Position)>? _different;
+
+    /// <summary>Reads the originals of the messages that were not stored.</summary>
+    public static Originals Of(MessageBroker broker, IReadOnlyList<ApplyOutcome> outcomes)
+    {
+        var originals = new Originals(broker);
+        originals.Load(outcomes.Index()
+            .Where(part => part.Item.StoredCount < part.Item.Count)
+            .SelectMany(part => ListDuplicates(part.Item, part.Index)));
+        return originals;
+    }
+
+    /// <summary>
+    /// The time at which a message was stored. For a duplicate it is that of the original, or null if that is gone.
+    /// </summary>
+    public long? FindTime(ApplyOutcome outcome, MessageOutcome message) => !message.Duplicate ? outcome.Entry.Header.TimestampUs
+        : _timesUs.TryGetValue((outcome.Topic, message.Partition, message.Offset), out long timeUs) ? timeUs
+        : null;
+
+    /// <summary>Whether the original of a message still exists, and has another payload.</summary>
+    public bool PayloadDiffers(int part, int position) => _different?.Contains((part, position)) == true;
+
+    /// <summary>Reads the messages of a topic that will make delayed messages duplicates on delivery.</summary>
+    public void LoadDelayed(string topic, ApplyOutcome outcome, int part, (int Partition, long Offset)?[] positions) =>
+        Load(ListDuplicates(topic, outcome, part, i => positions[i]));
+
+    private static List<Duplicate> ListDuplicates(ApplyOutcome outcome, int part) =>
+        ListDuplicates(outcome.Topic, outcome, part, i => outcome[i] is { Duplicate: true } at ? (at.Partition, at.Offset) : null);
+
+    private static List<Duplicate> ListDuplicates(string topic, ApplyOutcome outcome, int part, Func<int, (int, long)?> findOriginal)
+    {
+        var duplicates = new List<Duplicate>();
+        MessageBatchReader batch = outcome.OpenBatch();
+        while (batch.MoveNext())
+        {
+            if (findOriginal(batch.Position) is var (partition, offset))
+            {
+                byte[]? payload = batch.Current.IsPayloadNull ? null : batch.Current.Payload.ToArray();
+                duplicates.Add(new Duplicate(topic, partition, offset, (part, batch.Position), payload));
+            }
+        }
+
+        return duplicates;
+    }
+
+    private void Load(IEnumerable<Duplicate> duplicates)
+    {
+        foreach (var partition in duplicates.GroupBy(each => (each.Topic, each.Partition)))
+        {
+            Load(partition.Key.Topic, partition.Key.Partition, partition.ToLookup(each => each.Offset));
+        }
+    }
+
+    private void Load(string topic, int partition, ILookup<long, Duplicate> byOffset)
+    {
+        long[] offsets = [.. byOffset.Select(each => each.Key).Order()];
+        for (int next = 0, last = 0; next < offsets.Length;)
+        {
+            last = Math.Max(last, next);
+            while (last + 1 < offsets.Length && offsets[last + 1] - offsets[last] <= GapMax)
+            {
+                last++;
+            }
+
+            long through = offsets[next];
+            int count = (int)Math.Min(offsets[last] - through + 1, BrokerLimits.ReadMessagesMax);
+            foreach (StoredMessage original in broker.FindOriginals(topic, partition, through, count))
+            {
+                _timesUs[(topic, partition, original.Offset)] = original.TimestampUs;
+                Compare(original.Open(), byOffset[original.Offset]);
+                through = original.Offset;
+            }
+
+            while (next < offsets.Length && offsets[next] <= through)
+            {
+                next++;
+            }
+        }
+    }
+
+    /// <summary>Parses the original at most once, because every message of a request can have its id.</summary>
+    private void Compare(in MessageView original, IEnumerable<Duplicate> duplicates)
+    {
+        string? normalized = null;
+        foreach (Duplicate duplicate in duplicates)
+        {
+            if (original.IsPayloadNull == (duplicate.Payload is null) && original.Payload.SequenceEqual(duplicate.Payload))
+            {
+                continue;
+            }
+
+            normalized ??= JsonEquivalence.Normalize(original.Payload.ToArray()) ?? "";
+            if (normalized != JsonEquivalence.Normalize(duplicate.Payload))
+            {
+                (_different ??= []).Add(duplicate.InRequest);
+            }
+        }
+    }
+
+    /// <summary>A message of the request, with the position of its original.</summary>
+    private sealed record Duplicate(string Topic, int Partition, long Offset, (int Part, int Position) InRequest, byte[]? Payload);
+}
