@@ -243,7 +243,7 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? UnclaimedTopics { get; init; }
 
-    /// <summary>Gets up to 20 schedules that are late or that the cluster has paused, or null. Only the leader reports them.</summary>
+    /// <summary>Gets up to 20 schedules that are late, keep skipping, or that the cluster has paused, or null. Only the leader reports them.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? BlockedSchedules { get; init; }
 
@@ -251,15 +251,19 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? DelaysLateMs { get; init; }
 
-    /// <summary>Gets up to 20 queues that are <see cref="Groups.QueueJobs.Failing"/>, or null.</summary>
+    /// <summary>Gets up to 20 problems of each kind, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<WorkProblem>? WorkProblems { get; init; }
+
+    /// <summary>Gets up to 20 queues with an unfinished job that keeps failing, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? FailingQueues { get; init; }
 
-    /// <summary>Gets up to 20 queues whose jobs have had no worker for 10 seconds, or null.</summary>
+    /// <summary>Gets up to 20 queues whose jobs have had no worker for 10 seconds, or for 2 hours after a graceful stop, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? UnattendedQueues { get; init; }
 
-    /// <summary>Gets up to 20 groups that have a <see cref="Groups.GroupPartition.Stuck"/> partition, or null.</summary>
+    /// <summary>Gets up to 20 groups that have a <see cref="Groups.GroupPartition.Stuck"/> partition or have stopped committing, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? StuckGroups { get; init; }
 
@@ -315,6 +319,9 @@ public sealed record NodeStatus
 
     /// <summary>Gets the node's uptime in milliseconds.</summary>
     public long UptimeMs { get; init; }
+
+    /// <summary>Removes the errors of jobs, which can quote messages, for readers who may not have the token's rights.</summary>
+    internal NodeStatus WithoutJobErrors() => this with { WorkProblems = WorkProblems?.Select(each => each with { Error = null }).ToArray() };
 }
 
 /// <summary>Summarizes a node's synchronized clock in a <see cref="NodeStatus"/>.</summary>

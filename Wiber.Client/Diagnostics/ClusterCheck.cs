@@ -35,7 +35,7 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         return
         [
             .. CheckIdentity(), .. quorum.CheckLeader(), .. nodes.CheckNodes(), .. quorum.CheckMargin(), .. nodes.CheckMembership(),
-            .. new WorkCheck(_survey).Run(),
+            .. new WorkCheck(_survey, advice).Run(),
             .. new LagCheck(_survey, advice).Run(), .. CheckAgreement(), .. new ClockCheck(_survey, advice).Run(), .. CheckVersions(),
             .. storage.CheckSpeed(), .. storage.CheckReserve(), .. storage.CheckArchives(), .. CheckCertificates(), .. LimitCheck.Run(answers),
         ];
@@ -57,10 +57,11 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
 
     private ProblemSubject SubjectOf(ClusterFinding finding) => finding.Check switch
     {
-        "Queue" => ProblemSubject.Queue,
+        "Queue" or WorkFindings.DeadJobsCheck or WorkFindings.WorkerCheck => ProblemSubject.Queue,
         "Retention" when answers.Any(node => node.UnclaimedTopics?.Contains(finding.Target) == true) => ProblemSubject.Topic,
         "Retention" or "Group" => ProblemSubject.Group,
         "Schedule" => ProblemSubject.Schedule,
+        "Token" => ProblemSubject.Cluster,
         "Clock" => ProblemSubject.Clock,
         "Quota" => ProblemSubject.Quota,
         _ => Status.Nodes.Any(node => node.Id == finding.Target) ? ProblemSubject.Node : ProblemSubject.Cluster,

@@ -1,3 +1,5 @@
+using Wiber.Client.Text;
+
 namespace Wiber.Client.Diagnostics;
 
 /// <summary>Represents the result of a health check on a cluster or its machine.</summary>
@@ -27,7 +29,7 @@ public enum FindingSeverity
     /// <summary>The check passed.</summary>
     Ok,
 
-    /// <summary>The cluster works, but with reduced fault tolerance.</summary>
+    /// <summary>The cluster works, but with reduced fault tolerance, or some work is not done.</summary>
     Warning,
 
     /// <summary>The cluster does not work, or its nodes report inconsistent state.</summary>
@@ -69,4 +71,15 @@ public interface IClusterAdvice
 
     /// <summary>Gets the command that renews the node certificates.</summary>
     public string RenewCertificates => "wiber cert renew";
+
+    internal string ListJobs(string queue) => $"wiber jobs {ShellQuote.Sh(queue)}";
+
+    internal (string List, string Retry, string Cancel) HandleDeadJobs(string queue) => (
+        $"{ListJobs(queue)} --state dead",
+        $"wiber jobs retry {ShellQuote.Sh(queue)} --state dead",
+        $"wiber jobs cancel {ShellQuote.Sh(queue)} --state dead");
+
+    internal string DescribeGroup(string group) => $"wiber groups describe {ShellQuote.Sh(group)}";
+
+    internal string RenewToken(string token) => $"wiber token rotate {ShellQuote.Sh(token)} --expires-in 90d";
 }

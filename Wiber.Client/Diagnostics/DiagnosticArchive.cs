@@ -67,7 +67,7 @@ public sealed class DiagnosticArchive(WiberClient client, ClusterConfig? config,
         Add(zip, "cluster-status.json", JsonSerializer.Serialize(status, WiberJsonContext.Default.ClusterStatus));
         foreach (NodeStatus node in await NodeAnswers.AskAsync(client, status, cancellationToken).ConfigureAwait(false))
         {
-            Add(zip, $"nodes/{node.Node}/status.json", JsonSerializer.Serialize(node, WiberJsonContext.Default.NodeStatus));
+            Add(zip, $"nodes/{node.Node}/status.json", JsonSerializer.Serialize(node.WithoutJobErrors(), WiberJsonContext.Default.NodeStatus));
         }
 
         try

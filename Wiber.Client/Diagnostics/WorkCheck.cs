@@ -3,13 +3,24 @@ using Wiber.Client.Text;
 
 namespace Wiber.Client.Diagnostics;
 
-/// <summary>Checks the users' work: queues, groups, schedules, retention and scheduled backups.</summary>
-internal sealed class WorkCheck(ClusterSurvey cluster)
+/// <summary>Checks the users' work: queues, groups, schedules, tokens, retention and scheduled backups.</summary>
+internal sealed class WorkCheck(ClusterSurvey cluster, IClusterAdvice advice)
 {
     /// <summary>A day, plus a change to winter time and an hour for the run.</summary>
     private const long BackupAgeMsMax = 26 * 3_600_000;
 
-    public IEnumerable<ClusterFinding> Run() => [.. CheckRetention(), .. CheckSchedules(), .. CheckConsumers(), .. CheckBackup()];
+    public IEnumerable<ClusterFinding> Run() =>
+        [.. CheckProblems(), .. CheckRetention(), .. CheckSchedules(), .. CheckConsumers(), .. CheckBackup()];
+
+    /// <summary>Only the nodes that a token's clients connect to know that it is in use.</summary>
+    private IEnumerable<ClusterFinding> CheckProblems() => (cluster.Links.Center?.WorkProblems ?? [])
+        .Union(cluster.Responses.SelectMany(node => node.WorkProblems ?? []).Where(problem => problem.Kind == WorkProblem.ExpiringToken))
+        .Select(problem => WorkFindings.Of(problem, advice))
+        .OfType<ClusterFinding>();
+
+    /// <summary>Omits the names that <see cref="CheckProblems"/> reports with details.</summary>
+    private IEnumerable<string> OmitDetailed(IReadOnlyList<string>? names, string kind) =>
+        (names ?? []).Except(cluster.Links.Center?.WorkProblems?.Where(each => each.Kind == kind).Select(each => each.Name) ?? []);
 
     private ClusterFinding[] CheckRetention() =>
     [
@@ -37,7 +48,7 @@ internal sealed class WorkCheck(ClusterSurvey cluster)
     /// <summary>Each node scans its groups at its own time, so using the leader's lists keeps an entry from flapping.</summary>
     private ClusterFinding[] CheckConsumers() =>
     [
-        .. (cluster.Responses.MaxBy(node => node.AppliedIndex)?.FailingQueues ?? []).Select(queue => ClusterFinding.Warning(
+        .. OmitDetailed(cluster.Links.Center?.FailingQueues, WorkProblem.FailingJobs).Select(queue => ClusterFinding.Warning(
             "Queue",
             queue,
             "the queue is failing: none of its recent attempts succeeded",
@@ -47,7 +58,7 @@ internal sealed class WorkCheck(ClusterSurvey cluster)
             queue,
             "jobs are waiting, but the queue has no worker",
             "Start a worker. Pause the queue if the jobs should wait, or delete it if it is unused.")),
-        .. (cluster.Links.Center?.StuckGroups ?? []).Select(group => ClusterFinding.Warning(
+        .. OmitDetailed(cluster.Links.Center?.StuckGroups, WorkProblem.StalledGroup).Select(group => ClusterFinding.Warning(
             "Group",
             group,
             "a message keeps failing and blocks its partition",

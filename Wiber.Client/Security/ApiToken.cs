@@ -122,6 +122,9 @@ public sealed class Grant
     /// <summary>Gets the stored form of the token.</summary>
     public TokenEntry Entry { get; internal set; }
 
+    /// <summary>Whether a client has presented the token to this process.</summary>
+    internal bool IsUsed { get; set; }
+
     internal bool IsFor(TokenEntry other) =>
         other.Name == Name && other.Role == Role && other.Rights.Equals(Rights) && other.Hash.Span.SequenceEqual(Entry.Hash.Span);
 

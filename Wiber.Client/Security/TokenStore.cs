@@ -39,6 +39,9 @@ public sealed class TokenStore : IAsyncDisposable
     /// <summary>Gets all tokens, including expired ones; see <see cref="Combine"/>.</summary>
     public IReadOnlyList<TokenEntry> Entries => _current.Table.Tokens;
 
+    /// <summary>The grants of the tokens that have not expired.</summary>
+    internal IEnumerable<Grant> Grants => _current.Grants;
+
     /// <summary>Reads the token file and starts watching it.</summary>
     /// <param name="path">The path of the file.</param>
     /// <param name="tell">A callback that receives a message about each change or reload error. It can run on any thread.</param>
@@ -172,6 +175,12 @@ public sealed class TokenStore : IAsyncDisposable
             {
                 if (known.Hash.Span.SequenceEqual(entry.Hash.Span))
                 {
+                    // Requests on all cores read the grant, so it is written only once.
+                    if (!grant.IsUsed)
+                    {
+                        grant.IsUsed = true;
+                    }
+
                     return known.ExpiresAt is { } end && end <= DateTimeOffset.UtcNow ? null : grant;
                 }
             }

@@ -99,6 +99,9 @@ internal sealed record NodeContext(
     /// <inheritdoc cref="ConsumerWatch"/>
     public required ConsumerWatch Consumers { get; init; }
 
+    /// <inheritdoc cref="SkipWatch"/>
+    public required SkipWatch Skips { get; init; }
+
     public required BackupReports BackupReports { get; init; }
 
     /// <inheritdoc cref="Storage.DiskDelay"/>

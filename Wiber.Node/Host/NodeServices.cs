@@ -220,6 +220,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Repairs = recovery.Repairs,
             FailingWorkers = new FailingWorkers(broker.Groups, () => Loop.Status.Role == Role.Leader),
             Consumers = new ConsumerWatch(broker.Groups),
+            Skips = new SkipWatch(broker),
             BackupReports = new BackupReports(node.DataDirectory),
             Archiver = _archiving.Archiver,
             Usage = usage,
@@ -252,8 +253,8 @@ internal sealed class NodeServices : IAsyncDisposable
             .. UsageMetrics.Of(Context.Usage, Context.Archiver, broker),
             .. BrokerMetrics.Of(broker, Applier, () => clock.Now),
             .. TransactionMetrics.Of(broker, transactions),
-            .. ScheduleMetrics.Of(broker, delays),
-            .. ProblemMetrics.Of(broker, Context.Consumers, Context.BackupReports),
+            .. ScheduleMetrics.Of(broker, delays, Context.Skips),
+            .. ProblemMetrics.Of(Context),
             .. ClockMetrics.Of(Clocks, delays),
             .. TlsMetrics.Of(security.Tls),
             JobMetrics.Of(_jobs),
@@ -288,7 +289,12 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add([new GroupSessionWatch(broker, groupSessions, () => Loop.Status, _logger)]);
         _jobs.Add([transactions]);
         _jobs.Add([Context.FailingWorkers, Context.Progress]);
-        _jobs.Add([new HealthLog(() => Context.Health, _logger), new PacedJob(Context.Consumers, () => Context.Consumers.ScannedCount)]);
+        _jobs.Add(
+        [
+            new HealthLog(() => Context.Health, _logger),
+            new PacedJob(Context.Consumers, () => Context.Consumers.ScannedCount),
+            new PacedJob(Context.Skips, () => broker.Schedules.Count),
+        ]);
         _jobs.Add([digests], _digestPoller.Responded);
         _jobs.Add(
             [new VersionRaiser(broker, () => Loop.Status, () => VersionRaiser.AllowedBy(Peers.CommonVersion), _logger)], versionSignal);

@@ -1,5 +1,6 @@
 using System.Management.Automation;
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Text;
 using Wiber.PowerShell.Connection;
 
 namespace Wiber.PowerShell.Diagnostics;
@@ -8,6 +9,8 @@ namespace Wiber.PowerShell.Diagnostics;
 /// <remarks>
 /// Checks the leader, nodes, fault tolerance, membership, lag, clocks, versions, certificate expiry and replica consistency. Returns one
 /// finding per check, and one for each node that has a problem. With -Quiet, returns only a Boolean value.
+///
+/// Work that is not done is a warning, such as a dead job, a job that keeps failing, a stuck group or a blocked schedule.
 /// </remarks>
 /// <example>
 /// <code>Test-WiberCluster</code>
@@ -83,6 +86,18 @@ internal sealed class ModuleAdvice : IClusterAdvice
     public string Heal(string node) => $"Connect-WiberNode {node}";
 
     public string TakeIn(string node) => $"Add-WiberNode {node}";
+
+    string IClusterAdvice.ListJobs(string queue) => $"Get-WiberJob {ShellQuote.PowerShell(queue)}";
+
+    (string List, string Retry, string Cancel) IClusterAdvice.HandleDeadJobs(string queue)
+    {
+        string list = $"Get-WiberJob {ShellQuote.PowerShell(queue)} -State Dead";
+        return (list, $"{list} | Restart-WiberJob", $"{list} | Stop-WiberJob");
+    }
+
+    string IClusterAdvice.DescribeGroup(string group) => $"(Get-WiberConsumerGroup {ShellQuote.PowerShell(group)}).Partitions";
+
+    string IClusterAdvice.RenewToken(string token) => $"Update-WiberToken {ShellQuote.PowerShell(token)} -ExpiresIn 90d";
 }
 
 /// <summary>What a look at a cluster found.</summary>

@@ -48,7 +48,7 @@ public sealed class WiberConsumerGroup
     /// <summary>The limit of a queue's running jobs, or null. See Set-WiberConsumerGroup.</summary>
     public int? MaxRunning => _group.Jobs?.MaxRunning;
 
-    /// <summary>Whether the last five or more attempts of a queue all failed.</summary>
+    /// <summary>Whether a queue has a dead job, or a job that keeps failing.</summary>
     public bool Failing => _group.Jobs is { Failing: true };
 
     /// <summary>Messages that are not done, in all partitions.</summary>

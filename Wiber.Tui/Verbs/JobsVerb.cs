@@ -4,9 +4,9 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
-using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Terminal;
 
 namespace Wiber.Tui.Verbs;

@@ -2,9 +2,9 @@ using System.CommandLine;
 using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
-using Wiber.Tui.Monitor.Actions;
 
 namespace Wiber.Tui.Verbs;
 

@@ -140,7 +140,32 @@ tests:
       - {expr: *firing, eval_time: 10m}
       - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="WiberScheduleBlocked"}', value: 1}]}
 
-  - name: a queue only fails
+  - name: a job is dead until it is retried, a job and a worker keep failing, and a follower's client has an expiring token
+    interval: 1m
+    input_series:
+      - {series: 'up{job="wiber", instance="a"}', values: 1x70}
+      - {series: 'wiber_raft_is_leader{job="wiber", instance="a"}', values: 1x70}
+      - {series: 'wiber_queue_failing{job="wiber", instance="a", group="nightly"}', values: 1x10 stale}
+      - {series: 'wiber_queue_problem_jobs{job="wiber", instance="a", group="nightly", state="dead"}', values: 1x10 stale}
+      - {series: 'wiber_queue_problem_jobs{job="wiber", instance="a", group="nightly", state="failing"}', values: 0x10 stale}
+      - {series: 'wiber_queue_problem_jobs{job="wiber", instance="b", group="nightly", state="dead"}', values: 1x70}
+      - {series: 'wiber_queue_failing{job="wiber", instance="a", group="q"}', values: 1x10 stale}
+      - {series: 'wiber_queue_problem_jobs{job="wiber", instance="a", group="q", state="dead"}', values: 0x10 stale}
+      - {series: 'wiber_queue_problem_jobs{job="wiber", instance="a", group="q", state="failing"}', values: 2x10 stale}
+      - {series: 'wiber_queue_failing_workers{job="wiber", instance="a", group="q"}', values: 1x10 stale}
+      - {series: 'wiber_token_expiring{job="wiber", instance="b", owner="shop"}', values: 1x70}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 1m, exp_samples: [{labels: '{alertname="WiberJobsDead", group="nightly"}', value: 1}]}
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="WiberJobsDead", group="nightly"}', value: 1}
+          - {labels: '{alertname="WiberQueueFailing", group="q"}', value: 1}
+          - {labels: '{alertname="WiberWorkerFailing", group="q"}', value: 1}
+      - {expr: *firing, eval_time: 12m}
+      - {expr: *firing, eval_time: 62m, exp_samples: [{labels: '{alertname="WiberTokenExpiring"}', value: 1}]}
+
+  - name: a queue is failing under a leader of release 0.5.0
     interval: 1m
     input_series:
       - *up

@@ -168,13 +168,34 @@ groups:
         expr: max by (job) (wiber_schedules_blocked and on (job, instance) wiber_raft_is_leader == 1) > 0
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "A schedule is late, has run ahead of the clock, or the cluster has paused it. wiber schedule shows the cause."}
+        annotations: {summary: "A schedule is late, keeps skipping, has run ahead of the clock, or the cluster has paused it. wiber schedule shows the cause."}
 
+      - alert: WiberJobsDead
+        expr: max by (job, group) (wiber_queue_problem_jobs{state="dead"} and on (job, instance) wiber_raft_is_leader == 1) > 0
+        labels: {severity: warning}
+        annotations: {summary: "Queue {{ $labels.group }} has dead jobs: {{ $value }}. Retry or cancel them; wiber doctor shows the latest error."}
+
+      # WiberJobsDead covers a queue that only has dead jobs.
       - alert: WiberQueueFailing
-        expr: max by (job, group) (wiber_queue_failing and on (job, instance) wiber_raft_is_leader == 1) == 1
+        expr: >-
+          max by (job, group) (wiber_queue_failing and on (job, instance) wiber_raft_is_leader == 1
+            unless on (job, instance, group) wiber_queue_problem_jobs{state="failing"} == 0) == 1
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "None of the recent attempts of queue {{ $labels.group }} succeeded."}
+        annotations: {summary: "A job of queue {{ $labels.group }} keeps failing. wiber doctor shows the latest error."}
+
+      - alert: WiberWorkerFailing
+        expr: max by (job, group) (wiber_queue_failing_workers and on (job, instance) wiber_raft_is_leader == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "A worker of queue {{ $labels.group }} keeps failing while another one succeeds. wiber doctor names it."}
+
+      # Only the nodes that a token's clients connect to know that it is in use.
+      - alert: WiberTokenExpiring
+        expr: max by (job, owner) (wiber_token_expiring) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "Token {{ $labels.owner }} is in use, and expires within 7 days."}
 
       - alert: WiberQueueUnattended
         expr: max by (job, group) (wiber_queue_unattended and on (job, instance) wiber_raft_is_leader == 1) == 1
@@ -186,7 +207,7 @@ groups:
         expr: max by (job, group) (wiber_group_stuck and on (job, instance) wiber_raft_is_leader == 1) == 1
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "A message keeps failing and blocks a partition of group {{ $labels.group }}."}
+        annotations: {summary: "Group {{ $labels.group }} does not get past a message, which blocks its partition."}
 
       - alert: WiberTopicUnclaimed
         expr: max by (job, topic) (wiber_topic_unclaimed and on (job, instance) wiber_raft_is_leader == 1) == 1

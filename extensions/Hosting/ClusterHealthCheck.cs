@@ -12,7 +12,7 @@ internal sealed class ClusterHealthCheck(WiberClient client, ConsumerStates cons
     {
         // A probe has a short timeout, so a silent node gets no second request.
         (ClusterStatus status, NodeStatus[] responses) = await client.SurveyAsync(cancellationToken).ConfigureAwait(false);
-        var check = new ClusterCheck(status, responses, new ConsoleAdvice());
+        var check = new ClusterCheck(status, Array.ConvertAll(responses, node => node.WithoutJobErrors()), new ConsoleAdvice());
         ClusterProblem[] problems = check.FindProblems();
         var data = new Dictionary<string, object> { ["problems"] = Array.ConvertAll(problems, problem => problem.ToString()) };
         string[] failures = status.Leader is not null
@@ -37,6 +37,8 @@ internal sealed class ClusterHealthCheck(WiberClient client, ConsumerStates cons
     /// <summary>Another service's queue does not degrade this one, and neither does a cluster that never had a margin.</summary>
     private bool Degrades(ClusterProblem problem, ClusterCheck check) => problem switch
     {
+        // A dead job waits for a person, and a failing worker may be another instance.
+        { Finding.Check: WorkFindings.DeadJobsCheck or WorkFindings.WorkerCheck } => false,
         { Subject: ProblemSubject.Group or ProblemSubject.Queue } => consumers.Uses(problem.Finding.Target),
         { Finding.Severity: FindingSeverity.Error } => true,
         _ => problem.Finding.Check == "Margin" && check.Margin.Voters > 2,

@@ -86,7 +86,7 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await Browser.GoAsync(page, "queues?filter=loader");
         await Expect(page.Locator("#section-queues .sorted .status .fair")).ToHaveTextAsync("failing");
         await Browser.GoAsync(page, "");
-        ILocator problem = page.GetByRole(AriaRole.Link, new() { Name = "Queue: loader" }).First;
+        ILocator problem = page.GetByRole(AriaRole.Link, new() { Name = "Dead jobs: loader" }).First;
         await problem.WaitForAsync();
         await AxeCheck.PassOnDeskAndPhoneAsync(page, "the overview");
         await problem.ClickAsync();

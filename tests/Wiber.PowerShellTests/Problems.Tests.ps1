@@ -22,6 +22,11 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
             tmux -S $socket -f /dev/null new-session -d -s $Name -x 300 -y 40 env "WIBER_CONFIG=$($cluster.Config)" $program @prefix @Arguments
         }
 
+        function Add-DeadJob {
+            Send-WiberMessage exports start
+            & $program @prefix run exports --queue export --attempts 1 --max 1 --config $cluster.Config '--' false 2>$null
+        }
+
         function Get-Problem {
             param([string] $FrontEnd)
             $line = { "$($_.Check) $($_.Target): $($_.Message)" }
@@ -40,7 +45,7 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
                 try {
                     Wait-Until -For "the list of the $frontEnd" {
                         Start-Sleep -Milliseconds 200
-                        $shown = @(Get-Problem $frontEnd | Where-Object { $env:WIBER_TIME_LIMITS -or $_ -notmatch '^(Disk|Lag) ' })
+                        $shown = @(Get-Problem $frontEnd | Where-Object { $env:WIBER_TIME_LIMITS -or $_ -notmatch '^(Disk|Lag) ' }) -replace '(?<=latest error).*'
                         $Expected ? -not $Expected.Where({ $_ -notin $shown }) : -not $shown
                     }
                 }
@@ -95,6 +100,10 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
         Wait-Until { @(Get-WiberConsumerGroup).Count -eq 2 } 'the consumers'
         & $program @prefix run letters --queue mail --max 1 --config $cluster.Config '--' true
 
+        # A worker that never sends a heartbeat has crashed.
+        $join = '{"topics":["letters"],"queue":true,"sessionTimeoutMs":1000}'
+        $null = Invoke-RestMethod ([uri]::new((Get-WiberNode | Where-Object Role -EQ Leader).Uri, '/v1/groups/mail/members/lost')) -Method Put -Body $join -NoProxy
+
         $load = Start-Pipeline $cluster.Config 'while ($true) { 1..500 | Send-WiberMessage load; Send-WiberMessage videos x; Send-WiberMessage orders x; Start-Sleep -Milliseconds 100 }'
         try {
             Wait-Until { (Get-WiberTopic orders).MessageCount -gt 5 } 'the load'
@@ -104,6 +113,8 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
             $null = Stop-Pipeline $load
         }
 
+        Wait-Until { (Get-WiberConsumerGroup render).Lag -eq 0 } 'the jobs of the load'
+        Add-DeadJob
         $sick = (Get-WiberNode | Where-Object Role -EQ Follower)[0].Id
         $backups = Join-Path $TestDrive backups
         & $program @prefix backup $backups --keep 1 --scheduled --config $cluster.Config 2>$null
@@ -117,7 +128,8 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
             "Node ${sick}: the node is unhealthy: disk stalled"
             "Margin $($cluster.Name): one more node failure would stop the cluster"
             'Schedule nightly: the schedule is blocked: its topic was deleted'
-            'Queue render: the queue is failing: none of its recent attempts succeeded'
+            'Queue render: 1 job keeps failing; latest error'
+            'Dead jobs export: 1 job is dead; latest error'
             'Queue mail: jobs are waiting, but the queue has no worker'
             'Group billing: a message keeps failing and blocks its partition'
             "Backup $($cluster.Name): the last scheduled backup failed"
@@ -132,7 +144,10 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
         $backupText = 'Backup *: the last scheduled backup failed. Read the log*'
         @(Invoke-Recipe) -like $backupText | Should -HaveCount 1
         @(Invoke-Recipe) -like $backupText | Should -BeNullOrEmpty
+        Add-DeadJob
+        @(Invoke-Recipe) -like 'Dead jobs export: 2 jobs are dead; latest error: *Restart-WiberJob*' | Should -HaveCount 1
 
+        Get-WiberJob export -State Dead | Stop-WiberJob
         Remove-Item $broken
         $null = Connect-WiberNode $sick
         Send-WiberMessage reports again

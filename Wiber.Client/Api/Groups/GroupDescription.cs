@@ -84,7 +84,7 @@ public sealed record QueueJobs
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int? MaxRunning { get; init; }
 
-    /// <summary>Gets a value indicating whether the last five or more attempts all failed.</summary>
+    /// <summary>Gets a value indicating whether the queue has a dead job, or a job that keeps failing.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Failing { get; init; }
 }

@@ -69,7 +69,7 @@ internal sealed class StatusEndpoint(NodeContext node)
 
         new ScheduleJsonWriter(node, caller).WriteBlocked(json);
         WriteGroups(json, "overtakenGroups"u8, node.Broker.Groups.ListOvertaken(), caller);
-        WriteGroups(json, "failingQueues"u8, node.Broker.Groups.ListFailing(), caller);
+        WriteWorkProblems(json, caller);
         WriteGroups(json, "unattendedQueues"u8, node.Consumers.UnattendedQueues, caller);
         WriteGroups(json, "stuckGroups"u8, node.Consumers.StuckGroups, caller);
         WriteBackupSchedule(json);
@@ -112,6 +112,18 @@ internal sealed class StatusEndpoint(NodeContext node)
         }
 
         json.WriteEndArray();
+    }
+
+    private void WriteWorkProblems(Utf8JsonWriter json, Caller caller)
+    {
+        if (new WorkProblemReader(node, caller).List(NamesMax) is [_, ..] problems)
+        {
+            json.WritePropertyName("workProblems"u8);
+            JsonSerializer.Serialize(json, problems, WiberJsonContext.Default.IReadOnlyListWorkProblem);
+
+            // This list degrades the health check of an older client, which dead jobs must not do.
+            WriteNames(json, "failingQueues"u8, problems.Where(each => each.Kind == WorkProblem.FailingJobs).Select(each => each.Name));
+        }
     }
 
     private void WriteBackupSchedule(Utf8JsonWriter json)

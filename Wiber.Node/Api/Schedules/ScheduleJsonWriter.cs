@@ -105,7 +105,7 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
     public void WriteBlocked(Utf8JsonWriter json)
     {
         StoredSchedule[] all = node.Loop.Status.Role == Role.Leader
-            ? node.Broker.Schedules.FindBlocked(node.Delays.Now, node.Delays.SchedulesAhead)
+            ? node.Broker.Schedules.FindBlocked(node.Delays.Now, node.Delays.SchedulesAhead, node.Skips.Skipping)
             : [];
         if (all.Where(each => caller.May(ClientAction.DescribeTopic, each.Definition.Topic)).Take(BlockedMax).ToArray() is [_, ..] shown)
         {
@@ -177,6 +177,9 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         ScheduleState.Active when node.Delays.SchedulesAhead.Contains(schedule) =>
             "its next occurrences were published while the clock was ahead; pause and resume the schedule to plan them again. "
                 + "The topic drops those whose messages it still has, so use a new schedule name to run them a second time",
+        ScheduleState.Active when node.Skips.Skipping.TryGetValue(schedule.Name, out long skips) =>
+            $"its last run is unfinished, so it has skipped {(skips == 1 ? "an occurrence" : $"{skips} occurrences in a row")}; "
+                + "if that job hangs, cancel it and give the worker a time limit",
         _ => null,
     };
 }

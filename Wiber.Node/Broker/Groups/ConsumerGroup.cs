@@ -44,8 +44,11 @@ internal sealed class ConsumerGroup(string name)
 
     public long ExpiredCount => Totals.Expired;
 
-    /// <summary>Whether a queue only fails: its recent attempts all failed, and it still has failed or dead jobs.</summary>
-    public bool IsFailing => Totals.FailureStreak >= QueueLimits.FailingStreak && Queue is { Count: > 0 } or { DeadCount: > 0 };
+    /// <summary>
+    /// Whether a queue has a job that keeps failing, or a dead job. A dead job without a record can be neither retried nor cancelled,
+    /// so it does not count.
+    /// </summary>
+    public bool IsFailing => Queue is { } queue && queue.Failing.Count + queue.Ended.CountRecords(JobPhase.Dead) > 0;
 
     /// <summary>Whether a member keeps failing at the next message of one of its partitions.</summary>
     public bool IsStuck => _ownerships.Keys.Any(partition => FindOffset(partition) is { IsStuck: true });
@@ -179,7 +182,7 @@ internal readonly record struct GroupMode(bool IsPaused, bool IsQueue, long Dead
 /// <param name="Done">Jobs that succeeded.</param>
 /// <param name="Cancelled">Jobs that were cancelled, or whose messages were deleted or compacted away.</param>
 /// <param name="Expired">Messages that retention removed before the group, of any kind, had finished them.</param>
-/// <param name="FailureStreak">Failed attempts since a job last succeeded. Those of a dead job count as one.</param>
+/// <param name="FailureStreak">Failed attempts since a job last succeeded. Only older nodes use it, but it is in the state digest.</param>
 internal readonly record struct OutcomeTotals(long Done, long Cancelled, long Expired, long FailureStreak);
 
 /// <summary>A consumer in a group.</summary>

@@ -182,10 +182,6 @@ internal sealed partial class ConsumerGroups
         }
     }
 
-    /// <summary>The names of the queues that only fail, in order.</summary>
-    public string[] ListFailing() =>
-        Read(_ => _table.Queues.Where(group => group.IsFailing).Select(group => group.Name).Order(StringComparer.Ordinal).ToArray());
-
     /// <summary>Looks up the jobs of a queue. Returns false if there is no such queue.</summary>
     public bool TryFindJobs<T>(string group, Func<JobFinder, T> find, out T result)
     {

@@ -61,6 +61,7 @@ internal sealed class MembershipApplier(GroupStep step)
         }
 
         QueueApplier.ReleaseAll(step, edit, command.Member, hasCrashed: command.Reason == LeaveReason.Expired);
+        edit.Group.Queue?.LastLeave = (step.At.Value, command.Reason);
         if (edit.Group is { HasKafkaMembers: true, Members.Count: 1 })
         {
             edit.SetClassic(ClassicGroup.Vacated with { UsedUs = step.TimestampUs });

@@ -80,14 +80,16 @@ internal sealed class ScheduleTable
         }
     }
 
-    /// <summary>Returns the schedules that are late or ahead, or that the cluster has paused.</summary>
-    public StoredSchedule[] FindBlocked(CalendarTime now, IReadOnlySet<StoredSchedule> ahead)
+    /// <summary>Returns the schedules that are late, ahead or skipping, or that the cluster has paused.</summary>
+    public StoredSchedule[] FindBlocked(CalendarTime now, IReadOnlySet<StoredSchedule> ahead, IReadOnlyDictionary<string, long> skipping)
     {
         lock (_gate)
         {
             return
             [
-                .. _byName.Values.Where(each => each.IsActive ? each.IsLate(now) || ahead.Contains(each) : each.State != ScheduleState.Paused),
+                .. _byName.Values.Where(each => each.IsActive
+                    ? each.IsLate(now) || ahead.Contains(each) || skipping.ContainsKey(each.Name)
+                    : each.State != ScheduleState.Paused),
             ];
         }
     }

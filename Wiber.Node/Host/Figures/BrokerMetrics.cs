@@ -77,8 +77,8 @@ internal static class BrokerMetrics
             Metric.Gauges(
                 "wiber.queue.failing",
                 MetricUnit.Count,
-                "1 for each queue whose recent attempts all failed.",
-                () => broker.Groups.ListFailing().Select(group => MetricSample.Of(1, "group", group))),
+                "1 for each queue with a dead job, or a job that keeps failing.",
+                () => broker.Groups.ListFailing().Select(each => MetricSample.Of(1, "group", each.Queue))),
             Metric.Gauges(
                 "wiber.queue.oldest_lease.age",
                 MetricUnit.Seconds,

@@ -7,12 +7,12 @@ namespace Wiber.Node.Host.Figures;
 /// <summary>The schedules that need an operator.</summary>
 internal static class ScheduleMetrics
 {
-    public static IEnumerable<Metric> Of(MessageBroker broker, DelayedDelivery delays) =>
+    public static IEnumerable<Metric> Of(MessageBroker broker, DelayedDelivery delays, SkipWatch skips) =>
     [
         Metric.Gauge(
             "wiber.schedules.blocked",
             MetricUnit.Count,
-            "Schedules that are more than a minute late, or that the cluster has paused.",
-            () => broker.Schedules.FindBlocked(delays.Now, delays.SchedulesAhead).Length),
+            "Schedules that are more than a minute late, that keep skipping occurrences, or that the cluster has paused.",
+            () => broker.Schedules.FindBlocked(delays.Now, delays.SchedulesAhead, skips.Skipping).Length),
     ];
 }

@@ -10,7 +10,7 @@ internal sealed class EndedJobs
     /// <summary>The offset under which the <see cref="JobPhase.Horizon"/> of a partition is stored.</summary>
     public const long HorizonOffset = -1;
 
-    private static readonly Comparer<(long TimeUs, JobId Id)> ByTime = Comparer<(long TimeUs, JobId Id)>.Create(
+    public static readonly Comparer<(long TimeUs, JobId Id)> ByTime = Comparer<(long TimeUs, JobId Id)>.Create(
         static (x, y) => x.TimeUs != y.TimeUs ? x.TimeUs.CompareTo(y.TimeUs) : JobId.Order.Compare(x.Id, y.Id));
 
     private readonly Dictionary<JobId, JobState> _records = [];
@@ -22,6 +22,9 @@ internal sealed class EndedJobs
     public IReadOnlyDictionary<JobId, JobState> Records => _records;
 
     public int CountRecords(JobPhase phase) => _byPhase.GetValueOrDefault(phase)?.ByAge.Count ?? 0;
+
+    /// <summary>The newest record of a phase, or null.</summary>
+    public JobId? FindLatest(JobPhase phase) => CountRecords(phase) > 0 ? _byPhase[phase].ByAge.Max.Id : null;
 
     /// <summary>The number of cancelled jobs past the scan offset.</summary>
     public long CountAhead(TopicPartition partition) => _aheadCounts.GetValueOrDefault(partition);

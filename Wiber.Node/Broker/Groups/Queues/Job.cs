@@ -172,7 +172,4 @@ internal static class QueueLimits
     public const long DelayMsMax = 366L * RetryBackoff.MsMax;
 
     public const int CrashesToIsolate = 2;
-
-    /// <summary>Failed attempts without a success in between, from which a queue is failing.</summary>
-    public const int FailingStreak = 5;
 }

@@ -35,7 +35,6 @@ internal sealed class JobLedger(GroupStep step, GroupEdit edit)
         Count(phase, 1);
         if (phase == JobPhase.Dead)
         {
-            // Retries run last, so a batch with two bad rows would otherwise leave its queue failing.
             _totals = _totals with { FailureStreak = Math.Max(0, _totals.FailureStreak - job.State.Attempts) + 1 };
         }
 
@@ -186,7 +185,6 @@ internal sealed class JobLedger(GroupStep step, GroupEdit edit)
 
         if (HasJobControl)
         {
-            // Cancelling the jobs that failed resolves the failure.
             bool isResolved = _totals.Cancelled > edit.Group.Totals.Cancelled && _queue is { ErrorChars: 0, RetryingCount: 0 };
             edit.SetTotals(isResolved ? _totals with { FailureStreak = 0 } : _totals);
         }

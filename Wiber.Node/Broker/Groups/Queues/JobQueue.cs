@@ -29,6 +29,11 @@ internal sealed class JobQueue
 
     public EndedJobs Ended { get; } = new();
 
+    public FailingJobs Failing { get; } = new();
+
+    /// <summary>The entry in which a worker last left, and why. It only selects a grace period for a warning, and is not stored.</summary>
+    public (ulong Index, LeaveReason Reason) LastLeave { get; set; }
+
     /// <summary>The limit of <see cref="RunningCount"/>, or 0.</summary>
     public int MaxRunning { get; set; }
 
@@ -85,8 +90,8 @@ internal sealed class JobQueue
 
     public void Update(Job job, JobState state)
     {
-        Tally(job.State, -1);
-        Tally(state, 1);
+        Tally(job.Id, job.State, -1);
+        Tally(job.Id, state, 1);
         if (job.State.Holder is { } holder && holder == state.Holder)
         {
             // It keeps its position among the holder's jobs.
@@ -102,7 +107,7 @@ internal sealed class JobQueue
     /// <summary>Removes a job, which makes the next job of its key available.</summary>
     public void Remove(Job job)
     {
-        Tally(job.State, -1);
+        Tally(job.Id, job.State, -1);
         Unindex(job);
         _jobs.Remove(job.Id);
         Unlist(_byPartition, job.Id.Partition, job.InPartition);
@@ -140,15 +145,16 @@ internal sealed class JobQueue
         }
     }
 
-    private void Tally(in JobState state, int sign)
+    private void Tally(JobId id, in JobState state, int sign)
     {
+        Failing.Tally(id, state, sign);
         _postponedCount += state.Phase == JobPhase.Postponed ? sign : 0;
         ErrorChars += sign * (state.Note?.ErrorChars ?? 0);
     }
 
     private Job Link(JobId id, JobState state)
     {
-        Tally(state, 1);
+        Tally(id, state, 1);
         var job = new Job(id, state);
         _jobs.Add(id, job);
         GetOrAdd(_byPartition, id.Partition).AddLast(job.InPartition);

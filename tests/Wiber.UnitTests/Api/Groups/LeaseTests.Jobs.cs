@@ -165,17 +165,23 @@ public sealed partial class LeaseTests
     }
 
     [Fact]
-    public async Task A_queue_that_only_fails_is_reported_until_a_job_succeeds()
+    public async Task A_job_that_keeps_failing_is_reported_until_it_ends_even_if_others_succeed()
     {
-        await _client.PublishAsync("sick", [.. Enumerable.Repeat(OutgoingMessage.Text("x"), 6)]);
+        await _client.PublishAsync("sick", [.. Enumerable.Repeat(OutgoingMessage.Text("x"), 2)]);
         Worker worker = await JoinAsync("sick", "w");
-        await worker.SendAsync(worker.Request with { Max = 6 });
-        await worker.SendAsync(worker.Request with { Failed = [.. Enumerable.Range(0, 5).Select(i => Failure("sick", i))] });
+        await worker.SendAsync(worker.Request with { Max = 2 });
+        for (int attempt = 0; attempt < 3; attempt++)
+        {
+            Assert.False((await _client.GetGroupAsync("sick")).Jobs!.Failing);
+            await worker.SendAsync(worker.Request with { Failed = [Failure("sick", 0)] });
+            await worker.SendAsync(worker.Request with { Max = 1 }, waitMs: 20_000);
+        }
 
+        await worker.SendAsync(worker.Request with { Acknowledged = [At("sick", 1)] });
         Assert.True((await _client.GetGroupAsync("sick")).Jobs!.Failing);
-        Assert.Contains("\"failingQueues\":[\"sick\"]", await node.Http.GetStringAsync("/v1/status"), StringComparison.Ordinal);
+        Assert.Contains("sick", (await _client.GetStatusAsync(node.Http.BaseAddress!)).FailingQueues!);
         Assert.Contains("wiber_queue_failing{group=\"sick\"} 1", await node.Http.GetStringAsync("/metrics"), StringComparison.Ordinal);
-        await worker.SendAsync(worker.Request with { Acknowledged = [At("sick", 5)] });
+        await worker.SendAsync(worker.Request with { Acknowledged = [At("sick", 0)] });
         Assert.False((await _client.GetGroupAsync("sick")).Jobs!.Failing);
     }
 

@@ -1,8 +1,8 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
-using Wiber.Testing;
 using Wiber.UnitTests.Api.Security;
+using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Api.Publishing;
 

@@ -1,36 +1,79 @@
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker.Groups;
 
-/// <summary>A queue is reported only after its jobs have had no worker for the whole grace period.</summary>
+/// <summary>A queue without a worker, and a Kafka group without progress, are reported only after their grace periods.</summary>
 public sealed class ConsumerWatchTests
 {
-    [Fact]
-    public void A_worker_restarts_the_grace_period_and_a_pause_ends_the_report()
+    [Theory]
+    [InlineData(true, ConsumerWatch.GraceMs)]
+    [InlineData(false, ConsumerWatch.PeriodicGraceMs)]
+    public void A_worker_restarts_the_grace_period_and_a_pause_ends_the_report(bool crashes, long graceMs)
     {
-        const long Grace = ConsumerWatch.GraceMs;
         using var bench = new SqliteBench();
         bench.Publish([new TestMessage("job")]);
         var watch = new ConsumerWatch(bench.Broker.Groups);
-        foreach (long startMs in (long[])[0, 2 * Grace])
+        foreach (long startMs in (long[])[0, 2 * graceMs])
         {
             bench.Apply(new JoinGroup("q", "m", "", 1_000, ["t"]) { IsQueue = true });
+            bench.Apply(new LeaveGroup("q", "m", LogIndex.Zero, crashes ? LeaveReason.Expired : LeaveReason.Left));
             Assert.Empty(Scan(startMs));
-            bench.Apply(new LeaveGroup("q", "m", LogIndex.Zero, LeaveReason.Left));
-            Assert.Empty(Scan(startMs));
-            Assert.Empty(Scan(startMs + Grace - 1));
-            Assert.Equal(["q"], Scan(startMs + Grace));
+            Assert.Empty(Scan(startMs + graceMs - 1));
+            Assert.Equal(["q"], Scan(startMs + graceMs));
         }
 
         bench.Apply(new PauseGroup("q", true));
-        Assert.Empty(Scan(4 * Grace));
+        Assert.Empty(Scan(4 * graceMs));
 
         string[] Scan(long nowMs)
         {
             Assert.Empty(watch.Run(nowMs));
             return watch.UnattendedQueues;
+        }
+    }
+
+    [Fact]
+    public void A_Kafka_group_is_stalled_while_a_consumer_keeps_returning_to_one_offset()
+    {
+        const long Limit = KafkaProgress.StalledMs;
+        var bench = new GroupBench();
+        bench.CreateTopic("t", 1, endOffset: 3);
+        var watch = new ConsumerWatch(bench.Groups);
+        var profile = new KafkaProfile("k", "pod");
+        Join();
+        Assert.Equal((false, false), (IsStuck(0), IsStuck(Limit)));
+
+        ResumeAt(1);
+        Assert.False(IsStuck(2 * Limit));
+        bench.Leave(profile.MemberName);
+        Assert.False(IsStuck((3 * Limit) - 1));
+        Join();
+        Assert.True(IsStuck(3 * Limit));
+
+        ResumeAt(2);
+        Assert.Equal((false, true), (IsStuck(4 * Limit), IsStuck(5 * Limit)));
+        bench.Leave(profile.MemberName);
+        Assert.False(IsStuck(6 * Limit));
+
+        ResumeAt(3);
+        Assert.Equal((false, false), (IsStuck(7 * Limit), IsStuck(8 * Limit)));
+
+        void Join() => bench.Apply(new UpdateKafkaMember("g", profile, 0, 45_000, ["t"], []));
+
+        void ResumeAt(long offset)
+        {
+            bench.Leave(profile.MemberName);
+            bench.Apply(new ResetOffsets("g", [new(bench.Find("t", 0), offset)]));
+            Join();
+        }
+
+        bool IsStuck(long nowMs)
+        {
+            Assert.Empty(watch.Run(nowMs));
+            return watch is { StuckGroups: ["g"], StalledGroups: ["g"] };
         }
     }
 }

@@ -75,4 +75,23 @@ public sealed class StuckGroupTests(SingleNode node) : IClassFixture<SingleNode>
 
         Assert.DoesNotContain((await client.GetGroupAsync("manual")).Partitions, partition => partition.Offset > 0);
     }
+
+    [Fact]
+    public async Task A_dead_job_neither_degrades_the_health_check_nor_shows_its_error_there()
+    {
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
+        await client.PublishAsync("died", OutgoingMessage.Text("\"bad\""));
+        var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        builder.Configuration["ConnectionStrings:wiber"] = node.Http.BaseAddress!.ToString();
+        builder.AddWiber(configure: _ => LongTimeouts.Client).UseJson(JsonSerializerOptions.Web);
+        builder.Services.AddWiberConsumer<string>("died", "died", (_, _, _) => throw new FormatException(), new() { Attempts = 1, Queue = true });
+        using IHost host = builder.Build();
+        await host.StartAsync();
+
+        await TestCluster.WaitUntilAsync(
+            async () => (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries.Values.Any(entry =>
+                entry.Status == HealthStatus.Healthy && ((string[])entry.Data["problems"]).Contains("Dead jobs died: 1 job is dead")),
+            "a healthy report with the dead job");
+        await host.StopAsync();
+    }
 }

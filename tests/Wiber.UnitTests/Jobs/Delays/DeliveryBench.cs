@@ -48,7 +48,7 @@ internal sealed class DeliveryBench
 
     public DelayedDelivery Delays { get; private set; } = null!;
 
-    public StoredSchedule[] Blocked => Broker.Schedules.FindBlocked(Delays.Now, Delays.SchedulesAhead);
+    public StoredSchedule[] Blocked => Broker.Schedules.FindBlocked(Delays.Now, Delays.SchedulesAhead, new Dictionary<string, long>());
 
     public long ElapsedMs { get; set; }
 

@@ -1,6 +1,7 @@
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Jobs.Delays;
@@ -49,6 +50,32 @@ public sealed class SkippedOccurrenceTests
         _bench.ReplaceLeader();
 
         Assert.Equal((1, 2), RunNextHour());
+    }
+
+    [Theory]
+    [InlineData(3, 60_000)]
+    [InlineData(2, 3_600_000)]
+    public void Skips_are_reported_after_a_while_until_the_run_ends(int skips, long limitMs)
+    {
+        const long FirstSkipMs = 86_400_000;
+        var watch = new SkipWatch(_bench.Broker);
+        Assert.Equal((0, 0), (Scan(0), Scan(FirstSkipMs)));
+        for (int i = 0; i < skips; i++)
+        {
+            RunNextHour();
+        }
+
+        Assert.Equal((0, skips), (Scan(FirstSkipMs + limitMs), Scan(FirstSkipMs + limitMs + 1)));
+        _bench.Apply(new ResetOffsets("g", [new(default, 1)]));
+        Assert.Equal(0, Scan(2 * FirstSkipMs));
+        RunNextHour();
+        Assert.Equal(0, Scan(3 * FirstSkipMs));
+
+        int Scan(long nowMs)
+        {
+            Assert.Empty(watch.Run(nowMs));
+            return (int)watch.Skipping.GetValueOrDefault("a");
+        }
     }
 
     private (int Runs, int Skipped) RunNextHour()

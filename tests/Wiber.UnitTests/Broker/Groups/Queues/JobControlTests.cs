@@ -111,12 +111,32 @@ public sealed class JobControlTests
         Assert.Equal((12_000, 12_000), (_queue.Counts.Totals.Done, _queue.Counts.Dead));
         Assert.Equal(QueueLimits.RecordsPerOutcome + 1, _queue.Groups.Changes.Jobs.Count);
         Assert.Equal((JobStatus.Unknown, JobStatus.Done, JobStatus.Dead), (Find(3_999).Status, Find(4_000).Status, Find(4_500).Status));
+
+        Cancel([.. Enumerable.Range(0, 24_000).Select(offset => (long)offset).Where(offset => Find(offset).Status == JobStatus.Dead)]);
+        Assert.Equal((2_000, false), (_queue.Counts.Dead, _queue.Counts.IsFailing));
+    }
+
+    [Fact]
+    public void A_job_that_keeps_crashing_its_workers_is_failing_until_it_succeeds()
+    {
+        _queue.Publish("a", key: 0);
+        for (int crashes = 0; crashes < FailingJobs.FailuresMin; crashes++)
+        {
+            Assert.False(_queue.Counts.IsFailing);
+            Assert.Single(_queue.Lease("a"));
+            _queue.Crash("a");
+            _queue.Join("a");
+        }
+
+        Assert.Contains("crashed", Assert.Single(_queue.Groups.Groups.ListFailing()).Failing.Note!.LastError, StringComparison.Ordinal);
+        _queue.Acknowledge("a", Assert.Single(_queue.Lease("a")));
+        Assert.False(_queue.Counts.IsFailing);
     }
 
     [Theory]
-    [InlineData(2, false)]
-    [InlineData(5, true)]
-    public void Dead_jobs_count_as_one_failure_each_until_they_are_cancelled(int count, bool isFailing)
+    [InlineData(1)]
+    [InlineData(5)]
+    public void A_queue_is_failing_until_its_dead_jobs_are_cancelled(int count)
     {
         _queue.Publish("a", key: 0, count);
         for (int attempt = 0; attempt < 3; attempt++)
@@ -125,7 +145,7 @@ public sealed class JobControlTests
         }
 
         _queue.Report("a", JobResultKind.DeadLettered, 0, count);
-        Assert.Equal(isFailing, _queue.Counts.IsFailing);
+        Assert.True(_queue.Counts.IsFailing);
 
         Cancel(0, 1, 2, 3, 4);
         Assert.Equal((0, count, false), (_queue.Counts.Dead, _queue.Counts.Totals.Cancelled, _queue.Counts.IsFailing));

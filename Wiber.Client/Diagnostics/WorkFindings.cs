@@ -1,0 +1,49 @@
+using System.Globalization;
+using Wiber.Client.Api;
+using Wiber.Client.Text;
+
+namespace Wiber.Client.Diagnostics;
+
+/// <summary>Describes each <see cref="WorkProblem"/> and its remedy.</summary>
+internal static class WorkFindings
+{
+    public const string DeadJobsCheck = "Dead jobs";
+    public const string WorkerCheck = "Worker";
+
+    /// <summary>Returns null for a kind that only a newer client knows.</summary>
+    public static ClusterFinding? Of(WorkProblem problem, IClusterAdvice advice) => problem.Kind switch
+    {
+        WorkProblem.DeadJobs when advice.HandleDeadJobs(problem.Name) is var (list, retry, cancel) => Warn(
+            DeadJobsCheck,
+            problem,
+            problem.Count == 1 ? "1 job is dead" : $"{problem.Count} jobs are dead",
+            $"See `{list}`. Fix the cause and run `{retry}`, or give up with `{cancel}`."),
+        WorkProblem.FailingJobs => Warn(
+            "Queue",
+            problem,
+            problem.Count == 1 ? "1 job keeps failing" : $"{problem.Count} jobs keep failing",
+            $"See `{advice.ListJobs(problem.Name)}`. Fix the cause, or cancel the jobs that cannot succeed."),
+        WorkProblem.FailingWorker => Warn(
+            WorkerCheck,
+            problem,
+            $"worker {problem.Worker} has failed {problem.Count} attempts in a row, while another worker succeeds",
+            "Read its log, and repair or stop it. Until it succeeds, it receives one job after each backoff."),
+        WorkProblem.StalledGroup => Warn(
+            "Group",
+            problem,
+            $"messages are waiting in a partition whose committed offset has not advanced for {WorkProblem.StalledMinutes} minutes",
+            $"Find the partition and its Kafka consumer with `{advice.DescribeGroup(problem.Name)}`, and read the consumer's log."),
+        WorkProblem.ExpiringToken => Warn(
+            "Token",
+            problem,
+            string.Create(CultureInfo.InvariantCulture, $"the token is in use, and expires on {problem.ExpiresAt?.UtcDateTime:yyyy-MM-dd HH:mm} UTC"),
+            $"Run `{advice.RenewToken(problem.Name)}`, and give its clients the new secret. Revoke the token if it is no longer needed."),
+        _ => null,
+    };
+
+    private static ClusterFinding Warn(string check, WorkProblem problem, string message, string action) => ClusterFinding.Warning(
+        check,
+        problem.Name,
+        TerminalText.Escape(problem.Error is null ? message : $"{message}; latest error: {problem.Error}"),
+        TerminalText.Escape(action));
+}

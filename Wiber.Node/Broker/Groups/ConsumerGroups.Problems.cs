@@ -1,0 +1,34 @@
+using Wiber.Node.Broker.Groups.Queues;
+
+namespace Wiber.Node.Broker.Groups;
+
+// The queues that need an operator.
+internal sealed partial class ConsumerGroups
+{
+    /// <summary>The queues that are <see cref="ConsumerGroup.IsFailing"/>, by name. It scans no jobs.</summary>
+    public QueueFailures[] ListFailing() =>
+    [
+        .. Read(_ => _table.Queues.Where(group => group.IsFailing).Select(group => DescribeFailures(group.Name, group.Queue!)).ToArray())
+            .OrderBy(each => each.Queue, StringComparer.Ordinal),
+    ];
+
+    /// <inheritdoc cref="JobQueue.LastLeave"/>
+    public (ulong Index, LeaveReason Reason) FindLastLeave(string queue) => Read(_ => _table.Find(queue)?.Queue?.LastLeave ?? default);
+
+    private QueueFailures DescribeFailures(string name, JobQueue queue)
+    {
+        FailedJobs Describe(int count, JobId? latest) =>
+            latest is { } id ? new FailedJobs(count, _topics.FindName(id.Partition.Topic), queue.FindRow(id)?.Note) : default;
+
+        return new QueueFailures(
+            name,
+            Describe(queue.Ended.CountRecords(JobPhase.Dead), queue.Ended.FindLatest(JobPhase.Dead)),
+            Describe(queue.Failing.Count, queue.Failing.Latest));
+    }
+}
+
+/// <summary>The dead jobs of a queue, and its unfinished jobs that keep failing.</summary>
+internal sealed record QueueFailures(string Queue, FailedJobs Dead, FailedJobs Failing);
+
+/// <summary>A number of jobs, with the topic and the note of the one that failed last.</summary>
+internal readonly record struct FailedJobs(int Count, string? Topic, JobNote? Note);
