@@ -152,8 +152,10 @@ public sealed partial class WiberClient
     }
 
     /// <summary>Waits until a queue reads a topic. Before that, it lists no jobs, however many are published.</summary>
+    /// <remarks>A declared queue reads its topic from the start, so its lack of workers is only reported.</remarks>
     /// <exception cref="WiberApiException">The queue was deleted during the wait, or one of the topics does not exist.</exception>
-    internal async Task WaitForFirstWorkerAsync(string queue, string[] topics, Action noteWaiting, CancellationToken cancellationToken)
+    internal async Task WaitForFirstWorkerAsync(
+        string queue, string[] topics, Action noteWaiting, Action noteNoWorker, CancellationToken cancellationToken)
     {
         RequireQueues();
         bool hasExisted = false;
@@ -187,6 +189,11 @@ public sealed partial class WiberClient
             {
                 GroupDescription group = await GetGroupAsync(queue, cancellationToken).ConfigureAwait(false);
                 hasExisted = true;
+                if (group is { Jobs.Policy: not null, Members.Count: 0, Lag: > 0 })
+                {
+                    noteNoWorker();
+                }
+
                 return !IsUnstarted(group);
             }
             catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup && !hasExisted)

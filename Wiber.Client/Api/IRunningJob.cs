@@ -9,6 +9,12 @@ internal interface IRunningJob
     /// <summary>The reason that the handler passed to <see cref="FailPermanently"/>, or null.</summary>
     public string? PermanentError { get; }
 
+    /// <summary>Whether this attempt's output is stored, by the worker's option or by the queue's policy.</summary>
+    public bool KeepsOutput { get; }
+
+    /// <summary>The time limit in the policy of a declared queue, or null.</summary>
+    public TimeSpan? PolicyTimeLimit { get; }
+
     /// <summary>How long an interrupted program may take to exit. It is short if another worker is about to receive the job.</summary>
     public TimeSpan StopNotice { get; }
 

@@ -19,6 +19,7 @@ namespace Wiber.Client.Api;
 [JsonSerializable(typeof(FetchAnswer))]
 [JsonSerializable(typeof(NodeStatus))]
 [JsonSerializable(typeof(ScheduleRun))]
+[JsonSerializable(typeof(QueueDescription))]
 [JsonSerializable(typeof(ClusterStatus))]
 [JsonSerializable(typeof(TopicList))]
 [JsonSerializable(typeof(TopicDescription))]

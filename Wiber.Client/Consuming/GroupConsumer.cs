@@ -42,6 +42,7 @@ public sealed class GroupConsumer : IWiberConsumer
     {
         Group = requests.Group;
         Member = requests.Member;
+        Warning = joined.Warning;
         _time = client.Time;
         _timeLimit = options.TimeLimit;
         _shutdownGrace = options.ShutdownGrace;
@@ -65,6 +66,9 @@ public sealed class GroupConsumer : IWiberConsumer
 
     /// <summary>Gets the name of this member.</summary>
     public string Member { get; }
+
+    /// <inheritdoc cref="GroupAssignment.Warning"/>
+    internal string? Warning { get; }
 
     /// <summary>Gets the partitions currently assigned to this consumer. A queue worker has none.</summary>
     public IReadOnlyList<PartitionRef> Partitions =>
@@ -127,6 +131,26 @@ public sealed class GroupConsumer : IWiberConsumer
 
         consumer._keeping = Task.WhenAll(consumer.RunAsync(consumer._keeper.KeepAsync), consumer.RunAsync(consumer._idle.WatchAsync));
         return consumer;
+    }
+
+    /// <summary>Joins a declared queue as a worker, which follows the queue's policy.</summary>
+    /// <param name="client">The client.</param>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="configure">Changes the worker's options, as in <c>options => options with { Parallel = 4 }</c>.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">No such queue is declared; or see <see cref="JoinAsync"/>.</exception>
+    public static async Task<GroupConsumer> JoinQueueAsync(
+        WiberClient client,
+        string queue,
+        Func<GroupConsumerOptions, GroupConsumerOptions>? configure = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        QueueDescription declared = await client.WaitForQueueAsync(queue, cancellationToken).ConfigureAwait(false);
+
+        // If the queue is deleted while this worker is disconnected, its next join must not run the finished jobs again.
+        var options = new GroupConsumerOptions { Topics = [declared.Topic], Queue = true, Start = FetchStart.Latest };
+        return await JoinAsync(client, queue, configure?.Invoke(options) ?? options, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -379,8 +403,9 @@ public sealed record GroupConsumerOptions
     /// <summary>
     /// Gets a value indicating whether a queue worker records each job's last attempt with its output, whatever the outcome. The record
     /// is stored before the job is acknowledged. See <see cref="Message.WriteOutput"/> and <see cref="QueueJob.LastAttempt"/>.
+    /// Null follows the policy of a declared queue, and otherwise keeps nothing.
     /// </summary>
-    public bool KeepOutput { get; init; }
+    public bool? KeepOutput { get; init; }
 
     /// <summary>
     /// Gets the member name, or null to generate one. A consumer that rejoins under a fixed name keeps its partitions.
@@ -414,7 +439,8 @@ public sealed record GroupConsumerOptions
     /// <summary>
     /// Gets how long the handler of <see cref="GroupConsumer.HandleAsync"/> may take for one attempt, or null for no limit. At the
     /// limit, the handler's token is canceled, and the attempt fails when the handler throws. The consumer waits for a handler that
-    /// ignores its token, so that a message never runs twice at once.
+    /// ignores its token, so that a message never runs twice at once. In a declared queue, null follows the policy, and
+    /// <see cref="Timeout.InfiniteTimeSpan"/> removes its limit.
     /// </summary>
     public TimeSpan? TimeLimit { get; init; }
 
@@ -446,7 +472,7 @@ public sealed record GroupConsumerOptions
     public Func<CancellationToken, Task>? BeforeCommit { get; init; }
 
     /// <summary>
-    /// Gets the retry and dead-letter policy, or null to retry failed messages indefinitely. See
+    /// Gets the retry and dead-letter policy, or null to follow a declared queue's policy, and otherwise to retry indefinitely. See
     /// <see cref="GroupConsumer.HandleAsync"/> and <see cref="GroupConsumer.FailAsync"/>.
     /// </summary>
     public RetryOptions? Retry { get; init; }
@@ -485,11 +511,11 @@ public sealed record GroupConsumerOptions
             ? "a queue delivers each message at least once; use a consumer group for at-most-once delivery"
             : Queue && Start != FetchStart.Earliest && Start != FetchStart.Latest
             ? "a queue can start only at the earliest or the latest message; reset it to move it to another position"
-            : KeepOutput && !Queue
+            : KeepOutput == true && !Queue
             ? "only a queue can keep output; in a consumer group, publish it to a topic"
-            : KeepOutput && Topics.Select(JobOutput.FindTopicProblem).FirstOrDefault(each => each is not null) is { } problem
+            : KeepOutput == true && Topics.Select(JobOutput.FindTopicProblem).FirstOrDefault(each => each is not null) is { } problem
             ? problem
-            : TimeLimit < TimeSpan.FromMilliseconds(1) || TimeLimit > TimeLimitMax
+            : (TimeLimit < TimeSpan.FromMilliseconds(1) && TimeLimit != Timeout.InfiniteTimeSpan) || TimeLimit > TimeLimitMax
             ? $"the time limit must be between 1 ms and 7 days, but is {TimeLimit}"
             : ShutdownGrace < TimeSpan.Zero || ShutdownGrace > TimeLimitMax
             ? $"the shutdown grace must be between 0 and 7 days, but is {ShutdownGrace}"

@@ -7,14 +7,17 @@ namespace Wiber.Client.Consuming;
 /// Runs one attempt of a handler and decides its outcome. Every front end reaches its handler through this class, so the rule is the
 /// same for programs, script blocks and delegates: only a handler that returns has succeeded.
 /// </summary>
-internal sealed class HandlerInvoker(Func<Message, CancellationToken, Task> handle, TimeSpan? timeLimit, TimeProvider time)
+internal sealed class HandlerInvoker(Func<Message, CancellationToken, Task> handle, TimeSpan? ownLimit, TimeProvider time)
 {
+    private const string PolicyRemedy = "; change it with Set-WiberQueue -TimeLimit or wiber queue set --time-limit";
+
     /// <summary>
     /// Returns null if the handler succeeded, and the error if it failed. If <paramref name="abort"/> interrupted the handler, its
     /// exception propagates: the attempt is neither committed nor counted.
     /// </summary>
     public async ValueTask<AttemptError?> InvokeAsync(Message message, CancellationToken abort)
     {
+        TimeSpan? timeLimit = ownLimit == Timeout.InfiniteTimeSpan ? null : ownLimit ?? message.Job?.PolicyTimeLimit;
         using AttemptTimer? limit = timeLimit is null ? null : new AttemptTimer(timeLimit.Value, time, new Transport.LinkedTimeout(time, abort));
         message.Timer = limit;
         try
@@ -25,7 +28,7 @@ internal sealed class HandlerInvoker(Func<Message, CancellationToken, Task> hand
         catch (Exception error) when (!abort.IsCancellationRequested && error is not AttemptInterruptedException)
         {
             string reason = limit is { Token.IsCancellationRequested: true }
-                ? $"time limit of {Quantity.Time((long)timeLimit!.Value.TotalMilliseconds)} exceeded"
+                ? $"time limit of {Quantity.Time((long)timeLimit!.Value.TotalMilliseconds)} exceeded{(ownLimit is null ? PolicyRemedy : "")}"
                 : MessageFailedException.ReasonOf(error);
             return new AttemptError(reason, error);
         }

@@ -42,8 +42,7 @@ internal sealed class MembershipKeeper(
         }
 
         _assignment = assignment;
-        queue?.BeginSession(assignment.JoinedAt);
-        queue?.Cancellations.Update(assignment.Cancelled);
+        queue?.Update(assignment);
         foreach (OwnedPartition begun in partitions.Take(assignment, stopping))
         {
             begun.Fetching = Task.Run(() => fetcher.FetchAsync(begun), CancellationToken.None);

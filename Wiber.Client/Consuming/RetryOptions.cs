@@ -5,31 +5,57 @@ namespace Wiber.Client.Consuming;
 
 /// <summary>
 /// Specifies how failed messages are retried. To preserve order, a partition pauses while one of its messages waits for a
-/// retry; with <see cref="GroupConsumerOptions.Parallel"/>, only messages with the same key wait.
+/// retry; with <see cref="GroupConsumerOptions.Parallel"/>, only messages with the same key wait. In a declared queue, the
+/// properties that you do not set follow its policy.
 /// </summary>
 public sealed record RetryOptions
 {
     /// <summary>After so many, a pause of a millisecond is longer than the longest one may be.</summary>
     private const int DoublingsMax = 30;
 
+    private readonly int? _attempts = 5;
+    private readonly TimeSpan _longestPause = TimeSpan.FromMinutes(1);
+    private readonly TimeSpan _firstPause = TimeSpan.FromSeconds(1);
+
     /// <summary>
     /// Gets the maximum number of attempts, from 1 to 1,000, before a message is dead-lettered and the group moves past it, or
     /// null to retry indefinitely. The cluster keeps the count, so it survives restarts and includes consumers that crashed
     /// while processing the message.
     /// </summary>
-    public int? Attempts { get; init; } = 5;
+    public int? Attempts
+    {
+        get => _attempts;
+        init => (_attempts, OwnAttempts) = (value, value ?? 0);
+    }
 
     /// <summary>Gets the backoff after the first attempt. It doubles after each further attempt.</summary>
-    public TimeSpan FirstPause { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan FirstPause { get => _firstPause; init => OwnFirstPause = _firstPause = value; }
 
     /// <summary>Gets the maximum backoff, which is at most one day.</summary>
-    public TimeSpan LongestPause { get; init; } = TimeSpan.FromMinutes(1);
+    public TimeSpan LongestPause { get => _longestPause; init => OwnLongestPause = _longestPause = value; }
 
     /// <summary>
     /// Gets the dead-letter topic, or null to append <c>.dead</c> to the topic name. With null, messages of a topic whose name
     /// already has that suffix are retried indefinitely.
     /// </summary>
     public string? DeadLetterTopic { get; init; }
+
+    /// <summary>
+    /// The attempts that override a queue's policy, 0 for no limit, or null. A front end that sets a default of its own resets this
+    /// and the following properties afterward.
+    /// </summary>
+    internal int? OwnAttempts { get; init; }
+
+    internal TimeSpan? OwnFirstPause { get; init; }
+
+    internal TimeSpan? OwnLongestPause { get; init; }
+
+    /// <summary>Compares the values, whether they were set or are defaults.</summary>
+    public bool Equals(RetryOptions? other) => other is not null
+        && (Attempts, FirstPause, LongestPause, DeadLetterTopic) == (other.Attempts, other.FirstPause, other.LongestPause, other.DeadLetterTopic);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashCode.Combine(Attempts, FirstPause, LongestPause, DeadLetterTopic);
 
     /// <summary>How long to wait after an attempt.</summary>
     internal TimeSpan PauseAfter(int attempt) => TimeSpan.FromMilliseconds(

@@ -54,6 +54,11 @@ internal sealed class GroupMirror(MirrorContext context)
             context.Warn($"queue {group.Group} is limited to {limit} running jobs on the source but not on the target");
         }
 
+        if (group.Jobs?.Policy is not null && onTarget?.Jobs?.Policy is null)
+        {
+            context.Warn($"queue {group.Group} has a policy on the source but not on the target; declare it there after the cutover");
+        }
+
         if (group.Jobs is { } jobs
             && (jobs.Running + jobs.Retrying > 0 || group.Partitions.Any(each => each.Lag < each.EndOffset - each.Offset)))
         {

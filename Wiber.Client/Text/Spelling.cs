@@ -9,15 +9,17 @@ public static class Spelling
     /// <summary>Returns a hint for an unknown word: the nearest known word if it is similar, and otherwise all of them.</summary>
     /// <param name="word">The unknown word.</param>
     /// <param name="known">The known words. There must be at least one.</param>
-    public static string Suggest(string word, IReadOnlyList<string> known)
-    {
-        string nearest = known.MinBy(candidate => Distance(word, candidate))!;
-        int distance = Distance(word, nearest);
+    public static string Suggest(string word, IReadOnlyList<string> known) =>
+        FindNearest(word, known) is { } nearest ? $"did you mean {nearest}?" : $"expected one of: {string.Join(", ", known)}";
 
+    /// <summary>Returns the nearest known word if it is similar, or null.</summary>
+    internal static string? FindNearest(string word, IEnumerable<string> known)
+    {
         // Two swapped letters are two changes; a short word that shares no letter is not meant.
-        return distance < nearest.Length && distance <= Math.Max(2, nearest.Length / 3)
-            ? $"did you mean {nearest}?"
-            : $"expected one of: {string.Join(", ", known)}";
+        return known.MinBy(candidate => Distance(word, candidate)) is { } nearest
+            && Distance(word, nearest) is var distance && distance < nearest.Length && distance <= Math.Max(2, nearest.Length / 3)
+                ? nearest
+                : null;
     }
 
     /// <summary>Levenshtein distance by the two-row method (Wagner and Fischer, 1974), ignoring case.</summary>

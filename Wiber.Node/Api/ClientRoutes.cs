@@ -55,14 +55,14 @@ internal sealed class ClientRoutes(
         routes.MapPost("/v1/topics", ToLeader(WithoutQuery(topics.HandleCreateAsync)));
     }
 
-    public void MapGroups(IEndpointRouteBuilder routes, Publisher publisher)
+    public void MapGroups(IEndpointRouteBuilder routes, Publisher publisher, TopicChanges changes)
     {
         var groups = new GroupsEndpoint(node.Broker, node.Leadership, proposer, gate);
         var members = new GroupMembersEndpoint(
-            node.Broker.Groups, node.Leadership, proposer, gate, node.GroupSessions, node.Stopping);
+            node.Broker, node.Leadership, proposer, gate, node.GroupSessions, node.Stopping);
         var letters = new DeadLetterWriter(node.Broker, node.Leadership, publisher);
         var attempts = new AttemptsEndpoint(node.Broker, node.Leadership, proposer, gate, letters);
-        var jobs = new JobsEndpoint(node, gate, new DeadJobSender(node, publisher));
+        var jobs = new JobsEndpoint(node, gate, new DeadJobSender(node, publisher), changes);
         var leases = new LeasesEndpoint(node, gate, letters, new JobOutputWriter(node, publisher));
         routes.MapGet("/v1/groups", groups.HandleListAsync);
         routes.MapGet("/v1/groups/{group}", WithoutQuery(groups.HandleOneAsync));
@@ -81,6 +81,16 @@ internal sealed class ClientRoutes(
         routes.MapPost("/v1/groups/{group}/members/{member}/heartbeat", ToLeader(members.HandleHeartbeatAsync));
         routes.MapPost("/v1/groups/{group}/members/{member}/leases", ToLeader(leases.HandleAsync));
         routes.MapDelete("/v1/groups/{group}/members/{member}", ToLeader(members.HandleLeaveAsync));
+    }
+
+    public void MapQueues(IEndpointRouteBuilder routes, Publisher publisher, TopicChanges changes)
+    {
+        var publish = new PublishEndpoint(node.Broker, node.Leadership, node.Limits, publisher);
+        var queues = new QueuesEndpoint(node.Broker, node.Leadership, proposer, gate, changes, publish);
+        routes.MapGet("/v1/queues/{group}", ToLeader(WithoutQuery(queues.HandleDescribeAsync)));
+        routes.MapPut("/v1/queues/{group}", ToLeader(queues.HandleDeclareAsync));
+        routes.MapPatch("/v1/queues/{group}", ToLeader(WithoutQuery(queues.HandleAlterAsync)));
+        routes.MapPost("/v1/queues/{group}/jobs", ToLeader(WithoutQuery(queues.HandleStartAsync))).WithMetadata(kinds.Publish);
     }
 
     public void MapQuotas(IEndpointRouteBuilder routes, TopicChanges changes)

@@ -131,7 +131,8 @@ internal static class NodeWebServer
         IEndpointRouteBuilder paths = HeadRequests.MapAlong(app);
         routes.MapMessages(paths, publisher, ordered);
         routes.MapTopics(paths, topicChanges);
-        routes.MapGroups(paths, publisher);
+        routes.MapGroups(paths, publisher, topicChanges);
+        routes.MapQueues(paths, publisher, topicChanges);
         routes.MapControl(paths, lifetime);
         routes.MapQuotas(paths, topicChanges);
         routes.MapCluster(paths, changes, logger);

@@ -87,6 +87,7 @@ internal abstract record BrokerCommand
                 BrokerCommandType.JoinQueue => JoinGroup.Read(body[PrefixBytes..], isQueue: true),
                 BrokerCommandType.ExchangeJobs => ExchangeJobs.Read(body[PrefixBytes..]),
                 BrokerCommandType.SteerJobs => SteerJobs.Read(body[PrefixBytes..]),
+                BrokerCommandType.DeclareQueue => DeclareQueue.Read(body[PrefixBytes..]),
                 BrokerCommandType.LimitQueue => LimitQueue.Read(body[PrefixBytes..]),
                 BrokerCommandType.PauseGroup => PauseGroup.Read(body[PrefixBytes..]),
                 >= BrokerCommandType.InitTransactions and <= BrokerCommandType.AbortTransaction =>
@@ -139,6 +140,7 @@ internal enum BrokerCommandType : byte
     LimitQueue = 34,
     CommitWithStarts = 35,
     CommitClassicWithStarts = 36,
+    DeclareQueue = 38,
     PutToken = 60,
     RevokeToken = 61,
     RotateToken = 37,

@@ -65,6 +65,9 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>A schedule records the messages of its last runs.</summary>
     public static ClusterFeature RecentRuns => new(ClusterVersion.JobRecords);
 
+    /// <summary>A queue can have a <see cref="Groups.Queues.StoredPolicy"/>.</summary>
+    public static ClusterFeature DeclaredQueues => new(ClusterVersion.JobRecords);
+
     /// <summary>Any text is a valid group name, as in Kafka.</summary>
     public static ClusterFeature FreeFormGroupNames => new(ClusterVersion.Archive);
 

@@ -220,7 +220,7 @@ internal sealed partial class MessageBroker
     /// <param name="findExpired">Returns the latest timestamp of entries that have an age in milliseconds.</param>
     /// <param name="sealedThrough">The last entry before the active segment. Later messages always stay.</param>
     public TrimPartitions? PlanLogRetention(RetentionLimits limits, Func<long, Timestamp> findExpired, LogIndex sealedThrough) =>
-        new LogRetentionPlanner(_state.Topics).Plan(limits, findExpired, sealedThrough);
+        new LogRetentionPlanner(_state.Topics, Groups).Plan(limits, findExpired, sealedThrough);
 
     /// <summary>
     /// The last entry in front of all that hold a message that is still there; up to it, the log may be trimmed without any

@@ -17,7 +17,7 @@ public sealed record WiberConsumerOptions
     public bool Queue { get; init; }
 
     /// <inheritdoc cref="GroupConsumerOptions.KeepOutput"/>
-    public bool KeepOutput { get; init; }
+    public bool? KeepOutput { get; init; }
 
     /// <summary>
     /// Gets the number of messages handled concurrently, from 1 to 256. With 1, each partition is handled in order. With more,
@@ -74,7 +74,7 @@ public sealed record WiberConsumerOptions
         var options = new WiberConsumerOptions
         {
             Queue = settings.ReadBoolean(nameof(Queue)) ?? defaults.Queue,
-            KeepOutput = settings.ReadBoolean(nameof(KeepOutput)) ?? defaults.KeepOutput,
+            KeepOutput = settings.ReadBoolean(nameof(KeepOutput)),
             Parallel = settings.ReadInteger(nameof(Parallel)) ?? defaults.Parallel,
             Attempts = settings.ReadInteger(nameof(Attempts)) ?? defaults.Attempts,
             FirstPause = settings.ReadTime(nameof(FirstPause)) ?? defaults.FirstPause,
@@ -97,7 +97,7 @@ public sealed record WiberConsumerOptions
             ? $"Parallel must be between 1 and {ParallelMax}, but is {Parallel}"
             : Queue && Start != FetchStart.Earliest && Start != FetchStart.Latest
             ? $"Start must be Earliest or Latest for a queue, but is {Start}"
-            : KeepOutput && !Queue
+            : KeepOutput == true && !Queue
             ? "KeepOutput requires Queue"
             : Attempts is < 0 or > AttemptsMax
             ? $"Attempts must be between 1 and {AttemptsMax}, or 0 to retry indefinitely, but is {Attempts}"

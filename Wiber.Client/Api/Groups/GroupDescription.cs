@@ -84,6 +84,10 @@ public sealed record QueueJobs
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int? MaxRunning { get; init; }
 
+    /// <summary>Gets the policy of a declared queue, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public QueuePolicy? Policy { get; init; }
+
     /// <summary>Gets a value indicating whether the queue has a dead job, or a job that keeps failing.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Failing { get; init; }

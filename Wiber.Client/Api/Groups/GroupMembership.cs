@@ -78,6 +78,14 @@ public sealed record GroupAssignment
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public IReadOnlyList<JobRange>? Cancelled { get; init; }
+
+    /// <summary>Gets the policy of a declared queue, or null. The worker enforces its time limit and keeps the output.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public QueuePolicy? Policy { get; init; }
+
+    /// <summary>Gets a warning if this join has created a queue that will run existing messages, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Warning { get; init; }
 }
 
 /// <summary>Represents a partition assigned to a member.</summary>

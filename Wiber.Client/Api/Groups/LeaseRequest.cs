@@ -90,6 +90,14 @@ public sealed record JobRange
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long? DelayMs { get; init; }
+
+    /// <summary>Gets the message ID of a declared queue's delayed job, which finds the job after it has left this position.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Id { get; init; }
+
+    /// <summary>Gets when that delayed job is due.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? DeliverAt { get; init; }
 }
 
 /// <summary>Reports the progress of a running job. The leader keeps it in memory only.</summary>

@@ -100,7 +100,9 @@ public sealed class QueueJob
     internal bool CanRetry => State is "retrying" or "postponed" or "dead";
 
     /// <summary>Returns the job's position, which cancels, retries or awaits it.</summary>
-    public JobRange ToRange() => new() { Topic = Topic, TopicNumber = TopicNumber, Partition = Partition, Offset = Offset };
+    public JobRange ToRange() => Topic == PlannedDelivery.WaitingTopic && NextRetry is not null
+        ? new() { Topic = Topic, Partition = Partition, Offset = Offset, Id = Id, DeliverAt = NextRetry }
+        : new() { Topic = Topic, TopicNumber = TopicNumber, Partition = Partition, Offset = Offset };
 }
 
 /// <summary>Represents a page of a queue's jobs.</summary>

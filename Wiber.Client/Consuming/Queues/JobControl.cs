@@ -1,3 +1,4 @@
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 using Wiber.Client.Transport;
@@ -59,7 +60,11 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         for (int i = 0; i < states.Count; i++)
         {
             QueueJob job = states[i];
-            if ((before[i].HasEnded && job.HasEnded && job.Offset == before[i].Offset) || job.State == "cancelling")
+            if (job is { Topic: PlannedDelivery.WaitingTopic, State: "postponed" })
+            {
+                Errors[job] = $"cannot retry job {PositionOf(job)}, because it is delayed; cancel it, and start it again without a delay";
+            }
+            else if ((before[i].HasEnded && job.HasEnded && job.Offset == before[i].Offset) || job.State == "cancelling")
             {
                 Errors[job] = $"cannot retry job {PositionOf(job)}, because "
                     + (job.State == "dead" ? "its dead letter was removed" : $"its state is {job.State}") + "; publish it again with a new ID";
@@ -129,7 +134,9 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
             Warn?.Invoke($"waiting for the first worker of queue {queue}; start one, or check the name of the queue");
         }
 
-        await client.WaitForFirstWorkerAsync(queue, topics, NoteWaiting, token).ConfigureAwait(false);
+        void NoteNoWorker() => Warn?.Invoke($"queue {queue} has no worker, so its jobs wait until one starts");
+
+        await client.WaitForFirstWorkerAsync(queue, topics, NoteWaiting, NoteNoWorker, token).ConfigureAwait(false);
         _summary = "the jobs are still being listed";
     }
 

@@ -25,6 +25,7 @@ internal sealed class QueueSession
     private readonly JobBuffer _buffer;
     private readonly LeaseReceiver _receiver;
     private readonly LeaseRequest _template;
+    private readonly LeaseRequest _policyTemplate;
     private readonly TimeSpan _timeout;
     private readonly Func<FailedJob, CancellationToken, Task> _reportCrashed;
     private long _lastLease;
@@ -36,7 +37,7 @@ internal sealed class QueueSession
     /// <param name="client">The client.</param>
     /// <param name="requests">The member's requests.</param>
     /// <param name="options">The consumer's options.</param>
-    /// <param name="joinedAt">Identifies the membership.</param>
+    /// <param name="joined">The response to the join.</param>
     /// <param name="buffer">Receives the jobs, and any error that stops the consumer.</param>
     /// <param name="stalls">Receives the failures of requests.</param>
     /// <param name="reportCrashed">Receives the jobs that the node dead-lettered because they crashed their workers.</param>
@@ -45,7 +46,7 @@ internal sealed class QueueSession
         WiberClient client,
         MemberRequests requests,
         GroupConsumerOptions options,
-        long joinedAt,
+        GroupAssignment joined,
         JobBuffer buffer,
         StallWatch stalls,
         Func<FailedJob, CancellationToken, Task> reportCrashed,
@@ -56,13 +57,22 @@ internal sealed class QueueSession
         (_client, _stalls, _receiver) = (client, stalls, new LeaseReceiver(client, this, buffer));
         _template = new LeaseRequest
         {
-            JoinedAt = joinedAt,
+            JoinedAt = joined.JoinedAt,
             After = 0,
             Attempts = retry.Attempts,
             PauseMs = (int)retry.FirstPause.TotalMilliseconds,
             PauseMsMax = (int)retry.LongestPause.TotalMilliseconds,
             DeadTopic = retry.DeadLetterTopic,
         };
+
+        // The node fills in the omitted values from the current policy.
+        _policyTemplate = _template with
+        {
+            Attempts = options.Retry?.OwnAttempts,
+            PauseMs = (int?)retry.OwnFirstPause?.TotalMilliseconds,
+            PauseMsMax = (int?)retry.OwnLongestPause?.TotalMilliseconds,
+        };
+        Policy = joined.Policy;
         Timer = new SessionTimer(_timeout * ConfirmedShare, Time);
         Results = new JobReporter(this, stalls, options.BeforeCommit);
         Records = new JobRecorder(this, stalls, options.Parallel);
@@ -73,6 +83,9 @@ internal sealed class QueueSession
     public CancellationToken Ended { get; }
 
     public TimeProvider Time => _client.Time;
+
+    /// <summary>The policy of a declared queue as of the last heartbeat, or null.</summary>
+    public QueuePolicy? Policy { get; set; }
 
     public SessionTimer Timer { get; }
 
@@ -93,7 +106,7 @@ internal sealed class QueueSession
     public TimeSpan PollWait => _timeout / 4 < RequestLimits.WaitMax ? _timeout / 4 : RequestLimits.WaitMax;
 
     /// <summary>Creates a request that covers all leases received so far.</summary>
-    public LeaseRequest CreateRequest() => _template with { After = Volatile.Read(ref _lastLease) };
+    public LeaseRequest CreateRequest() => (Policy is null ? _template : _policyTemplate) with { After = Volatile.Read(ref _lastLease) };
 
     /// <summary>
     /// Whether a request should be repeated. Only <see cref="MembershipKeeper"/> decides that the session has ended.

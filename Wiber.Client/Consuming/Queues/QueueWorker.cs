@@ -27,17 +27,18 @@ internal sealed class QueueWorker(
     /// <summary>The timer of the latest session, which heartbeats confirm.</summary>
     public SessionTimer Timer => _session!.Timer;
 
-    public JobCancellations Cancellations => _session!.Cancellations;
-
-    /// <summary>Starts a session, unless one is open. Do not call it concurrently with <see cref="EndSession"/>.</summary>
-    public void BeginSession(long joinedAt)
+    /// <summary>Starts a session or updates the open one. Do not call it concurrently with <see cref="EndSession"/>.</summary>
+    public void Update(GroupAssignment assignment)
     {
         if (_sessionEnd is null)
         {
             // Not disposed: running jobs may still link to its token, and it has no timer.
             _sessionEnd = new CancellationTokenSource();
-            _session = new QueueSession(client, requests, options, joinedAt, _buffer, stalls, ReportCrashedAsync, _sessionEnd.Token);
+            _session = new QueueSession(client, requests, options, assignment, _buffer, stalls, ReportCrashedAsync, _sessionEnd.Token);
         }
+
+        _session!.Policy = assignment.Policy;
+        _session.Cancellations.Update(assignment.Cancelled);
     }
 
     /// <summary>Discards the unsent results and cancels the running jobs, which other workers now receive.</summary>
@@ -211,7 +212,7 @@ internal sealed class QueueWorker(
             }
             else if (!job.IsSuspect || await TryStartSuspectAsync(job, cancellationToken).ConfigureAwait(false))
             {
-                var running = new RunningJob(job, options.KeepOutput);
+                var running = new RunningJob(job, options.KeepOutput ?? job.Session.Policy?.KeepOutput ?? false);
                 (job.Message.Origin, job.Message.Attempt) = (running, job.Attempt);
                 _manual?.Track(running);
                 return running;
@@ -270,7 +271,7 @@ internal sealed class QueueWorker(
         {
             running.Job.Session.Results.Postpone(running.Job, delay);
         }
-        else if (options.KeepOutput)
+        else if (running.KeepsOutput)
         {
             _ = running.Job.Session.Records.AcknowledgeAsync(running.Job, running.ToRecord(hasFailed: false));
         }
@@ -296,7 +297,7 @@ internal sealed class QueueWorker(
     /// <summary>A rejected record must not hide the failure, whose error has the end of the output anyway.</summary>
     private async Task RecordFailureAsync(RunningJob running, CancellationToken cancellationToken)
     {
-        if (options.KeepOutput)
+        if (running.KeepsOutput)
         {
             Task storing = running.Job.Session.Records.TryStoreAsync(running.ToRecord(hasFailed: true), cancellationToken);
             await storing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

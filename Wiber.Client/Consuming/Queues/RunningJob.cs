@@ -30,6 +30,10 @@ internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
     /// <summary>Whether the job has a result. With manual acknowledgements, it changes under their lock.</summary>
     public bool IsSettled { get; set; }
 
+    public bool KeepsOutput => keepsOutput;
+
+    public TimeSpan? PolicyTimeLimit => job.Session.Policy?.TimeLimitMs is > 0 and long ms ? TimeSpan.FromMilliseconds(ms) : null;
+
     public TimeSpan? Postponement { get; private set; }
 
     public string? PermanentError { get; private set; }

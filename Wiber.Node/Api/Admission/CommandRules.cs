@@ -38,9 +38,9 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         CreateTopic create => new(caller, ActionOf(create), create.Name),
         AlterTopic alter => new(caller, ActionOf(alter), alter.Name),
         DeleteTopic delete => new(caller, ClientAction.ManageTopic, delete.Name),
-        DeleteMessage delete => new(caller, ClientAction.ManageTopic, FindOwner(caller, delete)),
+        DeleteMessage delete => OperationOn(caller, delete),
         TrimPartitions { Beginnings: [var first, ..] } => new(caller, ClientAction.ManageTopic, broker.FindTopicName(first.Topic)),
-        ResetOffsets or ForgetOffsets or DeleteGroup or PauseGroup or LimitQueue =>
+        ResetOffsets or ForgetOffsets or DeleteGroup or PauseGroup or LimitQueue or DeclareQueue =>
             new(caller, ClientAction.ManageGroup, ((GroupCommand)command).Group),
         JoinGroup or LeaveGroup or ReleasePartitions or CommitOffsets or ExchangeJobs or SteerJobs
             or CompleteRebalance or RemoveClassicMembers or ReplaceClassicMember or CommitClassicOffsets or UpdateKafkaMember =>
@@ -73,6 +73,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
             PutSchedule put => (ClientAction.Publish, [put.Definition.Topic]),
             _ when grant.Rights.AllowsEvery(AccessOperation.Read, ResourceKind.Topic) => (ClientAction.ReadTopic, []),
             JoinGroup join => (ClientAction.ReadTopic, join.Topics),
+            DeclareQueue declare => (ClientAction.ReadTopic, [declare.Policy.Topic]),
             OffsetsCommand commit => (ClientAction.ReadTopic, NamesOf(commit.Offsets.Select(each => each.Partition))),
             ForgetOffsets forget => (ClientAction.ReadTopic, NamesOf(forget.Partitions)),
             _ => (ClientAction.ReadTopic, []),
@@ -105,6 +106,11 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         command is TopicConfigCommand { Config.HasOptions: true } && !broker.Supports(ClusterFeature.TopicOptions)
             ? Problem.NotReady(
                 "key hashes and LogAppendTime are not available until all nodes are upgraded; upgrade the remaining nodes")
+        : command is AlterTopic { Config: { Compaction: not null } or { HasRetention: true, DeletesFinished: false } } alter
+            && broker.Groups.ListDeclared().Any(each => each.Topic == alter.Name)
+            ? Problem.InvalidArgument(
+                $"topic \"{alter.Name}\" belongs to a declared queue, whose unfinished jobs these settings would delete; "
+                + "change the queue's retention with wiber queue set or Set-WiberQueue")
         : command is not TopicConfigCommand { Config.DeletesFinished: true } topic ? null
         : topic.Name is PlannedDelivery.WaitingTopic or ReplyAddress.RepliesTopic
             ? Problem.InvalidArgument($"topic \"{topic.Name}\" is used by Wiber itself and cannot delete finished messages")
@@ -134,6 +140,8 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
                 $"{(command is PauseGroup ? "pausing groups" : "queue mode")} is not available because "
                 + "not all nodes are upgraded yet; "
                 + "upgrade and start all nodes, then retry")
+        : command is DeclareQueue && !broker.Supports(ClusterFeature.DeclaredQueues)
+            ? Problem.NotReady("declaring queues is not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry")
         : !broker.Supports(ClusterFeature.JobControl) && command is SteerJobs or LimitQueue or ExchangeJobs { HasDetails: true }
             ? Problem.NotReady(
                 "managing jobs is not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry")
@@ -160,23 +168,34 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
             ? ClientAction.GrowTopic
             : ClientAction.ConfigureTopic;
 
-    /// <summary>The target of a delayed message counts only if it is allowed, because a denial would reveal its name.</summary>
-    private string? FindOwner(in Caller caller, DeleteMessage delete)
+    /// <summary>
+    /// Deleting a delayed message counts as managing its target, or as cancelling a job of the target's declared queue. Either counts
+    /// only if it is allowed, because a denial would reveal the target's name.
+    /// </summary>
+    private Operation OperationOn(Caller caller, DeleteMessage delete)
     {
         string? topic = broker.FindTopicName(delete.Topic);
+        string? target = topic == PlannedDelivery.WaitingTopic ? FindTarget(delete) : null;
+        bool MayCancel((string Queue, string Topic) declared) => declared.Topic == target && caller.May(ClientAction.Consume, declared.Queue);
+
+        return target is null ? new(caller, ClientAction.ManageTopic, topic)
+            : caller.May(ClientAction.ManageTopic, target) ? new(caller, ClientAction.ManageTopic, target)
+            : caller.May(ClientAction.Publish, target) && broker.Groups.ListDeclared().Any(MayCancel) ? new(caller, ClientAction.Publish, target)
+            : new(caller, ClientAction.ManageTopic, topic);
+    }
+
+    private string? FindTarget(DeleteMessage delete)
+    {
         try
         {
-            return topic == PlannedDelivery.WaitingTopic
-                && broker.FindMessage(topic, delete.Partition, delete.Offset) is { } message
-                && Authorization.FindTarget(message.Open()) is { } target
-                && caller.May(ClientAction.ManageTopic, target)
-                    ? target
-                    : topic;
+            return broker.FindMessage(PlannedDelivery.WaitingTopic, delete.Partition, delete.Offset) is { } message
+                ? Authorization.FindTarget(message.Open())
+                : null;
         }
         catch (ArchiveCorruptException)
         {
             // The target is unreadable, so the caller needs the right for all delayed messages.
-            return topic;
+            return null;
         }
     }
 

@@ -58,7 +58,7 @@ internal static class GroupDocuments
         Paused = group.IsPaused,
     };
 
-    public static GroupDescription Of(Node.Broker.Groups.GroupDescription group) => new()
+    public static GroupDescription Of(Node.Broker.Groups.GroupDescription group, QueuePolicy? policy) => new()
     {
         Group = group.Name,
         Kind = TextOf(group.Kind),
@@ -73,6 +73,7 @@ internal static class GroupDocuments
             Running = jobs.Running,
             Retrying = jobs.Retrying,
             Dead = jobs.Dead,
+            Policy = policy,
             Full = jobs.IsFull,
             Done = jobs.Totals.Done,
             Cancelled = jobs.Totals.Cancelled,
@@ -196,4 +197,5 @@ internal sealed class QueueLimit
 [JsonSerializable(typeof(LeaseRequest))]
 [JsonSerializable(typeof(Queues.JobSelection))]
 [JsonSerializable(typeof(QueueLimit))]
+[JsonSerializable(typeof(QueuePolicy))]
 internal sealed partial class GroupsJsonContext : JsonSerializerContext;

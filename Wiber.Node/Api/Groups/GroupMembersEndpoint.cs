@@ -2,10 +2,12 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Raft;
@@ -28,7 +30,7 @@ namespace Wiber.Node.Api.Groups;
 /// <param name="sessions">Notes who was heard.</param>
 /// <param name="stopping">Ends the waiting of members.</param>
 internal sealed class GroupMembersEndpoint(
-    ConsumerGroups groups,
+    MessageBroker broker,
     Leadership leadership,
     LogProposer proposer,
     ReadGate gate,
@@ -52,13 +54,18 @@ internal sealed class GroupMembersEndpoint(
         };
         RequireValid(wanted, join);
         leadership.Require(context.Request);
+        bool createsQueue = join.IsQueue && !broker.Groups.HasGroup(group);
         GroupOutcome outcome = (await proposer.ProposeAsync(join, context.Request)).Group!;
         if (outcome.Status != GroupStatus.Joined)
         {
             throw new ProblemException(GroupProblems.Of(outcome.Status, group, member));
         }
 
-        await AnswerAsync(context, group, member, outcome.JoinedAt);
+        // After a deletion, or under a mistyped name, these include the jobs that are already done.
+        string? warning = createsQueue && broker.Groups.DescribeGroup(group)?.Partitions.Sum(each => each.Lag) is > 0 and var count
+            ? $"created queue {group}, which will run all existing messages ({count})"
+            : null;
+        await AnswerAsync(context, group, member, outcome.JoinedAt, warning);
     }
 
     public async Task HandleHeartbeatAsync(HttpContext context)
@@ -70,7 +77,7 @@ internal sealed class GroupMembersEndpoint(
             context.Request, GroupsJsonContext.Default.GroupHeartbeat, GroupProblems.Invalid, SmallBody.LargeBytesMax);
         var joinedAt = new LogIndex((ulong)heartbeat.JoinedAt);
         leadership.Require(context.Request);
-        MemberAssignment? applied = groups.FindAssignment(group, member);
+        MemberAssignment? applied = broker.Groups.FindAssignment(group, member);
         if (applied?.Member.JoinedAt != joinedAt || applied.Generation < heartbeat.Generation)
         {
             await gate.ConfirmAsync(context.RequestAborted);
@@ -176,7 +183,7 @@ internal sealed class GroupMembersEndpoint(
         waiting.CancelAfter(waitMs);
         try
         {
-            await groups.WaitForAssignmentAsync(group, member, joinedAt, generation, waiting.Token);
+            await broker.Groups.WaitForAssignmentAsync(group, member, joinedAt, generation, waiting.Token);
         }
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
         {
@@ -191,7 +198,7 @@ internal sealed class GroupMembersEndpoint(
 
     private MemberAssignment Find(HttpRequest request, string group, string member, LogIndex joinedAt)
     {
-        MemberAssignment found = groups.FindAssignment(group, member)
+        MemberAssignment found = broker.Groups.FindAssignment(group, member)
             ?? throw new ProblemException(GroupProblems.Of(GroupStatus.UnknownMember, group, member));
         GroupPath.RequireTopics(request, found.Member.Topics);
         return found.Member.JoinedAt == joinedAt
@@ -199,9 +206,13 @@ internal sealed class GroupMembersEndpoint(
             : throw new ProblemException(GroupProblems.Of(GroupStatus.Fenced, group, member));
     }
 
-    private Task AnswerAsync(HttpContext context, string group, string member, LogIndex joinedAt) =>
+    private Task AnswerAsync(HttpContext context, string group, string member, LogIndex joinedAt, string? warning = null) =>
         context.Response.WriteAsJsonAsync(
-            GroupDocuments.Of(group, Find(context.Request, group, member, joinedAt)),
+            GroupDocuments.Of(group, Find(context.Request, group, member, joinedAt)) with
+            {
+                Policy = DeclaredQueues.Describe(broker, group)?.Policy,
+                Warning = warning,
+            },
             WiberJsonContext.Default.GroupAssignment,
             cancellationToken: context.RequestAborted);
 }

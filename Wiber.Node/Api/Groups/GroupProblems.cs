@@ -76,8 +76,8 @@ internal static class GroupProblems
             $"group \"{group}\" is in use by Kafka clients, and Wiber consumers cannot share it with them; "
             + "stop the Kafka clients, or use another group",
         GroupStatus.QueueInUse =>
-            $"group \"{group}\" is a queue that has workers or unfinished jobs; "
-            + "consume it in queue mode, use another group, or stop its workers and reset it",
+            $"group \"{group}\" is a queue that has workers or unfinished jobs, or is declared; "
+            + "consume it in queue mode, use another group, or stop its workers and reset it (delete it if it is declared)",
         GroupStatus.PartitionsAssigned =>
             $"group \"{group}\" has members that own partitions, so it cannot be used as a queue; stop "
             + "them, or use another group",

@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
@@ -253,7 +254,7 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
             ?? (mayBeDeleted ? new Node.Broker.Groups.GroupDescription(group, GroupPhase.Empty, 0, [], []) : null)
             ?? throw new ProblemException(GroupProblems.Of(GroupStatus.UnknownGroup, group));
         return context.Response.WriteAsJsonAsync(
-            GroupDocuments.Of(GroupDocuments.VisibleTo(Caller.Of(context.Request), found)),
+            GroupDocuments.Of(GroupDocuments.VisibleTo(Caller.Of(context.Request), found), DeclaredQueues.Describe(broker, group)?.Policy),
             WiberJsonContext.Default.GroupDescription,
             cancellationToken: context.RequestAborted);
     }

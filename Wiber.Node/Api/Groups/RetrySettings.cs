@@ -2,6 +2,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.Queues;
 
 namespace Wiber.Node.Api.Groups;
 
@@ -23,6 +24,20 @@ internal sealed record RetrySettings(int? Attempts, RetryBackoff Backoff, string
         GroupProblems.RequireRange(pauseMsMax, "pauseMsMax", pauseMs ?? 0, RetryBackoff.MsMax);
         var backoff = new RetryBackoff(pauseMs ?? PauseMsDefault, pauseMsMax ?? Math.Max(PauseMsMaxDefault, pauseMs ?? 0));
         return new RetrySettings(attempts, backoff, deadTopic);
+    }
+
+    /// <summary>Like <see cref="Of"/>, but a policy replaces the defaults, and 0 attempts mean no limit.</summary>
+    /// <exception cref="ProblemException">A field is out of range.</exception>
+    public static RetrySettings OfQueue(StoredPolicy? policy, int? attempts, int? pauseMs, int? pauseMsMax, string? deadTopic)
+    {
+        if (policy is not null)
+        {
+            attempts ??= policy.Attempts;
+            pauseMs ??= Math.Clamp(pauseMsMax ?? int.MaxValue, 0, policy.Backoff.FirstMs);
+            pauseMsMax ??= Math.Max(policy.Backoff.LongestMs, pauseMs.Value);
+        }
+
+        return Of(attempts == 0 ? null : attempts, pauseMs, pauseMsMax, deadTopic);
     }
 
     /// <summary>The dead-letter topic for the messages of a topic, or null if they are retried indefinitely.</summary>

@@ -107,7 +107,7 @@ internal sealed class ClusterLimits(LimitOptions options, MessageBroker broker)
 
     public static bool MayCreateGroup(GroupCommand command) =>
         command is JoinGroup or ResetOffsets or CommitOffsets or CompleteRebalance or CommitClassicOffsets or UpdateKafkaMember
-            or LimitQueue;
+            or LimitQueue or DeclareQueue;
 
     /// <exception cref="ProblemException">The command would make more of something than there may be.</exception>
     public void Require(BrokerCommand command)

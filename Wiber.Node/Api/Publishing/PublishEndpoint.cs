@@ -30,10 +30,11 @@ namespace Wiber.Node.Api.Publishing;
 internal sealed class PublishEndpoint(
     MessageBroker broker, Leadership leadership, NodeLimits limits, Publisher publisher)
 {
-    public async Task HandleAsync(HttpContext context)
+    public Task HandleAsync(HttpContext context) => PublishAsync(context, Query.Topic(context));
+
+    public async Task PublishAsync(HttpContext context, string name)
     {
         HttpRequest request = context.Request;
-        string name = Query.Topic(context);
         Query.AllowOnly(request, "acks", "partition", "expectedOffset");
         ProposalAcks? asked = ReadAcks(request);
         int? partition = Query.Partition(request);

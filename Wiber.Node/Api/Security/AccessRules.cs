@@ -61,12 +61,14 @@ internal static class AccessRules
         [
             "GET /v1/groups/{group}",
             "GET /v1/groups/{group}/jobs",
+            "GET /v1/queues/{group}",
             "POST /v1/groups/{group}/jobs/status",
         ],
         [ClientAction.Publish] =
         [
             "POST /v1/topics/{topic}/messages",
             "POST /v1/batches",
+            "POST /v1/queues/{group}/jobs",
             "GET /v1/publish",
             "PUT /v1/schedules/{schedule}",
             "DELETE /v1/schedules/{schedule}",
@@ -118,6 +120,8 @@ internal static class AccessRules
             "POST /v1/groups/{group}/pause",
             "POST /v1/groups/{group}/resume",
             "POST /v1/groups/{group}/limit",
+            "PUT /v1/queues/{group}",
+            "PATCH /v1/queues/{group}",
         ],
         [ClientAction.ManageCluster] =
         [

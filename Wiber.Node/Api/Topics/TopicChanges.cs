@@ -66,14 +66,15 @@ internal sealed class TopicChanges(
 
     /// <summary>Alters a topic. A dry run performs the same checks, and returns the unchanged topic.</summary>
     /// <exception cref="ProblemException">The command was rejected, or its outcome is unknown.</exception>
-    public async Task<TopicDescription> AlterAsync(
+    public Task<TopicDescription> AlterAsync(
         Caller caller, string topic, Func<TopicConfig, TopicConfig> change, bool isDryRun, CancellationToken aborted)
     {
         leadership.Require(caller.Request);
-        await _altering.WaitAsync(aborted);
-        try
+        return RunExclusiveAsync(ApplyAsync, aborted);
+
+        async Task<TopicDescription> ApplyAsync()
         {
-            TopicDescription known = await FindAsync(topic, aborted);
+            TopicDescription known = broker.FindTopic(topic) ?? throw new ProblemException(Problem.UnknownTopic(topic));
             var command = new AlterTopic(topic, change(known.Config));
             if (isDryRun)
             {
@@ -88,6 +89,18 @@ internal sealed class TopicChanges(
             return outcome.Status == ApplyStatus.TopicAltered
                 ? outcome.TopicDescription!
                 : throw new ProblemException(TopicProblems.Of(outcome, topic));
+        }
+    }
+
+    /// <summary>Runs a change that reads settings and writes them back, after all earlier changes are applied.</summary>
+    public async Task<T> RunExclusiveAsync<T>(Func<Task<T>> change, CancellationToken aborted)
+    {
+        await _altering.WaitAsync(aborted);
+        try
+        {
+            gate.RequireState();
+            await gate.ConfirmAsync(aborted);
+            return await change();
         }
         finally
         {

@@ -53,13 +53,14 @@ internal sealed class ConsumerGroup(string name)
     /// <summary>Whether a member keeps failing at the next message of one of its partitions.</summary>
     public bool IsStuck => _ownerships.Keys.Any(partition => FindOffset(partition) is { IsStuck: true });
 
-    /// <summary>Whether consumers that resume from the committed offsets would run jobs that have ended.</summary>
-    public bool HasJobs => Queue is { } queue && queue.Count + queue.Ended.CountRecords(JobPhase.CancelledAhead) > 0;
+    /// <summary>Whether other consumers would discard its policy, or run jobs that have ended by resuming from the committed offsets.</summary>
+    public bool MustStayQueue =>
+        Queue is { } queue && (queue.Policy is not null || queue.Count + queue.Ended.CountRecords(JobPhase.CancelledAhead) > 0);
 
     /// <summary>
     /// Whether classic Kafka clients cannot join. They assign partitions themselves, so they would ignore a pause.
     /// </summary>
-    public bool ExcludesKafka => _members.Count > 0 || HasJobs || IsPaused;
+    public bool ExcludesKafka => _members.Count > 0 || MustStayQueue || IsPaused;
 
     /// <summary>Whether the <see cref="Members"/> are KIP-848 consumers.</summary>
     public bool HasKafkaMembers => _byKafkaId is { Count: > 0 };
@@ -67,7 +68,7 @@ internal sealed class ConsumerGroup(string name)
     /// <summary>Whether the current or the last members are KIP-848 consumers.</summary>
     public bool UsesConsumerProtocol => HasKafkaMembers || Classic is { IsVacated: true };
 
-    public GroupMode Mode => new(IsPaused, Queue is not null, Queue?.DeadCount ?? 0, Queue?.MaxRunning ?? 0, Totals);
+    public GroupMode Mode => new(IsPaused, Queue is not null, Queue?.DeadCount ?? 0, Queue?.MaxRunning ?? 0, Totals, Queue?.Policy);
 
     /// <summary>Whether there are members, of whichever kind.</summary>
     public bool IsActive => _members.Count > 0 || Classic is { Members.Count: > 0 };
@@ -88,7 +89,7 @@ internal sealed class ConsumerGroup(string name)
     /// <summary>There is nothing to know of it.</summary>
     public bool IsVoid => !IsActive && _offsets.Count == 0 && !IsPaused && Queue is not { MaxRunning: > 0 };
 
-    public bool IsSubscribed(string topic) => _subscriberCounts.ContainsKey(topic);
+    public bool IsSubscribed(string topic) => _subscriberCounts.ContainsKey(topic) || Queue?.Policy?.Topic == topic;
 
     public GroupMember? FindMember(string member) => _members.GetValueOrDefault(member);
 
@@ -176,7 +177,8 @@ internal sealed class ConsumerGroup(string name)
 /// <summary>
 /// The part of a group's state that requires <see cref="ClusterFeature.GroupModes"/>; otherwise the default.
 /// </summary>
-internal readonly record struct GroupMode(bool IsPaused, bool IsQueue, long DeadCount, int MaxRunning, OutcomeTotals Totals);
+internal readonly record struct GroupMode(
+    bool IsPaused, bool IsQueue, long DeadCount, int MaxRunning, OutcomeTotals Totals, StoredPolicy? Policy);
 
 /// <summary>Counts since the last reset. They require <see cref="ClusterFeature.JobControl"/>.</summary>
 /// <param name="Done">Jobs that succeeded.</param>

@@ -21,6 +21,7 @@ internal sealed class GroupApplier(GroupStep step)
         PauseGroup pause => new MembershipApplier(step).Pause(pause),
         ExchangeJobs exchange => QueueApplier.Exchange(step, exchange),
         SteerJobs steer => Steering.Steer(steer),
+        DeclareQueue declare => new MembershipApplier(step).Declare(declare),
         LimitQueue limit => Steering.Limit(limit),
         CommitOffsets commit => new OffsetApplier(step).Commit(commit),
         ResetOffsets reset => new OffsetApplier(step).Reset(reset),
@@ -40,7 +41,7 @@ internal sealed class GroupApplier(GroupStep step)
     /// <summary>A topic of this name is there now or has more partitions.</summary>
     public void ApplyTopicChange(string topic)
     {
-        foreach (ConsumerGroup group in Sort(step.Table.Active.Where(group => group.IsSubscribed(topic))))
+        foreach (ConsumerGroup group in Sort(step.Table.Active.Union(step.Table.Queues).Where(group => group.IsSubscribed(topic))))
         {
             GroupEdit edit = step.Edit(group);
             if (group.Queue is not null)
@@ -63,6 +64,10 @@ internal sealed class GroupApplier(GroupStep step)
             GroupEdit edit = step.Edit(group);
             Array.ForEach(owned, edit.RemoveOwnership);
             Array.ForEach(committed, partition => edit.SetOffset(partition, null));
+            if (group.Queue?.Policy is { } policy && (step.Topics.FindTopic(policy.Topic)?.Topic ?? topic) == topic)
+            {
+                edit.SetPolicy(null);
+            }
 
             // What members have of other topics may be evened out now.
             edit.Rebalance(step.Topics);

@@ -81,6 +81,14 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
         _digest.Add(count);
     }
 
+    /// <summary>Also wakes the members' heartbeats, whose responses have the policy.</summary>
+    public void SetPolicy(StoredPolicy? policy)
+    {
+        Group.Queue!.Policy = policy;
+        _concerned.UnionWith(Group.Members.Keys);
+        NoteMode();
+    }
+
     public void SetTotals(OutcomeTotals totals)
     {
         if (totals != Group.Totals)

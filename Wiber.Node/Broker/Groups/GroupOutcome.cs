@@ -83,7 +83,7 @@ internal enum GroupStatus
     /// <summary>See <see cref="GroupOutcome.Queue"/>.</summary>
     Exchanged = 8,
 
-    /// <summary><see cref="SteerJobs"/> or <see cref="LimitQueue"/> was applied.</summary>
+    /// <summary><see cref="SteerJobs"/>, <see cref="DeclareQueue"/> or <see cref="LimitQueue"/> was applied.</summary>
     Steered = 9,
 
     /// <summary>There is no such group.</summary>

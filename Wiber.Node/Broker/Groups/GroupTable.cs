@@ -173,7 +173,9 @@ internal sealed class GroupTable
                 Generation = row.Generation,
                 Classic = row.Classic,
                 IsPaused = row.Mode.IsPaused,
-                Queue = row.Mode.IsQueue ? new JobQueue { DeadCount = row.Mode.DeadCount, MaxRunning = row.Mode.MaxRunning } : null,
+                Queue = row.Mode.IsQueue
+                    ? new JobQueue { DeadCount = row.Mode.DeadCount, MaxRunning = row.Mode.MaxRunning, Policy = row.Mode.Policy }
+                    : null,
                 Totals = row.Mode.Totals,
             });
         }

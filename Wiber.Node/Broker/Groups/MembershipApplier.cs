@@ -17,7 +17,7 @@ internal sealed class MembershipApplier(GroupStep step)
             return GroupStep.Refuse(command, GroupStatus.OtherKind);
         }
 
-        if ((FindKindRefusal(group, command, subscription) ?? FindJoinRefusal(group, before, subscription)) is { } refusal)
+        if ((FindKindRefusal(group, command.IsQueue, subscription) ?? FindJoinRefusal(group, before, subscription)) is { } refusal)
         {
             return GroupStep.Refuse(command, refusal);
         }
@@ -33,6 +33,25 @@ internal sealed class MembershipApplier(GroupStep step)
             command.Member, command.Client, command.SessionTimeoutMs, subscription, step.At, group.Generation));
         edit.Rebalance(step.Topics);
         return GroupStep.Done(edit, GroupStatus.Joined) with { JoinedAt = step.At };
+    }
+
+    /// <summary>Starts a queue as its first worker would, and sets its policy.</summary>
+    public GroupOutcome Declare(DeclareQueue command)
+    {
+        ConsumerGroup group = step.Table.Find(command.Group) ?? new ConsumerGroup(command.Group);
+        string[] topics = [command.Policy.Topic];
+        GroupStatus? problem = step.Topics.FindTopic(command.Policy.Topic) is null ? GroupStatus.UnknownPartition
+            : group.Table is null && step.Table.IsFull ? GroupStatus.TooManyGroups
+            : FindKindRefusal(group, isQueue: true, topics);
+        if (problem is { } status)
+        {
+            return GroupStep.Refuse(command, status);
+        }
+
+        GroupEdit edit = Open(group, isQueue: true);
+        new OffsetApplier(step).StartQueue(edit, topics, command.StartsAtLatest);
+        edit.SetPolicy(command.Policy);
+        return GroupStep.Done(edit, GroupStatus.Steered);
     }
 
     /// <summary>Creates a group or changes its kind, as needed for a member that joins.</summary>
@@ -123,11 +142,11 @@ internal sealed class MembershipApplier(GroupStep step)
         return outcome;
     }
 
-    private GroupStatus? FindKindRefusal(ConsumerGroup group, JoinGroup command, string[] subscription)
+    private GroupStatus? FindKindRefusal(ConsumerGroup group, bool isQueue, string[] subscription)
     {
-        if (!command.IsQueue)
+        if (!isQueue)
         {
-            return group.Queue is not null && (group.IsActive || group.HasJobs) ? GroupStatus.QueueInUse : null;
+            return group.Queue is not null && (group.IsActive || group.MustStayQueue) ? GroupStatus.QueueInUse : null;
         }
 
         int added = new OffsetApplier(step).ListPartitions(subscription).Count(partition => group.FindOffset(partition) is null);

@@ -17,7 +17,7 @@ internal sealed class OffsetApplier(GroupStep step)
         {
             return refusal;
         }
-        else if (edit.Group.HasJobs)
+        else if (edit.Group.MustStayQueue)
         {
             return GroupStep.Refuse(command, GroupStatus.QueueInUse);
         }

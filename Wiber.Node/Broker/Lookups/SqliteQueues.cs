@@ -29,6 +29,7 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
         CREATE TABLE IF NOT EXISTS group_totals (
             group_name TEXT PRIMARY KEY, max_running INTEGER NOT NULL, done INTEGER NOT NULL, cancelled INTEGER NOT NULL,
             expired INTEGER NOT NULL, failure_streak INTEGER NOT NULL) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS queue_policy (group_name TEXT PRIMARY KEY, policy BLOB NOT NULL) WITHOUT ROWID;
         """;
 
     private const string OfPartition = "WHERE group_name = ? AND topic = ? AND partition = ?";
@@ -40,19 +41,22 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
 
     private readonly SqliteStatement _note = new(connection, "INSERT OR REPLACE INTO queue_job_note VALUES (?, ?, ?, ?, ?)");
     private readonly SqliteStatement _totals = new(connection, "INSERT OR REPLACE INTO group_totals VALUES (?, ?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _policy = new(connection, "INSERT OR REPLACE INTO queue_policy VALUES (?, ?)");
 
+    private readonly SqliteStatement _removePolicy = new(connection, "DELETE FROM queue_policy WHERE group_name = ?");
     private readonly SqliteStatement _removeNote = new(connection, $"DELETE FROM queue_job_note {OfPartition} AND offset = ?");
     private readonly SqliteStatement _removeTotals = new(connection, "DELETE FROM group_totals WHERE group_name = ?");
     private readonly SqliteStatement _removeMode = new(connection, "DELETE FROM group_mode WHERE group_name = ?");
     private readonly SqliteStatement _removeScan = new(connection, $"DELETE FROM queue_scan {OfPartition}");
     private readonly SqliteStatement _removeJob = new(connection, $"DELETE FROM queue_job {OfPartition} AND offset = ?");
 
-    /// <summary>Reads the columns of <c>group_mode</c> and <c>group_totals</c> from an outer join.</summary>
+    /// <summary>Reads the columns of <c>group_mode</c>, <c>group_totals</c> and <c>queue_policy</c> from an outer join.</summary>
     public static GroupMode ReadMode(SqliteDataReader row, int column)
     {
         long At(int i) => row.IsDBNull(column + i) ? 0 : row.GetInt64(column + i);
 
-        return new GroupMode(At(0) != 0, At(1) != 0, At(2), (int)At(3), new OutcomeTotals(At(4), At(5), At(6), At(7)));
+        StoredPolicy? policy = StoredPolicy.Decode(row.GetValue(column + 8) as byte[]);
+        return new GroupMode(At(0) != 0, At(1) != 0, At(2), (int)At(3), new OutcomeTotals(At(4), At(5), At(6), At(7)), policy);
     }
 
     public static IReadOnlyList<JobRow> LoadJobs(SqliteConnection connection) => connection.ReadAll(
@@ -73,6 +77,7 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
 
     public void WriteMode(string group, GroupMode mode)
     {
+        (mode.Policy is { } policy ? _policy.Bind(group).Bind(policy.Encode()) : _removePolicy.Bind(group)).Run();
         if (mode == default)
         {
             _removeMode.Bind(group).Run();
@@ -124,7 +129,8 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
 
     public void Dispose()
     {
-        SqliteStatement[] all = [_mode, _scan, _job, _removeMode, _removeScan, _removeJob, _note, _totals, _removeNote, _removeTotals];
+        SqliteStatement[] all =
+            [_mode, _scan, _job, _removeMode, _removeScan, _removeJob, _note, _totals, _removeNote, _removeTotals, _policy, _removePolicy];
         foreach (SqliteStatement statement in all)
         {
             statement.Dispose();

@@ -142,8 +142,8 @@ internal static class SqliteGroupTables
 
     public static GroupRows Load(SqliteConnection connection) => new(
         connection.ReadAll(
-            "SELECT group_name, generation, state, paused, queue, dead_count, max_running, done, cancelled, expired, failure_streak "
-                + "FROM consumer_group LEFT JOIN group_totals USING (group_name) "
+            "SELECT group_name, generation, state, paused, queue, dead_count, max_running, done, cancelled, expired, failure_streak, policy "
+                + "FROM consumer_group LEFT JOIN queue_policy USING (group_name) LEFT JOIN group_totals USING (group_name) "
                 + "LEFT JOIN classic_group USING (group_name) LEFT JOIN group_mode USING (group_name)",
             row => new GroupRow(
                 row.GetString(0), row.GetInt64(1), SqliteClassicGroups.Read(row, 2), SqliteQueues.ReadMode(row, 3))),

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Clock;
@@ -12,7 +13,7 @@ namespace Wiber.Node.Broker.Retention;
 /// The same goes for compacted topics, whose oldest message may be the only value of its key, and for topics that delete only
 /// finished messages.
 /// </summary>
-internal sealed class LogRetentionPlanner(TopicTable topics)
+internal sealed class LogRetentionPlanner(TopicTable topics, ConsumerGroups groups)
 {
     /// <inheritdoc cref="MessageBroker.PlanLogRetention"/>
     public TrimPartitions? Plan(RetentionLimits limits, Func<long, Timestamp> findExpired, LogIndex sealedThrough)
@@ -22,10 +23,13 @@ internal sealed class LogRetentionPlanner(TopicTable topics)
             return null;
         }
 
+        // The unfinished and dead jobs of a declared queue never expire.
+        HashSet<string> kept =
+            [PlannedDelivery.WaitingTopic, .. groups.ListDeclared().SelectMany(each => new[] { each.Topic, each.Topic + DeadLetter.TopicSuffix })];
         PartitionState[] partitions =
         [
             .. topics.ToArray()
-                .Where(topic => topic.Name != PlannedDelivery.WaitingTopic && topic.Config is { Compaction: null, DeletesFinished: false })
+                .Where(topic => !kept.Contains(topic.Name) && topic.Config is { Compaction: null, DeletesFinished: false })
                 .SelectMany(topic => topic.Partitions),
         ];
         LogIndex overLimit = limits.BytesMax > 0 ? FindOverLimit(partitions, limits.BytesMax, sealedThrough) : LogIndex.Zero;

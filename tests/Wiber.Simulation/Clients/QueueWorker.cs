@@ -80,7 +80,7 @@ internal sealed class QueueWorker
 
         if (_unconfirmed is not ExchangeJobs)
         {
-            (_unconfirmed, _attempts) = (Choose(leader.Broker.Supports(ClusterFeature.JobControl)), 0);
+            (_unconfirmed, _attempts) = (Choose(leader.Broker), 0);
         }
 
         int waitMs = _random.Next(2) * _random.Next(500);
@@ -114,11 +114,19 @@ internal sealed class QueueWorker
             : _client.Redirect(node.Leader);
     }
 
-    private GroupCommand Choose(bool hasJobControl)
+    private GroupCommand Choose(MessageBroker leader)
     {
+        bool hasJobControl = leader.Supports(ClusterFeature.JobControl);
+
         // Crashes come in series, as with a job that kills its worker.
         int choice = _held.Count > 0 && _crashesLeft > 0 && _random.Next(2) == 0 ? 0 : _random.Next(60);
         _crashesLeft = choice != 0 ? _crashesLeft : _crashesLeft > 0 ? _crashesLeft - 1 : _random.Next(6);
+        if (choice == 12 && leader.Supports(ClusterFeature.DeclaredQueues))
+        {
+            StoredPolicy policy = StoredPolicy.CreateDefault(_world.Oracle.Topics[0]) with { Attempts = _random.Next(5) };
+            return new DeclareQueue(Group, policy, StartsAtLatest: false);
+        }
+
         if (_joinedAt == LogIndex.Zero || choice is 0 or 1)
         {
             // After a crash or a request to leave, the worker knows nothing of its session.

@@ -320,6 +320,9 @@ internal static class MemoryGroupCodec
             writer.Write(row.Mode.Totals.Cancelled);
             writer.Write(row.Mode.Totals.Expired);
             writer.Write(row.Mode.Totals.FailureStreak);
+            byte[] policy = row.Mode.Policy?.Encode() ?? [];
+            writer.Write(policy.Length);
+            writer.Write(policy);
         });
         writer.WriteAll(rows.Members, row => Write(writer, row));
         writer.WriteAll(rows.Ownerships, row =>
@@ -352,7 +355,8 @@ internal static class MemoryGroupCodec
                 reader.ReadBoolean(),
                 reader.ReadInt64(),
                 reader.ReadInt32(),
-                new OutcomeTotals(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64())))),
+                new OutcomeTotals(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64()),
+                StoredPolicy.Decode(reader.ReadBytes(reader.ReadInt32()))))),
         reader.ReadAll(() => ReadMember(reader)),
         reader.ReadAll(() => new OwnershipRow(
             reader.ReadString(),

@@ -36,6 +36,8 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
 
     public string Queue => queue;
 
+    public DateTimeOffset Now => clocks.ToCalendar(clocks.Timestamp).Date;
+
     public bool IsSpent => _readBytes + _attempts.ReadBytes >= ReadBytesMax;
 
     private bool CanRead => _readBytes + _attempts.ReadBytes < 2 * ReadBytesMax;
@@ -106,25 +108,30 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
     /// <summary>Keeps a summary of messages that were read, so that they are not read again.</summary>
     public void Add(string topic, TopicPartition partition, IReadOnlyList<StoredMessage> messages, bool areLetters = false)
     {
-        Span<char> preview = stackalloc char[PreviewBytes];
         foreach (StoredMessage stored in messages)
         {
-            MessageView message = stored.Open();
-            ReadOnlySpan<byte> start = message.Payload[..Math.Min(message.Payload.Length, PreviewBytes)];
-            Utf8.ToUtf16(start, preview, out _, out int chars, isFinalBlock: start.Length == message.Payload.Length);
-            _readBytes += stored.Bytes;
-            _messages[new JobId(partition, stored.Offset)] = new JobMessage(
-                areLetters
-                    ? MessageHeader.ToTexts(message.Headers.ToArray()).GetValueOrDefault(DeadLetterHeaders.Id)
-                    : SentBackMark.FindProducerId(message, topic) ?? stored.Place.ToString(),
-                message.Has(MessageFields.Key) ? message.Key.ToArray() : null,
-                new string(preview[..chars]),
-                stored.TimestampUs,
-                SentBackMark.FindAddressee(message, topic) is { } addressee && addressee != queue);
+            _messages[new JobId(partition, stored.Offset)] = Summarize(topic, stored, areLetters);
         }
     }
 
-    private DateTimeOffset? ToTime(long? timeUs) => timeUs > 0 ? clocks.FindDate(new Timestamp(timeUs.Value)).Date : null;
+    public JobMessage Summarize(string topic, StoredMessage stored, bool isLetter)
+    {
+        Span<char> preview = stackalloc char[PreviewBytes];
+        MessageView message = stored.Open();
+        ReadOnlySpan<byte> start = message.Payload[..Math.Min(message.Payload.Length, PreviewBytes)];
+        Utf8.ToUtf16(start, preview, out _, out int chars, isFinalBlock: start.Length == message.Payload.Length);
+        _readBytes += stored.Bytes;
+        return new JobMessage(
+            isLetter
+                ? MessageHeader.ToTexts(message.Headers.ToArray()).GetValueOrDefault(DeadLetterHeaders.Id)
+                : SentBackMark.FindProducerId(message, topic) ?? stored.Place.ToString(),
+            message.Has(MessageFields.Key) ? message.Key.ToArray() : null,
+            new string(preview[..chars]),
+            stored.TimestampUs,
+            SentBackMark.FindAddressee(message, topic) is { } addressee && addressee != queue);
+    }
+
+    public DateTimeOffset? ToTime(long? timeUs) => timeUs > 0 ? clocks.FindDate(new Timestamp(timeUs.Value)).Date : null;
 
     private JobMessage? FindMessage(JobId id, bool isLetter)
     {

@@ -15,7 +15,7 @@ internal sealed class JobRequest
     private readonly LeaseRequest _wanted;
 
     /// <exception cref="ProblemException">A field is out of range.</exception>
-    public JobRequest(string group, string member, LeaseRequest wanted)
+    public JobRequest(string group, string member, LeaseRequest wanted, StoredPolicy? policy = null)
     {
         _wanted = wanted;
         GroupProblems.RequireRange(wanted.JoinedAt, "joinedAt", 1, long.MaxValue);
@@ -34,11 +34,11 @@ internal sealed class JobRequest
         Outputs = wanted.Output is { } output ? [.. wanted.Outputs ?? [], output] : wanted.Outputs ?? [];
         Validate(Outputs);
         Validate(wanted.Progress ?? []);
-        Retry = RetrySettings.Of(wanted.Attempts, wanted.PauseMs, wanted.PauseMsMax, wanted.DeadTopic);
+        Retry = RetrySettings.OfQueue(policy, wanted.Attempts, wanted.PauseMs, wanted.PauseMsMax, wanted.DeadTopic);
         Poll = new ExchangeJobs(group, member, new LogIndex((ulong)wanted.JoinedAt), new LogIndex((ulong)wanted.After))
         {
             Max = wanted.Max,
-            IsolatesSuspects = wanted.Attempts is not null,
+            IsolatesSuspects = Retry.Attempts is not null,
             Backoff = Retry.Backoff,
         };
     }

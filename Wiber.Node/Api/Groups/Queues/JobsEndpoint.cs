@@ -5,6 +5,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
 using Problem = Wiber.Node.Api.Problems.Problem;
@@ -15,7 +16,7 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// <c>GET /v1/groups/{group}/jobs</c> lists the jobs of a queue. <c>POST .../jobs/status</c>, <c>.../cancel</c> and
 /// <c>.../retry</c> return the state of given jobs, the last two after changing it on the leader. Reads are linearizable.
 /// </summary>
-internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSender sender)
+internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSender sender, TopicChanges topicChanges)
 {
     private const int LimitDefault = 100;
 
@@ -30,9 +31,9 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
         await WriteAsync(context, new JobLister(node.Broker, reader, Caller.Of(request), query).List(from, limit));
     }
 
-    public Task HandleStatusAsync(HttpContext context) => HandleAsync(context, change: null);
+    public Task HandleStatusAsync(HttpContext context) => HandleAsync(context, cancels: false, change: null);
 
-    public Task HandleCancelAsync(HttpContext context) => HandleAsync(context, (reader, jobs) =>
+    public Task HandleCancelAsync(HttpContext context) => HandleAsync(context, cancels: true, (reader, jobs) =>
         SteerAsync(context.Request, new SteerJobs(reader.Queue)
         {
             // In order, consecutive jobs share one record.
@@ -40,7 +41,7 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
                 [.. jobs.Where(job => job.Status is < JobStatus.Done or JobStatus.Dead).Select(job => job.Id).Order(JobId.Order)],
         }));
 
-    public Task HandleRetryAsync(HttpContext context) => HandleAsync(context, async (reader, jobs) =>
+    public Task HandleRetryAsync(HttpContext context) => HandleAsync(context, cancels: false, async (reader, jobs) =>
     {
         var command = new SteerJobs(reader.Queue);
         await SteerAsync(context.Request, command with
@@ -61,7 +62,7 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
     private static Task WriteAsync(HttpContext context, JobPage page) =>
         context.Response.WriteAsJsonAsync(page, WiberJsonContext.Default.JobPage, cancellationToken: context.RequestAborted);
 
-    private async Task HandleAsync(HttpContext context, Func<JobReader, FoundJob[], Task>? change)
+    private async Task HandleAsync(HttpContext context, bool cancels, Func<JobReader, FoundJob[], Task>? change)
     {
         JobSelection wanted = await SmallBody.ReadAsync(
             context.Request, GroupsJsonContext.Default.JobSelection, GroupProblems.Invalid, SmallBody.LargeBytesMax);
@@ -72,6 +73,25 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
         }
 
         JobReader reader = await OpenAsync(context);
+        var delayed = new DelayedJobs(node.Broker, reader, Caller.Of(context.Request));
+        foreach (JobRange range in wanted.Jobs.Where(range => DelayedJobs.IsDelayed(range) && cancels).ToArray())
+        {
+            await delayed.CancelAsync(range, topicChanges, context);
+        }
+
+        (JobRange? Delivered, QueueJob? Undelivered)[] found =
+            [.. wanted.Jobs.Select(range => DelayedJobs.IsDelayed(range) ? delayed.Find(range) : (range, null))];
+        var states = new Queue<QueueJob>(await ApplyAsync(context, reader, found.Select(each => each.Delivered).OfType<JobRange>(), change));
+        await WriteAsync(context, new JobPage
+        {
+            Jobs = [.. from each in found from _ in Enumerable.Range(0, each.Delivered?.Count ?? 1) select each.Undelivered ?? states.Dequeue()],
+        });
+    }
+
+    /// <summary>Returns the state of each job after the change.</summary>
+    private async Task<IEnumerable<QueueJob>> ApplyAsync(
+        HttpContext context, JobReader reader, IEnumerable<JobRange> ranges, Func<JobReader, FoundJob[], Task>? change)
+    {
         var partitions = new GroupPartitions(node.Broker, Caller.Of(context.Request));
         int[] topics = reader.Read(queue => queue.ListTopics());
 
@@ -80,7 +100,7 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
 
         (string Topic, JobId Id)[] jobs =
         [
-            .. from range in wanted.Jobs
+            .. from range in ranges
                let partition = Resolve(reader.Queue, partitions, range, IsRead)
                from i in Enumerable.Range(0, range.Count ?? 1)
                select (range.Topic, new JobId(partition, range.Offset + i)),
@@ -93,7 +113,7 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
         // Reading in offset order takes the fewest reads.
         var described = jobs.Distinct().OrderBy(job => job.Id, JobId.Order)
             .ToDictionary(job => job, job => reader.Describe(job.Topic, reader.Find(job.Topic, job.Id)));
-        await WriteAsync(context, new JobPage { Jobs = [.. jobs.Select(job => described[job])] });
+        return jobs.Select(job => described[job]);
     }
 
     private async Task<JobReader> OpenAsync(HttpContext context)

@@ -30,7 +30,7 @@ internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetter
         int waitMs = (int)(Query.Number(context.Request, "waitMs", 0, ApiLimits.WaitMsMax) ?? 0);
         LeaseRequest wanted = await SmallBody.ReadAsync(
             context.Request, GroupsJsonContext.Default.LeaseRequest, GroupProblems.Invalid, SmallBody.LargeBytesMax);
-        var request = new JobRequest(group, member, wanted);
+        var request = new JobRequest(group, member, wanted, node.Broker.Groups.FindPolicy(group));
         node.Leadership.Require(context.Request);
         if (wanted.Max > 0)
         {

@@ -86,7 +86,7 @@ internal sealed class ClassicApplier(GroupStep step)
         {
             return refusal;
         }
-        else if (edit.Group.HasJobs)
+        else if (edit.Group.MustStayQueue)
         {
             return GroupStep.Refuse(command, GroupStatus.QueueInUse);
         }

@@ -34,6 +34,9 @@ internal sealed class JobQueue
     /// <summary>The entry in which a worker last left, and why. It only selects a grace period for a warning, and is not stored.</summary>
     public (ulong Index, LeaveReason Reason) LastLeave { get; set; }
 
+    /// <summary>Null unless the queue is declared.</summary>
+    public StoredPolicy? Policy { get; set; }
+
     /// <summary>The limit of <see cref="RunningCount"/>, or 0.</summary>
     public int MaxRunning { get; set; }
 

@@ -35,6 +35,7 @@ internal sealed class QueueModel(ModelTopics topics)
     private readonly List<(JobId Id, JobId? Original)> _unscannedCopies = [];
     private readonly QueueBalance _balance = new(topics);
     private ExchangeJobs? _exchange;
+    private StoredPolicy? _policy;
     private long _nowUs;
     private int _limit;
     private bool _exists;
@@ -106,6 +107,7 @@ internal sealed class QueueModel(ModelTopics topics)
             PauseGroup pause => _exists ? Pause(pause.IsPaused) : GroupStatus.UnknownGroup,
             ExchangeJobs exchange => FindRefusal(exchange.Member, exchange.JoinedAt) ?? Exchange(exchange),
             SteerJobs steer => _exists ? Steer(steer) : GroupStatus.UnknownGroup,
+            DeclareQueue declare => Declare(declare.Policy),
             LimitQueue limit => _exists || limit.MaxRunning > 0 ? Limit(limit.MaxRunning) : GroupStatus.UnknownGroup,
             _ => throw new SimulationException($"unexpected {command.GetType().Name} for the queue in entry {index}"),
         };
@@ -119,6 +121,8 @@ internal sealed class QueueModel(ModelTopics topics)
     {
         IReadOnlyDictionary<TopicPartition, CommittedOffset>? offsets = groups.FindOffsets(Name);
         _exists = offsets is not null;
+        _policy = _policy is null || topics.Find(_policy.Topic) is null ? null : _policy;
+        Check.That(groups.FindPolicy(Name) == _policy, $"the queue does not have its declared policy after entry {index}");
         _jobs.RemoveAll(job => topics.Find(job.Id.Partition.Topic) is null);
         _justFinished.AddRange(_jobs.Where(job => job is { IsCancelled: true, Holder: null }).Select(job => job.Id));
         _jobs.RemoveAll(job => job is { IsCancelled: true, Holder: null });
@@ -240,6 +244,12 @@ internal sealed class QueueModel(ModelTopics topics)
     private ModelPartition PartitionOf(JobId id) => topics.Find(id.Partition.Topic)!.Partitions[id.Partition.Partition];
 
     private bool IsRemoved(JobId id) => id.Offset < PartitionOf(id).FirstOffset || PartitionOf(id).IsHole(id.Offset);
+
+    private GroupStatus Declare(StoredPolicy policy)
+    {
+        _policy = topics.Find(policy.Topic) is null ? null : policy;
+        return _policy is null ? GroupStatus.UnknownPartition : GroupStatus.Steered;
+    }
 
     private GroupStatus Limit(int maxRunning)
     {

@@ -118,7 +118,7 @@ public sealed partial class AccessRulesTests(GuardedNode node) : IClassFixture<G
         "POST /sync" or "GET /messages" or "POST /v1/wait" => ApiRole.Read,
         _ when route.StartsWith("GET /v1/topics/{topic}/", StringComparison.Ordinal) => ApiRole.Read,
         "POST /send" or "POST /replicate" or "POST /v1/batches" or "GET /v1/publish" => ApiRole.Write,
-        "POST /v1/topics/{topic}/messages" or "POST /v1/topics" => ApiRole.Write,
+        "POST /v1/topics/{topic}/messages" or "POST /v1/topics" or "POST /v1/queues/{group}/jobs" => ApiRole.Write,
         "POST /v1/transactions/{id}/init" or "POST /v1/transactions/{id}/commit" or "DELETE /v1/transactions/{number}" =>
             ApiRole.Write,
         "POST /v1/groups/{group}/commits" or "POST /v1/groups/{group}/attempts" => ApiRole.Write,

@@ -1,0 +1,54 @@
+using System.Text.Json.Serialization;
+
+namespace Wiber.Client.Api.Groups;
+
+/// <summary>
+/// Specifies how a declared queue runs and keeps its jobs. A worker's own option overrides it. In a request, null selects the default
+/// or keeps the current value.
+/// </summary>
+public sealed record QueuePolicy
+{
+    /// <summary>Gets the number of attempts before a job is dead, up to 1,000, or 0 for no limit. The default is 10.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? Attempts { get; init; }
+
+    /// <summary>Gets the first backoff in milliseconds, which doubles after each attempt. The default is 30 seconds.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? PauseMs { get; init; }
+
+    /// <summary>Gets the maximum backoff in milliseconds, up to one day. The default is 2 hours.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? PauseMsMax { get; init; }
+
+    /// <summary>Gets the time limit of an attempt in milliseconds, up to 7 days, or 0 for no limit. The default is 1 hour.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? TimeLimitMs { get; init; }
+
+    /// <summary>
+    /// Gets the age in milliseconds at which done jobs, their IDs and their records are deleted, or 0 to keep the jobs. The default
+    /// is 7 days, but a topic that already exists keeps its retention. Unfinished and dead jobs never expire.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? RetentionMs { get; init; }
+
+    /// <summary>Gets a value indicating whether workers store each job's output. The default is true.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? KeepOutput { get; init; }
+}
+
+/// <summary>Describes a declared queue.</summary>
+public sealed record QueueDescription
+{
+    /// <summary>Gets the queue name.</summary>
+    public required string Queue { get; init; }
+
+    /// <summary>Gets the topic of its jobs. It has the queue's name, unless the queue read another topic before it got a policy.</summary>
+    public required string Topic { get; init; }
+
+    /// <summary>Gets the policy, in which no value is null.</summary>
+    public required QueuePolicy Policy { get; init; }
+
+    /// <summary>Gets a warning if the request skipped existing messages or kept a different policy, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Warning { get; init; }
+}

@@ -1,0 +1,48 @@
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Client;
+
+/// <summary>Represents a job that was started in a declared queue. It also works while the job is delayed.</summary>
+public sealed class JobHandle
+{
+    private readonly WiberClient _client;
+
+    internal JobHandle(WiberClient client, string queue, PublishAnswer published) => (_client, Queue, Published) = (client, queue, published);
+
+    /// <summary>Gets the queue name.</summary>
+    public string Queue { get; }
+
+    /// <summary>Gets the result of publishing the job, which has its ID and reports a duplicate.</summary>
+    public PublishAnswer Published { get; }
+
+    /// <summary>Returns the job's position, for example to wait for many jobs with <see cref="WiberClient.WaitForJobsAsync"/>.</summary>
+    public JobRange ToRange() => new()
+    {
+        Topic = Published.Topic,
+        Partition = Published.Partition,
+        Offset = Published.Offset!.Value,
+        Id = Published.DeliverAt is null ? null : Published.Id,
+        DeliverAt = Published.DeliverAt,
+    };
+
+    /// <summary>Gets the job's current state.</summary>
+    /// <exception cref="WiberApiException">A request was rejected or timed out.</exception>
+    public async Task<QueueJob> GetAsync(CancellationToken cancellationToken = default) =>
+        (await _client.SendJobsAsync(Queue, "status", [ToRange()], cancellationToken).ConfigureAwait(false))[0];
+
+    /// <summary>Waits until the job has ended, whatever its outcome, and returns its state.</summary>
+    /// <exception cref="WiberApiException">A request was rejected or timed out.</exception>
+    public async Task<QueueJob> WaitAsync(CancellationToken cancellationToken = default) =>
+        (await _client.WaitForJobsAsync(Queue, [ToRange()], null, cancellationToken).ConfigureAwait(false))[0];
+
+    /// <summary>Gets the output of the job's last attempt, or null.</summary>
+    /// <exception cref="WiberApiException">A request was rejected or timed out.</exception>
+    public async Task<JobOutput?> GetOutputAsync(CancellationToken cancellationToken = default) =>
+        await _client.GetLastOutputAsync(await GetAsync(cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
+
+    /// <summary>Cancels the job, and returns its state afterward.</summary>
+    /// <exception cref="WiberApiException">A request was rejected or timed out.</exception>
+    public async Task<QueueJob> CancelAsync(CancellationToken cancellationToken = default) =>
+        (await _client.CancelJobsAsync(Queue, [ToRange()], cancellationToken).ConfigureAwait(false))[0];
+}

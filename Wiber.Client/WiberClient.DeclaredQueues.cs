@@ -1,0 +1,69 @@
+using System.Text.Json;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Client;
+
+public sealed partial class WiberClient
+{
+    /// <summary>Declares a queue on a topic of the same name. Declaring it again changes nothing.</summary>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="policy">The values that differ from the defaults, or null.</param>
+    /// <param name="runExisting">Whether the messages that the topic already has become jobs.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
+    public Task<QueueDescription> CreateQueueAsync(
+        string queue, QueuePolicy? policy = null, bool runExisting = false, CancellationToken cancellationToken = default) =>
+        CallQueueAsync(HttpMethod.Put, queue, runExisting ? "?from=earliest" : "", policy ?? new(), cancellationToken);
+
+    /// <summary>Changes the specified values of a queue's policy, also for running workers. A queue without a policy gets one.</summary>
+    /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
+    public Task<QueueDescription> AlterQueueAsync(string queue, QueuePolicy changes, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(changes);
+        return CallQueueAsync(HttpMethod.Patch, queue, "", changes, cancellationToken);
+    }
+
+    /// <summary>Gets the topic and policy of a declared queue.</summary>
+    /// <exception cref="WiberApiException">No such queue is declared, or the request was rejected or timed out.</exception>
+    public Task<QueueDescription> GetQueueAsync(string queue, CancellationToken cancellationToken = default) =>
+        CallQueueAsync(HttpMethod.Get, queue, "", policy: null, cancellationToken);
+
+    /// <summary>Starts a job in a declared queue. With the ID of a job that the queue still has, it returns that job.</summary>
+    /// <exception cref="WiberApiException">No such queue is declared, or the request was rejected or timed out.</exception>
+    public async Task<JobHandle> StartJobAsync(string queue, OutgoingMessage job, CancellationToken cancellationToken = default) =>
+        (await StartJobsAsync(queue, [job], cancellationToken).ConfigureAwait(false))[0];
+
+    /// <summary>Starts several jobs like <see cref="StartJobAsync"/>, in fewer requests.</summary>
+    /// <exception cref="WiberApiException">No such queue is declared, or the request was rejected or timed out.</exception>
+    public async Task<IReadOnlyList<JobHandle>> StartJobsAsync(
+        string queue, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken = default)
+    {
+        QueueDescription declared = await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<PublishAnswer> results =
+            await PublishAsync(declared.Topic, jobs, Acks.Quorum, cancellationToken: cancellationToken).ConfigureAwait(false);
+        return [.. results.Select(result => new JobHandle(this, queue, result))];
+    }
+
+    /// <summary>Gets a declared queue for a worker, which may start before the cluster does.</summary>
+    internal Task<QueueDescription> WaitForQueueAsync(string queue, CancellationToken cancellationToken) =>
+        WaitForClusterAsync(() => GetQueueAsync(queue, cancellationToken), cancellationToken);
+
+    private async Task<QueueDescription> CallQueueAsync(
+        HttpMethod method, string queue, string query, QueuePolicy? policy, CancellationToken cancellationToken)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(queue);
+        RequireQueues();
+        string path = $"/v1/queues/{GroupSegment.Encode(queue)}{query}";
+        byte[] body = policy is null ? [] : JsonSerializer.SerializeToUtf8Bytes(policy, WiberJsonContext.Default.QueuePolicy);
+        try
+        {
+            byte[] response = await _sender.SendAsync(Change(method, path, body), cancellationToken).ConfigureAwait(false);
+            return Read(response, WiberJsonContext.Default.QueueDescription);
+        }
+        catch (WiberApiException error) when (error.Code == "unknown_path")
+        {
+            throw NeedsUpgrade(error, "declared queues");
+        }
+    }
+}

@@ -1,0 +1,121 @@
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
+using Wiber.Client.Security;
+using Wiber.Testing;
+using Wiber.UnitTests.Api.Security;
+
+namespace Wiber.UnitTests.Client.Consuming;
+
+public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNode>, IDisposable
+{
+    private readonly CancellationTokenSource _deadline = new(TimeSpan.FromMinutes(2));
+    private readonly WiberClient _admin = node.ClientOf(node.TokenOf(ApiRole.Admin));
+
+    public void Dispose()
+    {
+        _deadline.Cancel();
+        _deadline.Dispose();
+        _admin.Dispose();
+    }
+
+    [Fact]
+    public async Task A_queue_has_safe_defaults_counts_jobs_before_its_first_worker_and_ignores_a_second_declaration()
+    {
+        QueueDescription queue = await _admin.CreateQueueAsync("fresh");
+        await _admin.AlterTopicAsync("fresh", new TopicSettings { Partitions = 2 });
+        await _admin.PublishAsync("fresh", "job", partition: 1);
+        QueueDescription again = await _admin.CreateQueueAsync("fresh", new() { Attempts = 1, RetentionMs = 1_000 });
+
+        Assert.True(queue is { Warning: null, Policy: { Attempts: 10, TimeLimitMs: 3_600_000, RetentionMs: 604_800_000, KeepOutput: true } });
+        Assert.Equal(queue.Policy, again.Policy);
+        Assert.Contains("keeps its policy", again.Warning, StringComparison.Ordinal);
+        Assert.Equal(1, (await _admin.GetGroupAsync("fresh")).Jobs!.Waiting);
+        await RejectAsync("unfinished jobs", _admin.AlterTopicAsync("fresh", new TopicSettings { DeleteFinished = false }));
+        await RejectAsync("declared", _admin.JoinGroupAsync("fresh", "m", new GroupJoin { Topics = ["fresh"] }));
+    }
+
+    [Fact]
+    public async Task An_unknown_name_suggests_the_nearest_one_and_creates_nothing()
+    {
+        await _admin.CreateQueueAsync("reports");
+
+        await RejectAsync("did you mean \"reports\"", _admin.StartJobAsync("reprots", "job"));
+        await RejectAsync("did you mean \"reports\"", GroupConsumer.JoinQueueAsync(_admin, "reprots"));
+        await RejectAsync("did you mean \"reports\"", _admin.AlterQueueAsync("reprots", new()));
+        await RejectAsync("attempts must be", _admin.CreateQueueAsync("reprots", new() { Attempts = -1 }));
+
+        Assert.Equal((null, false), (node.Context.Broker.FindConfig("reprots"), node.Context.Broker.Groups.HasGroup("reprots")));
+    }
+
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 1)]
+    public async Task The_messages_of_an_existing_topic_stay_and_run_only_on_request(bool runExisting, int waiting)
+    {
+        string name = $"old-{waiting}";
+        await _admin.PublishAsync(name, "done long ago");
+
+        QueueDescription queue = await _admin.CreateQueueAsync(name, runExisting: runExisting);
+
+        Assert.Equal(waiting, (await _admin.GetGroupAsync(name)).Jobs!.Waiting);
+        Assert.Equal(runExisting, queue.Warning is null);
+        Assert.True(node.Context.Broker.FindConfig(name) is { HasRetention: false, DeletesFinished: false });
+    }
+
+    [Fact]
+    public async Task A_running_worker_follows_a_new_policy_except_for_its_own_options()
+    {
+        await _admin.PublishAsync("videos", "first");
+        await using GroupConsumer worker = await GroupConsumer.JoinAsync(
+            _admin, "render", new() { Topics = ["videos"], Queue = true, Retry = new() { FirstPause = TimeSpan.Zero } });
+        _ = worker.HandleAsync((job, stop) => Task.Delay(job.Job!.KeepsOutput ? Timeout.Infinite : 0, stop), _deadline.Token);
+        Assert.Contains("will run all existing messages (1)", worker.Warning, StringComparison.Ordinal);
+
+        await _admin.AlterQueueAsync("render", new() { Attempts = 2, TimeLimitMs = 50, PauseMs = 3_600_000 });
+
+        QueueJob? dead = null;
+        await TestCluster.WaitUntilAsync(
+            async () => (dead = await (await _admin.StartJobAsync("render", "next")).WaitAsync(_deadline.Token)).State == "dead", "the policy");
+        Assert.Equal((2, 2), (dead!.Attempts, dead.LastAttempt?.Number));
+        Assert.StartsWith("time limit of 50ms exceeded; change it with Set-WiberQueue", dead.LastError, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_sender_with_the_weakest_rights_can_await_and_cancel_its_delayed_jobs_but_not_change_the_policy()
+    {
+        await _admin.CreateQueueAsync("later");
+        await _admin.CreateQueueAsync("foreign");
+        using WiberClient sender = node.ClientOf(await node.AddTokenAsync("later", ApiRole.Write, TokenRights.Of(ApiRole.Write, ["later"], ["later"])));
+        OutgoingMessage tomorrow = OutgoingMessage.Text("tomorrow") with { Delay = TimeSpan.FromDays(1) };
+        JobHandle foreign = await _admin.StartJobAsync("foreign", tomorrow);
+        JobHandle late = await sender.StartJobAsync("later", tomorrow);
+        JobHandle soon = await sender.StartJobAsync("later", OutgoingMessage.Text("soon") with { Delay = TimeSpan.FromMilliseconds(300) });
+        await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(sender, "later");
+        _ = worker.HandleAsync((job, stop) => job.StoreOutputAsync(job.GetText(), stop), _deadline.Token);
+
+        Assert.Equal("done", (await soon.WaitAsync(_deadline.Token)).State);
+        Assert.Equal("soon", (await soon.GetOutputAsync())!.GetText());
+        Assert.True(await late.GetAsync() is { State: "postponed", Preview: "tomorrow" });
+        Assert.Equal(("cancelled", "cancelled"), ((await late.CancelAsync()).State, (await late.WaitAsync(_deadline.Token)).State));
+
+        Assert.Null((await sender.CancelJobsAsync("later", [foreign.ToRange()]))[0].Preview);
+        Assert.Equal("postponed", (await foreign.GetAsync()).State);
+        Assert.Equal("forbidden", (await Assert.ThrowsAsync<WiberApiException>(() => sender.AlterQueueAsync("later", new()))).Code);
+    }
+
+    [Fact]
+    public async Task Deleting_the_topic_ends_the_declaration()
+    {
+        await _admin.CreateQueueAsync("gone");
+        await _admin.LimitQueueAsync("gone", 2);
+
+        await _admin.DeleteTopicAsync("gone");
+
+        await RejectAsync("has no policy", _admin.StartJobAsync("gone", "job"));
+    }
+
+    private static async Task RejectAsync(string error, Task request) =>
+        Assert.Contains(error, (await Assert.ThrowsAsync<WiberApiException>(() => request)).Message, StringComparison.Ordinal);
+}
