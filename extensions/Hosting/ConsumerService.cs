@@ -123,8 +123,16 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
                 _consumer.Group,
                 _consumer.Topic),
         };
-        GroupConsumer consumer =
-            await GroupConsumer.JoinAsync(_client, _consumer.Group, options, _receiving.Token).ConfigureAwait(false);
+        Task<GroupConsumer> joining = _consumer.IsDeclared
+            ? GroupConsumer.JoinQueueAsync(
+                _client, _consumer.Group, declared => options with { Topics = declared.Topics, Start = declared.Start }, _receiving.Token)
+            : GroupConsumer.JoinAsync(_client, _consumer.Group, options, _receiving.Token);
+        GroupConsumer consumer = await joining.ConfigureAwait(false);
+        if (consumer.Warning is { } warning)
+        {
+            _logger.LogWarning("Consuming {Topic}: {Warning}", _consumer.Topic, warning);
+        }
+
         using IDisposable joined = _states.Join(_consumer.Topic, _consumer.Group);
         try
         {

@@ -5,10 +5,15 @@ using Wiber.Client.Consuming;
 namespace Wiber.Client.Hosting;
 
 /// <summary>Specifies how a hosted consumer processes a topic.</summary>
+/// <remarks>In a declared queue, the attempts, backoffs and time limit follow its policy unless you set them.</remarks>
 public sealed record WiberConsumerOptions
 {
     private const int ParallelMax = 256;
     private const int AttemptsMax = 1_000;
+
+    private readonly Setting<int> _attempts;
+    private readonly Setting<TimeSpan> _firstPause = new(TimeSpan.FromSeconds(1), Own: null);
+    private readonly Setting<TimeSpan> _longestPause = new(TimeSpan.FromMinutes(1), Own: null);
 
     /// <summary>
     /// Gets a value indicating whether the group is a queue, whose workers share the messages even of one partition. Order is
@@ -29,13 +34,13 @@ public sealed record WiberConsumerOptions
     /// Gets the maximum number of attempts before a message is dead-lettered and the group moves past it. The default, 0,
     /// retries indefinitely.
     /// </summary>
-    public int Attempts { get; init; }
+    public int Attempts { get => _attempts.Value; init => _attempts = new(value, value); }
 
     /// <summary>Gets the backoff after the first failed attempt. It doubles after each further attempt.</summary>
-    public TimeSpan FirstPause { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan FirstPause { get => _firstPause.Value; init => _firstPause = new(value, value); }
 
     /// <summary>Gets the maximum backoff.</summary>
-    public TimeSpan LongestPause { get; init; } = TimeSpan.FromMinutes(1);
+    public TimeSpan LongestPause { get => _longestPause.Value; init => _longestPause = new(value, value); }
 
     /// <summary>Gets the dead-letter topic, or null to append <c>.dead</c> to the topic name.</summary>
     public string? DeadLetterTopic { get; init; }
@@ -76,9 +81,6 @@ public sealed record WiberConsumerOptions
             Queue = settings.ReadBoolean(nameof(Queue)) ?? defaults.Queue,
             KeepOutput = settings.ReadBoolean(nameof(KeepOutput)),
             Parallel = settings.ReadInteger(nameof(Parallel)) ?? defaults.Parallel,
-            Attempts = settings.ReadInteger(nameof(Attempts)) ?? defaults.Attempts,
-            FirstPause = settings.ReadTime(nameof(FirstPause)) ?? defaults.FirstPause,
-            LongestPause = settings.ReadTime(nameof(LongestPause)) ?? defaults.LongestPause,
             DeadLetterTopic = settings.ReadText(nameof(DeadLetterTopic)),
             Start = settings.ReadStart(nameof(Start)) ?? defaults.Start,
             SessionTimeout = settings.ReadTime(nameof(SessionTimeout)) ?? defaults.SessionTimeout,
@@ -86,6 +88,9 @@ public sealed record WiberConsumerOptions
             ShutdownGrace = settings.ReadTime(nameof(ShutdownGrace)),
             ReceiveNull = settings.ReadBoolean(nameof(ReceiveNull)) ?? defaults.ReceiveNull,
         };
+        options = settings.ReadInteger(nameof(Attempts)) is { } attempts ? options with { Attempts = attempts } : options;
+        options = settings.ReadTime(nameof(FirstPause)) is { } first ? options with { FirstPause = first } : options;
+        options = settings.ReadTime(nameof(LongestPause)) is { } longest ? options with { LongestPause = longest } : options;
         settings.RejectUnknownKeys();
         return options;
     }
@@ -103,7 +108,7 @@ public sealed record WiberConsumerOptions
             ? $"Attempts must be between 1 and {AttemptsMax}, or 0 to retry indefinitely, but is {Attempts}"
             : FirstPause < TimeSpan.Zero || FirstPause > TimeSpan.FromDays(1) || LongestPause > TimeSpan.FromDays(1)
             ? $"FirstPause ({FirstPause}) and LongestPause ({LongestPause}) must be between 0 and 1 day"
-            : TimeLimit < TimeSpan.FromMilliseconds(1) || TimeLimit > GroupConsumerOptions.TimeLimitMax
+            : (TimeLimit < TimeSpan.FromMilliseconds(1) && TimeLimit != Timeout.InfiniteTimeSpan) || TimeLimit > GroupConsumerOptions.TimeLimitMax
             ? $"TimeLimit must be between 1 ms and 7 days, but is {TimeLimit}"
             : ShutdownGrace < TimeSpan.Zero || ShutdownGrace > GroupConsumerOptions.TimeLimitMax
             ? $"ShutdownGrace must be between 0 and 7 days, but is {ShutdownGrace}"
@@ -130,6 +135,18 @@ public sealed record WiberConsumerOptions
             FirstPause = FirstPause,
             LongestPause = LongestPause > FirstPause ? LongestPause : FirstPause,
             DeadLetterTopic = DeadLetterTopic,
+            OwnAttempts = _attempts.Own,
+            OwnFirstPause = _firstPause.Own,
+            OwnLongestPause = _longestPause.Own < _firstPause.Own ? FirstPause : _longestPause.Own,
         },
     };
+
+    /// <summary>A value, and the same value in <paramref name="Own"/> if the user has set it. Equality ignores that difference.</summary>
+    private readonly record struct Setting<T>(T Value, T? Own)
+        where T : struct, IEquatable<T>
+    {
+        public bool Equals(Setting<T> other) => Value.Equals(other.Value);
+
+        public override int GetHashCode() => Value.GetHashCode();
+    }
 }

@@ -54,6 +54,7 @@ public static class WiberServiceCollectionExtensions
         services.AddOptions();
         services.AddSingleton(types);
         services.AddSingleton(typeof(ITopic<>), typeof(Topic<>));
+        services.AddSingleton(provider => new JobStarter(provider.GetRequiredService<WiberClient>(), types));
         services.AddSingleton<ConsumerStates>();
         services.TryAddSingleton(
             provider => CreateClient(provider, configuration ?? provider.GetService<IConfiguration>(), name, configure));

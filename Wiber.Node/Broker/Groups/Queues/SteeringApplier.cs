@@ -145,7 +145,8 @@ internal sealed class SteeringApplier(GroupStep step)
             edit.UpdateJob(job, job.State with { Phase = JobPhase.Waiting, TimeUs = step.TimestampUs });
         }
 
-        if (job.State.Attempts > 0 && step.Table.Supports(ClusterFeature.FailureDetails))
+        // A job whose letter was rejected has failed for good, so its retry only stores the letter.
+        if (job.State is { Attempts: > 0, Details.LetterError: "" } && step.Table.Supports(ClusterFeature.FailureDetails))
         {
             edit.UpdateJob(job, job.State with { Note = job.State.Details with { MustRun = true } });
         }

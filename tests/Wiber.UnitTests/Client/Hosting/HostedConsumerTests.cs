@@ -111,6 +111,25 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
         Assert.Equal("postponed", Assert.Single((await _client.GetJobsAsync("graceful")).Jobs).State);
     }
 
+    [Theory]
+    [InlineData(null, "7,7")]
+    [InlineData(3, "7,7,7")]
+    public async Task A_worker_follows_its_queues_policy_unless_it_has_its_own_option(int? attempts, string expected)
+    {
+        string queue = $"declared{attempts}";
+        await _client.CreateQueueAsync(queue, new() { Attempts = 2, PauseMs = 0 });
+        using IHost host = await StartAsync(services => services.AddWiberWorker<int>(
+            queue,
+            (value, _, _) => Task.WhenAll(RecordAsync($"{value}"), Task.FromException(new IOException("offline"))),
+            attempts is { } own ? new() { Attempts = own } : null));
+
+        JobHandle job = await host.Services.GetRequiredService<JobStarter>().StartAsync(queue, 7);
+
+        Assert.Equal("dead", (await job.WaitAsync().WaitAsync(TimeSpan.FromMinutes(1))).State);
+        Assert.Equal(expected, string.Join(',', _handled));
+        await host.StopAsync();
+    }
+
     [Fact]
     public async Task Baggage_reaches_the_handler()
     {
