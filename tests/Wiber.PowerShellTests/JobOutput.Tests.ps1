@@ -72,6 +72,18 @@ Describe 'Kept output' {
         (Get-Text) -split '\s*\n' -ne '' -join '|' | Should -BeExactly $Text
     }
 
+    It 'of the single object <_> equals that of Out-Host' -ForEach @(
+        '@{ Name = "a b"; N = -1234567L; Valid = $true; Result = "x" }'
+        '@{ Count = 1 }'
+        '@{ A = 1; Long = "a b"; C = $false; D = 4; E = 5 }'
+        '@{ A = "x" * 200; B = 1.5; C = $null }'
+    ) {
+        $null = Invoke-Job ([scriptblock]::Create("[pscustomobject] $_ | Out-Host"))
+        $expected = Get-Text
+        $null = Invoke-Job ([scriptblock]::Create("[pscustomobject] $_"))
+        Get-Text | Should -BeExactly $expected
+    }
+
     It 'is compressed before the limit applies' {
         Set-Content app.log (1..1000)
         Invoke-Job { Get-Content app.log } | Receive-WiberJob -ErrorAction Stop | Should -Be (1..1000)
