@@ -28,7 +28,8 @@ internal static partial class JobError
         if (string.IsNullOrEmpty(location) && ProgramPrefix().Match(reason) is { Success: true } prefix)
         {
             string quoted = reason[prefix.Length..];
-            tail = string.Join('\n', tail.Split('\n').Where(line => !quoted.Contains(line.Trim(), StringComparison.Ordinal)));
+            string lines = $"{quoted}\n";
+            tail = string.Join('\n', tail.Split('\n').Where(line => !lines.Contains($"{line.Trim()}\n", StringComparison.Ordinal)));
 
             // A node would remove the middle of the error, which is the end of standard error.
             reason = prefix.Value + TakeEnd(quoted, CharsMax - prefix.Length - Heading.Length - Math.Min(tail.Length, TailCharsMin));
@@ -66,11 +67,22 @@ internal static partial class JobError
     public static string TakeStart(string text, int count) =>
         text.Length <= count ? text : text[..(char.IsLowSurrogate(text[count]) && count > 0 ? count - 1 : count)];
 
-    /// <summary>Returns the last of several lines of a program's standard error, without stack frames and PowerShell's margin.</summary>
-    private static string? FindLastQuotedLine(string error) => !ProgramPrefix().IsMatch(error)
-        ? null
-        : error.Split($"\n{TailHeading}")[0].Split('\n', StringSplitOptions.TrimEntries).Skip(1).Select(line => line.TrimStart('|', ' '))
-            .LastOrDefault(line => line.Length > 0 && !line.StartsWith("at ", StringComparison.Ordinal));
+    /// <summary>Returns the last of several lines of a program's standard error that is not a stack frame.</summary>
+    private static string? FindLastQuotedLine(string error)
+    {
+        if (!ProgramPrefix().IsMatch(error))
+        {
+            return null;
+        }
+
+        string[] lines = error.Split($"\n{TailHeading}")[0].Split('\n', StringSplitOptions.TrimEntries)[1..];
+
+        // PowerShell wraps its message beside a margin, below the underlined source.
+        string[] wrapped = lines[(Array.FindLastIndex(lines, line => !line.StartsWith('|') || line.EndsWith('~')) + 1)..];
+        return wrapped.Length > 0
+            ? string.Join(' ', wrapped.Select(line => line.TrimStart('|', ' ')))
+            : lines.LastOrDefault(line => line.Length > 0 && !line.StartsWith("at ", StringComparison.Ordinal));
+    }
 
     [GeneratedRegex("^exit code -?[0-9]{1,10}: ")]
     private static partial Regex ProgramPrefix();

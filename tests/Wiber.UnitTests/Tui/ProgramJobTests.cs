@@ -41,6 +41,11 @@ public sealed class ProgramJobTests(SingleNode node) : IClassFixture<SingleNode>
     }
 
     [Fact]
+    public void A_summary_has_the_whole_message_that_PowerShell_wrapped() => Assert.Equal(
+        "exit code 1: a.ps1:1 | Cannot find path x",
+        JobError.Summarize("exit code 1: a.ps1:1\nLine |\n   1 |  gc x\n     |  ~~~~\n     | Cannot find\n     | path x"));
+
+    [Fact]
     public void A_long_error_keeps_the_end_of_both_streams()
     {
         string error = JobError.Compose(JobError.OfProgram(1, $"{new string('e', 1_990)}\nlocked"), null, $"{new string('o', 1_980)}\nstep\nlocked");
