@@ -144,7 +144,7 @@ internal static class WiberCommandLine
             DoctorVerb.Create, StatusVerb.Create, MonitorVerb.Create, GatewayVerb.Create, LogsVerb.Create, TimeVerb.Create,
             DiagnosticsVerb.Create);
         Add("Queues, jobs and schedules",
-            RunVerb.Create, JobsVerb.Create, ScheduleVerb.Create, GroupsVerb.Create, DeadVerb.Create, WorkerVerb.Create);
+            QueueVerb.Create, JobsVerb.Create, ScheduleVerb.Create, RunVerb.Create, GroupsVerb.Create, DeadVerb.Create, WorkerVerb.Create);
         Add("Topics and messages", TopicsVerb.Create, HistoryVerb.Create, RequestVerb.Create, TransactionsVerb.Create, MirrorVerb.Create);
         Add("Nodes and data",
             NodeVerbs.CreateStart, NodeVerbs.CreateStop, RestartVerb.Create, ReloadVerb.Create, MemberVerbs.Create,

@@ -79,6 +79,8 @@ internal static class JsonLine
 
     public static string Of(QueueJob job) => Write(job, Api.QueueJob);
 
+    public static string Of(QueueDescription queue) => Write(queue, Api.QueueDescription);
+
     public static string Of(JobOutput output) => Write(output, Api.JobOutput);
 
     public static string Of(GroupDescription group) => Write(group, Api.GroupDescription);

@@ -29,16 +29,11 @@ internal sealed class MessageProgram(
     /// <summary>Whether the program stays on the worker's terminal, where it can prompt but also receives Ctrl+C.</summary>
     public bool UsesTerminal { get; init; }
 
-    /// <summary>Whether the standard output is stored as the job's output instead of being shown.</summary>
-    public bool KeepsOutput { get; init; }
-
     /// <summary>Whether the payload is in a private file, and standard input is empty.</summary>
     public bool UsesPayloadFile { get; init; }
 
     /// <summary>Detects a signal to the worker's process group; null if the programs are not in that group.</summary>
     public SignalSentinel? Signals { get; init; }
-
-    private bool CapturesOutput => answers || KeepsOutput;
 
     /// <summary>Handles a message; gives what the program wrote to its standard output, if that is kept.</summary>
     /// <exception cref="MessageFailedException">It failed.</exception>
@@ -55,7 +50,7 @@ internal sealed class MessageProgram(
         DateTime started = DateTime.UtcNow;
         using RunningProgram program = Start(message, payload, files, gated);
         var captured = new CapturedOutput();
-        using var output = new AttemptOutput(program, streams, message.Job, CapturesOutput ? captured : null);
+        using var output = new AttemptOutput(program, streams, message.Job, CapturesOutput(message) ? captured : null);
         if (gated is not null
             && !await gated.FeedAsync(program.Exit, () => !PowerShellPrompts.ArePossibleUnder(program.Id, started), cancellationToken))
         {
@@ -108,6 +103,8 @@ internal sealed class MessageProgram(
     /// <summary>SIGHUP, SIGINT, SIGTERM, or STATUS_CONTROL_C_EXIT.</summary>
     private static bool IsInterrupted(int exitCode) => exitCode is 129 or 130 or 143 or unchecked((int)0xC000013A);
 
+    private bool CapturesOutput(Message message) => answers || message.Job?.KeepsOutput == true;
+
     private byte[] Succeed(Message message, AttemptFiles files, CapturedOutput captured, bool isComplete)
     {
         if (files.ReadPostponement() is { } delay)
@@ -116,7 +113,7 @@ internal sealed class MessageProgram(
         }
 
         byte[] reply = answers ? captured.ToReply(isComplete) : [];
-        if (KeepsOutput && message.Job is { Postponement: null } job)
+        if (message.Job is { KeepsOutput: true, Postponement: null } job)
         {
             captured.Keep(job, isComplete);
         }
@@ -129,7 +126,7 @@ internal sealed class MessageProgram(
         var start = new ProcessStartInfo(command[0], gated is not null ? PowerShellPrompts.Disable(command) : command.Skip(1))
         {
             RedirectStandardError = true,
-            RedirectStandardOutput = CapturesOutput || streams.RelaysOutput(message),
+            RedirectStandardOutput = CapturesOutput(message) || streams.RelaysOutput(message),
         };
         MessageEnvironment.Set(start.Environment, message, group);
         try

@@ -48,7 +48,10 @@ internal sealed class ConsumerArguments
         },
     };
 
-    public IEnumerable<Option> All => [_group, _queue, _member, _sessionTimeout];
+    public IEnumerable<Option> All => [_group, _queue, .. OfSession];
+
+    /// <summary>The options that do not select the group or queue.</summary>
+    public IEnumerable<Option> OfSession => [_member, _sessionTimeout];
 
     /// <summary>Returns the name of the option that selects the group or queue, or null if neither is specified.</summary>
     public string? Validate(CommandResult result, bool isRequired)
@@ -83,5 +86,6 @@ internal sealed class ConsumerArguments
 
     /// <summary>Describes a consumer that has joined.</summary>
     public static string Describe(GroupConsumer consumer, GroupConsumerOptions options) =>
-        $"member {consumer.Member} of {(options.Queue ? "queue" : "group")} {consumer.Group}";
+        $"member {consumer.Member} of {(options.Queue ? "queue" : "group")} {consumer.Group}"
+        + (consumer.Warning is { } warning ? $"; {warning}" : "");
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.RegularExpressions;
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
@@ -8,7 +7,7 @@ using Wiber.Tui.CommandLine;
 namespace Wiber.Tui.Verbs;
 
 /// <summary>The filters and positions that select jobs in <c>wiber jobs</c>.</summary>
-internal sealed partial class JobSelection
+internal sealed class JobSelection
 {
     private readonly Option<string?> _state = new("--state")
     {
@@ -32,7 +31,7 @@ internal sealed partial class JobSelection
 
     private readonly Argument<string[]> _positions = new("JOB")
     {
-        Description = "Jobs as TOPIC[PARTITION]@OFFSET, which wiber send prints, or TOPIC@OFFSET in partition 0.",
+        Description = "Jobs as wiber queue start and wiber send print them: TOPIC[PARTITION]@OFFSET, or TOPIC@OFFSET in partition 0.",
         Arity = ArgumentArity.ZeroOrMore,
     };
 
@@ -83,7 +82,7 @@ internal sealed partial class JobSelection
     public async Task<JobRange[]> FindAsync(WiberClient client, CommandContext context, string queue)
     {
         JobRange[] jobs = context.Arguments.GetValue(_positions) is [_, ..] positions
-            ? [.. positions.Select(Parse).Distinct()]
+            ? [.. positions.Select(JobPosition.Parse).Distinct()]
             : await ListAsync(client, context, queue, long.MaxValue).Select(job => job.ToRange()).ToArrayAsync();
         RequireMatch(context.Arguments, queue, jobs.Length);
         return jobs;
@@ -95,7 +94,7 @@ internal sealed partial class JobSelection
     {
         ParseResult arguments = context.Arguments;
         IReadOnlyList<QueueJob> ended = arguments.GetValue(_positions) is [_, ..] positions
-            ? await control.WaitAsync([.. positions.Select(Parse).Distinct()], timeout, context.CancellationToken)
+            ? await control.WaitAsync([.. positions.Select(JobPosition.Parse).Distinct()], timeout, context.CancellationToken)
             : await control.WaitAsync(ReadFilter(arguments), timeout, context.CancellationToken);
         RequireMatch(arguments, queue, ended.Count);
         return ended;
@@ -111,12 +110,4 @@ internal sealed partial class JobSelection
             throw new CommandException(ExitCode.Failed, $"queue {queue} has no matching job with the ID \"{id}\"");
         }
     }
-
-    private static JobRange Parse(string text) => Position().Match(text) is { Success: true, Groups: var parts }
-        ? new JobRange { Topic = parts[1].Value, Partition = int.Parse($"0{parts[2]}", null), Offset = long.Parse(parts[3].Value, null) }
-        : throw new CommandException(
-            ExitCode.Usage, $"JOB must be a position such as videos[0]@41 or videos@41, not \"{text}\"; for a message ID, use --id");
-
-    [GeneratedRegex(@"^([^\[@]+)(?:\[([0-9]{1,9})\])?@([0-9]{1,18})$")]
-    private static partial Regex Position();
 }

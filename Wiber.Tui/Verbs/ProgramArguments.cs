@@ -39,7 +39,8 @@ internal sealed class ProgramArguments
 
     private readonly Option<long?> _timeLimit = new("--time-limit")
     {
-        Description = "Stop the program and fail the attempt after this time, up to 7d. Default: 0, no limit.",
+        Description = "Stop the program and fail the attempt after this time, up to 7d, or 0 for no limit. "
+            + "Default: the policy of a declared queue, otherwise 0.",
         HelpName = "TIME",
         CustomParser = QuantityRule.Time("--time-limit", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
     };
@@ -83,7 +84,6 @@ internal sealed class ProgramArguments
             UsesTerminal = usesTerminal,
             UsesPayloadFile = usesPayloadFile,
             Signals = signals,
-            KeepsOutput = options.KeepOutput,
         };
         using var work = new ProgramWork(arguments.GetValue(_max) ?? long.MaxValue, grace, context.Error, context.CancellationToken);
         options = options with
@@ -92,7 +92,7 @@ internal sealed class ProgramArguments
             TimeLimit = arguments.GetValue(_timeLimit) switch
             {
                 null => options.TimeLimit,
-                0 => null,
+                0 => Timeout.InfiniteTimeSpan,
                 long limitMs => TimeSpan.FromMilliseconds(limitMs),
             },
             OnFailure = failure =>

@@ -12,21 +12,22 @@ internal sealed class RetryArguments
 
     private readonly Option<long?> _attempts = new("--attempts")
     {
-        Description = "Dead-letter a message after N failed attempts, 1 to 1000. Default: retry indefinitely.",
+        Description = "Dead-letter a message after N failed attempts, 1 to 1000. Default: the policy of a declared queue, otherwise no limit.",
         HelpName = "N",
         CustomParser = NumberRule.Whole("--attempts", 1, 1_000),
     };
 
     private readonly Option<long?> _pause = new("--pause")
     {
-        Description = "The backoff after the first failed attempt. It doubles after each further attempt. Default: 1s.",
+        Description = "The backoff after the first failed attempt. It doubles after each further attempt. "
+            + "Default: the policy of a declared queue, otherwise 1s.",
         HelpName = "TIME",
         CustomParser = QuantityRule.Time("--pause", PauseMsMax),
     };
 
     private readonly Option<long?> _longestPause = new("--longest-pause")
     {
-        Description = "The maximum backoff between two attempts. Default: 1m.",
+        Description = "The maximum backoff between two attempts. Default: the policy of a declared queue, otherwise 1m.",
         HelpName = "TIME",
         CustomParser = QuantityRule.Time("--longest-pause", PauseMsMax),
     };
@@ -37,7 +38,10 @@ internal sealed class RetryArguments
         HelpName = "TOPIC",
     };
 
-    public IEnumerable<Option> All => [_attempts, _pause, _longestPause, _deadTopic];
+    public IEnumerable<Option> All => [.. OfPolicy, _deadTopic];
+
+    /// <summary>The options that override the policy of a declared queue.</summary>
+    public IEnumerable<Option> OfPolicy => [_attempts, _pause, _longestPause];
 
     public void AddRules(Command verb) => verb.Validators.Add(result =>
     {
@@ -65,6 +69,9 @@ internal sealed class RetryArguments
                 FirstPause = first,
                 LongestPause = longest,
                 DeadLetterTopic = arguments.GetValue(_deadTopic),
+                OwnAttempts = (int?)arguments.GetValue(_attempts),
+                OwnFirstPause = arguments.GetValue(_pause) is null ? null : first,
+                OwnLongestPause = arguments.GetValue(_longestPause) is null ? null : longest,
             };
     }
 }

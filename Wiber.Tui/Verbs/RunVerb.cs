@@ -11,6 +11,8 @@ internal static class RunVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("run", "Run a program for each message of a topic.", """
+            For jobs, prefer wiber queue, which has safe defaults.
+
             The program receives the payload on standard input and the metadata in environment variables: WIBER_MESSAGE_TOPIC,
             _PARTITION, _OFFSET, _GROUP, _ATTEMPT, _ID, _KEY, _SENDER, _RECIPIENT, _CONTENT_TYPE and _TIMESTAMP. A header named
             "trace-id" becomes WIBER_HEADER_TRACE_ID. With --json, standard input contains the whole message as one line of JSON.
@@ -84,7 +86,7 @@ internal static class RunVerb
             GroupConsumerOptions options = membership.Read(context, arguments.GetRequiredValue(topic)) with
             {
                 Start = arguments.GetValue(latest) ? FetchStart.Latest : FetchStart.Earliest,
-                KeepOutput = arguments.GetValue(keepOutput),
+                KeepOutput = arguments.GetResult(keepOutput) is { Implicit: false } ? arguments.GetValue(keepOutput) : null,
                 Retry = retries.Read(arguments),
             };
             return program.RunAsync(context, membership.FindName(arguments)!, options, arguments.GetValue(payloadFile));

@@ -78,11 +78,16 @@ internal static class ScheduleVerb
         };
         missed.AcceptOnlyFromAmong("once", "all", "none");
         var skip = new Option<bool>("--skip-if-unfinished") { Description = "Skip occurrences while the previous run is unfinished." };
+        var isQueue = new Option<bool>("--queue")
+        {
+            Description = "TOPIC is a declared queue. The time zone defaults to the local one, and a run is skipped while the previous "
+                + "one is unfinished.",
+        };
         var paused = new Option<bool>("--paused") { Description = "Create the schedule paused." };
         var force = new Option<bool>("--force") { Description = "Replace a schedule that has the same name and other settings." };
         var send = new SendOptions();
         Array.ForEach<Argument>([name, cron, topic, text], verb.Arguments.Add);
-        Array.ForEach<Option>([zone, missed, skip, send.Key, send.ContentType, send.Headers, paused, force], verb.Options.Add);
+        Array.ForEach<Option>([isQueue, zone, missed, skip, send.Key, send.ContentType, send.Headers, paused, force], verb.Options.Add);
         runner.Bind(verb, async context =>
         {
             ParseResult given = context.Arguments;
@@ -95,17 +100,18 @@ internal static class ScheduleVerb
             SendOptions.RequireValidPayload(message);
             var options = new ScheduleOptions
             {
-                TimeZone = given.GetValue(zone),
+                TimeZone = given.GetValue(zone) ?? (given.GetValue(isQueue) ? TimeZoneInfo.Local.Id : null),
                 Missed = Enum.Parse<MissedRuns>(given.GetValue(missed) ?? "once", ignoreCase: true),
-                SkipIfUnfinished = given.GetValue(skip),
+                SkipIfUnfinished = given.GetValue(given.GetResult(skip) is { Implicit: false } ? skip : isQueue),
                 Paused = given.GetValue(paused),
                 Replace = given.GetValue(force),
             };
             using WiberClient client = await context.ConnectAsync();
+            string target = given.GetRequiredValue(topic);
             Schedule schedule = await client.CreateScheduleAsync(
                 given.GetRequiredValue(name),
                 given.GetRequiredValue(cron),
-                given.GetRequiredValue(topic),
+                given.GetValue(isQueue) ? (await client.GetQueueAsync(target, context.CancellationToken)).Topic : target,
                 message,
                 options,
                 context.CancellationToken);

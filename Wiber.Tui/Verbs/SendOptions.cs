@@ -120,6 +120,12 @@ internal sealed class SendOptions
             verb.Options.Add(option);
         }
 
+        AddRules(verb);
+    }
+
+    /// <summary>Rejects the combinations of options that contradict each other.</summary>
+    public void AddRules(Command verb)
+    {
         verb.Validators.Add(result =>
         {
             bool hasText = result.GetResult(Text) is { Tokens.Count: > 0 };

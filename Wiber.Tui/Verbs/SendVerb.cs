@@ -46,6 +46,26 @@ internal static class SendVerb
         return verb;
     }
 
+    /// <summary>Returns the message that the arguments specify, or null if the messages are on standard input.</summary>
+    /// <exception cref="CommandException">The message is not valid.</exception>
+    public static async Task<OutgoingMessage?> ReadSingleAsync(CommandContext context, SendOptions options, MessageImport import)
+    {
+        OutgoingMessage template = import.Template;
+        OutgoingMessage? single = context.Arguments.GetValue(options.Text) is { } text
+            ? template with { Payload = Encoding.UTF8.GetBytes(text) }
+            : context.Arguments.GetValue(options.File) is { } file
+                ? await ReadFileAsync(context, file, import)
+                : context.Arguments.GetValue(options.Null)
+                    ? template with { IsPayloadNull = true }
+                    : null;
+        if (single is not null && import.FindProblem(single) is { } fault)
+        {
+            throw new CommandException(ExitCode.Usage, $"the message is {fault}");
+        }
+
+        return single;
+    }
+
     private static async Task<int> RunAsync(CommandContext context, SendOptions options)
     {
         OutgoingMessage template = options.Template(context.Arguments);
@@ -62,18 +82,7 @@ internal static class SendVerb
             Partition = context.Arguments.GetValue(options.Partition),
             BinaryRemedy = "specify --content-type",
         };
-        OutgoingMessage? single = context.Arguments.GetValue(options.Text) is { } text
-            ? template with { Payload = Encoding.UTF8.GetBytes(text) }
-            : context.Arguments.GetValue(options.File) is { } file
-                ? await ReadFileAsync(context, file, import)
-                : context.Arguments.GetValue(options.Null)
-                    ? template with { IsPayloadNull = true }
-                    : null;
-        if (single is not null && import.FindProblem(single) is { } fault)
-        {
-            throw new CommandException(ExitCode.Usage, $"the message is {fault}");
-        }
-
+        OutgoingMessage? single = await ReadSingleAsync(context, options, import);
         using WiberClient client = await context.ConnectAsync();
         if (single is null)
         {
@@ -147,7 +156,8 @@ internal static class SendVerb
         return Finish(context, dropped);
     }
 
-    private static int Finish(CommandContext context, DroppedDuplicates dropped)
+    /// <summary>Reports the duplicates that were dropped, and returns the exit code.</summary>
+    public static int Finish(CommandContext context, DroppedDuplicates dropped)
     {
         const string Remedy = "publish again with a new ID";
         if (dropped.Warning is { } warning)

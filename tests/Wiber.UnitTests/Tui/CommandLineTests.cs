@@ -74,7 +74,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("frobnicate", "frobnicate")]
     [InlineData("publish chat hello", "did you mean send?")]
     [InlineData("consume chat", "did you mean receive?")]
-    [InlineData("queues", "did you mean groups or jobs?")]
+    [InlineData("queues", "did you mean queue or groups?")]
     [InlineData("dashboard", "did you mean gateway?")]
     [InlineData("topics remove", "TOPIC is missing")]
     [InlineData("groups remove", "GROUP is missing")]

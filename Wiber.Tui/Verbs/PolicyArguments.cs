@@ -1,0 +1,45 @@
+using System.CommandLine;
+using Wiber.Client.Api.Groups;
+using Wiber.Tui.CommandLine;
+
+namespace Wiber.Tui.Verbs;
+
+/// <summary>The options that set the policy of a declared queue.</summary>
+internal sealed class PolicyArguments
+{
+    private readonly Option<long?> _attempts = new("--attempts")
+    {
+        Description = "A job is dead after N failed attempts, up to 1000, or never with 0. Initially 10.",
+        HelpName = "N",
+        CustomParser = NumberRule.Whole("--attempts", 0, 1_000),
+    };
+
+    private readonly Option<long?> _pause = Time("--pause", daysMax: 1, "The first backoff, which doubles after each attempt. Initially 30s.");
+    private readonly Option<long?> _longestPause = Time("--longest-pause", daysMax: 1, "The maximum backoff. Initially 2h.");
+    private readonly Option<long?> _timeLimit = Time("--time-limit", daysMax: 7, "Fail an attempt after this time, or never with 0. Initially 1h.");
+
+    private readonly Option<long?> _retention =
+        Time("--retention", daysMax: 36_500, "Delete done jobs, their IDs and their output at this age, or never with 0. Initially 7d.");
+
+    private readonly Option<bool?> _keepOutput = new("--keep-output") { Description = "Store each job's output: true or false. Initially true." };
+
+    public PolicyArguments(Verb verb) =>
+        Array.ForEach<Option>([_attempts, _pause, _longestPause, _timeLimit, _retention, _keepOutput], verb.Options.Add);
+
+    public QueuePolicy Read(ParseResult arguments) => new()
+    {
+        Attempts = (int?)arguments.GetValue(_attempts),
+        PauseMs = (int?)arguments.GetValue(_pause),
+        PauseMsMax = (int?)arguments.GetValue(_longestPause),
+        TimeLimitMs = arguments.GetValue(_timeLimit),
+        RetentionMs = arguments.GetValue(_retention),
+        KeepOutput = arguments.GetValue(_keepOutput),
+    };
+
+    private static Option<long?> Time(string name, int daysMax, string description) => new(name)
+    {
+        Description = description,
+        HelpName = "TIME",
+        CustomParser = QuantityRule.Time(name, daysMax * TimeSpan.MillisecondsPerDay),
+    };
+}

@@ -1,0 +1,108 @@
+using System.CommandLine;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
+using Wiber.Client.Importing;
+using Wiber.Client.Publishing;
+using Wiber.Tui.CommandLine;
+using Wiber.Tui.Formatting;
+using Wiber.Tui.Terminal;
+
+namespace Wiber.Tui.Verbs;
+
+/// <summary><c>wiber queue start</c>: starts jobs, and can wait for their output.</summary>
+internal static class QueueStartVerb
+{
+    public static Verb Create(CommandRunner runner)
+    {
+        var verb = new Verb("start", "Start a job, or one job for each line of standard input.", """
+            Prints one position per job, with which wiber jobs shows, cancels or waits for it, even while it is delayed. With --json,
+            prints the results of wiber send.
+
+            With --wait, prints the jobs' output instead, in the order of the input, and exits with 1 if a job does not succeed.
+            Ctrl+C ends only the wait.
+
+            Examples:
+              wiber queue start reports ana
+              wiber queue start reports ana --id report-ana --delay 2h
+              cat customers.txt | wiber queue start reports --wait
+            """);
+        Argument<string> name = QueueVerb.AddName(verb);
+        var send = new SendOptions();
+        var wait = new Option<bool>("--wait") { Description = "Wait until the jobs have ended, and print their output." };
+        verb.Arguments.Add(send.Text);
+        Array.ForEach<Option>([wait, send.File, send.Ndjson, send.Id, send.Key, send.ContentType, send.Delay, send.At], verb.Options.Add);
+        send.AddRules(verb);
+        runner.Bind(verb, context => RunAsync(context, context.Arguments.GetRequiredValue(name), send, context.Arguments.GetValue(wait)));
+        return verb;
+    }
+
+    private static async Task<int> RunAsync(CommandContext context, string name, SendOptions send, bool waits)
+    {
+        using WiberClient client = await context.ConnectAsync();
+        QueueDescription queue = await client.GetQueueAsync(name, context.CancellationToken);
+        var jobs = new List<JobRange>();
+        var dropped = new DroppedDuplicates();
+        await PublishAsync(context, client, queue.Topic, send, results =>
+        {
+            dropped.Add(results);
+            foreach (PublishAnswer result in results)
+            {
+                JobRange job = new JobHandle(client, name, result).ToRange();
+                if (waits)
+                {
+                    jobs.Add(job);
+                }
+                else
+                {
+                    context.Output.WriteLine(context.IsJson ? JsonLine.Of(result) : JobPosition.Format(job));
+                }
+            }
+
+            return context.Output.FlushAsync(context.CancellationToken);
+        });
+        int exitCode = SendVerb.Finish(context, dropped);
+        return waits ? await WaitAsync(context, client, queue, jobs) : exitCode;
+    }
+
+    private static async Task PublishAsync(
+        CommandContext context, WiberClient client, string topic, SendOptions send, Func<IReadOnlyList<PublishAnswer>, Task> acknowledged)
+    {
+        var import = new MessageImport(topic) { Template = send.Template(context.Arguments), Acks = Acks.Quorum, BinaryRemedy = "specify --content-type" };
+        if (await SendVerb.ReadSingleAsync(context, send, import) is { } single)
+        {
+            await acknowledged(await client.PublishAsync(topic, [single], import.Acks, cancellationToken: context.CancellationToken));
+            return;
+        }
+
+        if (context.Streams.IsInputTerminal)
+        {
+            context.Error.WriteLine("type one job per line; press Ctrl+D to finish");
+        }
+
+        try
+        {
+            await import.PublishLinesAsync(client, context.Streams.Input, context.Arguments.GetValue(send.Ndjson), acknowledged, context.CancellationToken);
+        }
+        catch (MessageImportException error)
+        {
+            throw new CommandException(ExitCode.Failed, error.LocalMessage, error.InnerException);
+        }
+    }
+
+    private static async Task<int> WaitAsync(CommandContext context, WiberClient client, QueueDescription queue, List<JobRange> jobs)
+    {
+        void Warn(string text) => context.Error.WriteLine($"wiber: {text}");
+
+        IReadOnlyList<QueueJob> ended = await ProgressLine.RunAsync(
+            context.Streams, show => new JobControl(client, queue.Queue, show) { Warn = Warn }.WaitAsync(jobs, null, context.CancellationToken));
+        bool isComplete = true;
+        foreach (QueueJob job in ended.Where(job => queue.Policy.KeepOutput == true || job is not { State: "done", LastAttempt: null }))
+        {
+            isComplete &= await JobOutputPrinter.PrintAsync(context, client, job);
+        }
+
+        return isComplete ? ExitCode.Done : ExitCode.Failed;
+    }
+}

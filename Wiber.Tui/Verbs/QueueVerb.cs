@@ -1,0 +1,149 @@
+using System.CommandLine;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
+using Wiber.Client.Text;
+using Wiber.Tui.CommandLine;
+using Wiber.Tui.Formatting;
+
+namespace Wiber.Tui.Verbs;
+
+/// <summary><c>wiber queue</c>: declares queues, and starts and runs their jobs.</summary>
+internal static class QueueVerb
+{
+    public static Verb Create(CommandRunner runner)
+    {
+        var verb = new Verb("queue", "Declare a queue, and start and run its jobs.", """
+            A declared queue has its policy in the cluster: attempts, a time limit, and how long jobs and their output are kept.
+            To list, cancel and retry jobs, see wiber jobs. To list, pause and delete queues, see wiber groups.
+
+            Examples:
+              wiber queue create reports
+              wiber queue run reports -- ./export-report
+              wiber queue start reports ana --wait
+            """);
+        Array.ForEach(
+            [CreateCreate(runner), CreateRun(runner), QueueStartVerb.Create(runner), CreateShow(runner), CreateSet(runner)], verb.Subcommands.Add);
+        return verb;
+    }
+
+    public static Argument<string> AddName(Verb verb)
+    {
+        var name = new Argument<string>("QUEUE") { Description = "The queue." };
+        verb.Arguments.Add(name);
+        return name;
+    }
+
+    private static Verb CreateCreate(CommandRunner runner)
+    {
+        var verb = new Verb("create", "Declare a queue, and print its policy.", """
+            The jobs are stored in a topic of the same name. If that topic exists, its messages neither run nor are deleted unless you
+            specify --run-existing or --retention. Declaring a queue again changes nothing.
+
+            Examples:
+              wiber queue create reports
+              wiber queue create videos --attempts 3 --time-limit 6h
+            """);
+        var policy = new PolicyArguments(verb);
+        var runExisting = new Option<bool>("--run-existing") { Description = "Run the messages that the topic already has." };
+        verb.Options.Add(runExisting);
+        return BindPolicy(runner, verb, (context, client, name) => client.CreateQueueAsync(
+            name, policy.Read(context.Arguments), context.Arguments.GetValue(runExisting), context.CancellationToken));
+    }
+
+    private static Verb CreateSet(CommandRunner runner)
+    {
+        var verb = new Verb("set", "Change the policy of a queue.", """
+            Running workers use it from their next attempt, except where they have an option of their own. A queue that was not
+            declared gets the default policy with these changes, and keeps its retention unless you specify one.
+
+            Examples:
+              wiber queue set reports --time-limit 3h
+            """);
+        var policy = new PolicyArguments(verb);
+        return BindPolicy(
+            runner, verb, (context, client, name) => client.AlterQueueAsync(name, policy.Read(context.Arguments), context.CancellationToken));
+    }
+
+    private static Verb CreateShow(CommandRunner runner)
+    {
+        var verb = new Verb("show", "Print the policy of a queue.", """
+            With --json: {"queue", "topic", "policy": {"attempts", "pauseMs", "pauseMsMax", "timeLimitMs", "retentionMs", "keepOutput"}}.
+
+            Examples:
+              wiber queue show reports
+            """);
+        return BindPolicy(runner, verb, (context, client, name) => client.GetQueueAsync(name, context.CancellationToken));
+    }
+
+    private static Verb CreateRun(CommandRunner runner)
+    {
+        var verb = new Verb("run", "Run a program for each job of a queue.", """
+            The payload is in the private file that WIBER_MESSAGE_PAYLOAD_FILE names, and standard input is empty. A job is done if the
+            program exits with 0. Otherwise the queue's policy decides when it runs again. Start several workers to share the jobs.
+            See wiber run for the other variables, and for postponing, permanent failures and shutdown.
+
+            Examples:
+              wiber queue run reports -- ./export-report
+              wiber queue run reports --parallel 4 --stdin -- python3 export.py
+            """);
+        Argument<string> name = AddName(verb);
+        var program = new ProgramArguments();
+        var membership = new ConsumerArguments();
+        var retries = new RetryArguments();
+        var stdin = new Option<bool>("--stdin") { Description = "Pass the payload on standard input instead of in a file." };
+        verb.Arguments.Add(program.Program);
+        Array.ForEach<Option>([stdin, .. program.All, .. retries.OfPolicy, .. membership.OfSession], verb.Options.Add);
+        runner.Bind(verb, async context =>
+        {
+            QueueDescription queue;
+            using (WiberClient client = await context.ConnectAsync())
+            {
+                queue = await client.WaitForQueueAsync(context.Arguments.GetRequiredValue(name), context.CancellationToken);
+            }
+
+            // As in GroupConsumer.JoinQueueAsync, a rejoin after the queue's deletion must not run the finished jobs again.
+            GroupConsumerOptions options =
+                membership.Read(context, queue.Topic) with { Queue = true, Start = FetchStart.Latest, Retry = retries.Read(context.Arguments) };
+            return await program.RunAsync(context, queue.Queue, options, usesPayloadFile: !context.Arguments.GetValue(stdin));
+        });
+        return verb;
+    }
+
+    private static Verb BindPolicy(CommandRunner runner, Verb verb, Func<CommandContext, WiberClient, string, Task<QueueDescription>> request)
+    {
+        Argument<string> name = AddName(verb);
+        runner.Bind(verb, async context =>
+        {
+            using WiberClient client = await context.ConnectAsync();
+            QueueDescription queue = await request(context, client, context.Arguments.GetRequiredValue(name));
+            context.Output.WriteLine(context.IsJson ? JsonLine.Of(queue) : Describe(queue));
+            await context.Output.FlushAsync(context.CancellationToken);
+            if (queue.Warning is { } warning)
+            {
+                context.Error.WriteLine($"wiber: warning: {warning}");
+            }
+
+            return ExitCode.Done;
+        });
+        return verb;
+    }
+
+    private static string Describe(QueueDescription queue)
+    {
+        static string Time(long? ms) => Quantity.Time(ms ?? 0);
+
+        QueuePolicy policy = queue.Policy;
+        (string Name, string Value)[] rows =
+        [
+            ("queue", queue.Queue + (queue.Topic == queue.Queue ? "" : $", on topic {queue.Topic}")),
+            ("attempts", $"{(policy.Attempts > 0 ? policy.Attempts : "unlimited")}, with backoffs from {Time(policy.PauseMs)} to {Time(policy.PauseMsMax)}"),
+            ("time limit", policy.TimeLimitMs > 0 ? Time(policy.TimeLimitMs) : "none"),
+            ("unfinished and dead jobs", "never expire"),
+            ("done jobs", policy.RetentionMs > 0 ? $"kept for {Time(policy.RetentionMs)}, with their IDs and records" : "no age limit"),
+            ("output", policy.KeepOutput == true ? "kept" : "not kept"),
+        ];
+        return string.Join('\n', rows.Select(row => $"{row.Name,-26}{row.Value}"));
+    }
+}
