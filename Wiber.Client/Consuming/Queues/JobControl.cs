@@ -115,8 +115,11 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     {
         foreach (QueueJob job in jobs)
         {
+            // Until its dead letter is stored, a job that has failed for good is still running.
+            bool isExhausted = job.State == "running" && job.FailedAt > job.Since;
+
             // The output often has times or counters, so only the reason makes an error new.
-            if (job is { HasEnded: false, LastError: { } error }
+            if (job is { HasEnded: false, LastError: { } error } && !isExhausted
                 && _reportedErrors.Count < ReportedErrorsMax
                 && _reportedErrors.Add(error.Split('\n', 2)[0]))
             {
