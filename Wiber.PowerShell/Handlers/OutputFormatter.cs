@@ -5,8 +5,8 @@ using Wiber.Client.Api.Groups;
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>
-/// Passes objects to Out-Host one at a time, which formats them and writes them to any transcript. It starts Out-Host as late as
-/// possible, because that costs more than a short job. Only the runspace's thread may write to it.
+/// Passes objects to Out-Host one at a time, which formats them and writes them to any transcript. It starts with the first object,
+/// because starting costs as much as a short job. Only the runspace's thread may write to it.
 /// </summary>
 /// <param name="host">The host of the runspace.</param>
 /// <param name="write">Receives the text, with its line breaks.</param>
@@ -19,10 +19,7 @@ internal sealed class OutputFormatter(HandlerHost host, Action<string> write)
     private readonly StringBuilder _pending = new();
     private SteppablePipeline? _pipeline;
 
-    /// <summary>The first object, while it is the only one.</summary>
-    private SimpleObject? _single;
-
-    public bool IsOpen => _pipeline is not null || _single is not null;
+    public bool IsOpen => _pipeline is not null;
 
     /// <param name="value">The object.</param>
     /// <param name="fallback">The text to write if it cannot be formatted.</param>
@@ -33,23 +30,12 @@ internal sealed class OutputFormatter(HandlerHost host, Action<string> write)
             _pending.Append(_pending.Length <= JobOutput.BytesMax ? fallback : "");
         }
 
-        if (!IsOpen && host.Transcripts == 0 && (_single = SimpleObject.TryCopy(value)) is not null)
-        {
-            return;
-        }
-
-        (SimpleObject? first, _single) = (_single, null);
         Step(() =>
         {
             if (_pipeline is null)
             {
                 _pipeline = (_outHost ??= ScriptBlock.Create(@"Microsoft.PowerShell.Core\Out-Host")).GetSteppablePipeline();
                 _pipeline.Begin(expectInput: true);
-            }
-
-            if (first is not null)
-            {
-                _pipeline.Process(first.ToObject());
             }
 
             _pipeline.Process(value);
@@ -59,13 +45,7 @@ internal sealed class OutputFormatter(HandlerHost host, Action<string> write)
     /// <summary>Ends the current table or list.</summary>
     public void Close()
     {
-        if (_single is { } single)
-        {
-            _single = null;
-            TakePending();
-            write(single.Format());
-        }
-        else if (_pipeline is { } open)
+        if (_pipeline is { } open)
         {
             Step(() => open.End());
             _pipeline = null;
