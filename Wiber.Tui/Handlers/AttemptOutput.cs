@@ -15,6 +15,7 @@ internal sealed class AttemptOutput : IDisposable
     private readonly LastText _errorEnd = new();
     private readonly WorkerStreams _streams;
     private readonly CapturedOutput? _captured;
+    private readonly bool _isShown;
     private readonly OutputPipe _error;
     private readonly OutputPipe? _output;
     private IRunningJob? _job;
@@ -25,11 +26,12 @@ internal sealed class AttemptOutput : IDisposable
     /// <param name="program">The program.</param>
     /// <param name="streams">The worker's streams.</param>
     /// <param name="job">The job, or null in a consumer group.</param>
-    /// <param name="captured">Receives the standard output instead of the worker, unless it is null.</param>
-    public AttemptOutput(RunningProgram program, WorkerStreams streams, IRunningJob? job, CapturedOutput? captured)
+    /// <param name="captured">Receives the standard output, unless it is null.</param>
+    /// <param name="isShown">Whether the standard output also goes to the worker's.</param>
+    public AttemptOutput(RunningProgram program, WorkerStreams streams, IRunningJob? job, CapturedOutput? captured, bool isShown)
     {
-        (_streams, _job, _captured) = (streams, job, captured);
-        _output = program.Output is { } output ? streams.Track(new OutputPipe(output, ReceiveOutput), isShown: captured is null) : null;
+        (_streams, _job, _captured, _isShown) = (streams, job, captured, isShown);
+        _output = program.Output is { } output ? streams.Track(new OutputPipe(output, ReceiveOutput), isShown) : null;
         _error = streams.Track(new OutputPipe(program.Error, (_, text) => ReceiveError(text)), isShown: false);
     }
 
@@ -55,7 +57,7 @@ internal sealed class AttemptOutput : IDisposable
         {
             if (timeout.IsCompleted && cancellationToken.IsCancellationRequested)
             {
-                RelayError ??= _captured is null ? "its reader is too slow" : null;
+                RelayError ??= _isShown ? "its reader is too slow" : null;
                 return;
             }
 
@@ -74,11 +76,8 @@ internal sealed class AttemptOutput : IDisposable
     private void ReceiveOutput(ReadOnlySpan<byte> bytes, ReadOnlySpan<char> text)
     {
         Print(text, isError: false);
-        if (_captured is not null)
-        {
-            _captured.Add(bytes);
-        }
-        else if (_streams.WriteOutput(bytes, text) is { } error)
+        _captured?.Add(bytes);
+        if (_isShown && _streams.WriteOutput(bytes, text) is { } error)
         {
             RelayError = error;
         }

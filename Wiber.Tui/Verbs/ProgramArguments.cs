@@ -84,6 +84,7 @@ internal sealed class ProgramArguments
             UsesTerminal = usesTerminal,
             UsesPayloadFile = usesPayloadFile,
             Signals = signals,
+            HidesOutput = options.KeepOutput == true,
         };
         using var work = new ProgramWork(arguments.GetValue(_max) ?? long.MaxValue, grace, context.Error, context.CancellationToken);
         options = options with

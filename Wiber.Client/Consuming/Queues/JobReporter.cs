@@ -37,6 +37,9 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
         Flush,
     }
 
+    /// <summary>Completes with the error of the next request that has to be repeated.</summary>
+    public Task<Exception> Stalled => _stalled.Task;
+
     public void Acknowledge(LeasedJob job) => _pending.Writer.TryWrite(new JobResult(ResultKind.Acknowledged, job));
 
     /// <summary>Returns a job to the queue without counting an attempt.</summary>

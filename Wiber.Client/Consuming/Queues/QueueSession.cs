@@ -28,6 +28,7 @@ internal sealed class QueueSession
     private readonly LeaseRequest _policyTemplate;
     private readonly TimeSpan _timeout;
     private readonly Func<FailedJob, CancellationToken, Task> _reportCrashed;
+    private readonly List<Task> _failures = [];
     private long _lastLease;
 
     // Whether the current or next request is likely to download jobs. It does not wait, so its duration measures the link.
@@ -151,10 +152,34 @@ internal sealed class QueueSession
     public Task StoreOutputsAsync(JobOutput[] outputs) =>
         _client.StoreOutputsAsync(_requests.Group, _requests.Member, CreateRequest(), outputs, Ended);
 
+    /// <summary>Makes a flush wait for the report of a failure that no caller awaits.</summary>
+    public void IncludeInFlush(Task failure)
+    {
+        lock (_failures)
+        {
+            _failures.RemoveAll(each => each.IsCompleted);
+            _failures.Add(failure);
+        }
+    }
+
     /// <summary>Waits until the cluster has confirmed all earlier records and results.</summary>
     /// <exception cref="WiberApiException">The session has ended, or they were rejected or not confirmed in time.</exception>
     public async Task FlushAsync(CancellationToken cancellationToken)
     {
+        Task failures;
+        lock (_failures)
+        {
+            failures = Task.WhenAll(_failures);
+        }
+
+        // A failure is retried through an outage, but a flush reports the outage.
+        Task<Exception> stalled = Results.Stalled;
+        await Task.WhenAny(failures, stalled).WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (!failures.IsCompleted)
+        {
+            throw await stalled.ConfigureAwait(false);
+        }
+
         WiberApiException? error = await Records.FlushAsync(cancellationToken).ConfigureAwait(false);
         await Results.FlushAsync(cancellationToken).ConfigureAwait(false);
         if (error is not null)

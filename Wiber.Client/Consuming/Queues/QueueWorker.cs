@@ -265,7 +265,7 @@ internal sealed class QueueWorker(
         running.End();
         if (running.PermanentError is { } reason)
         {
-            _ = FailReceivedAsync(running, reason);
+            running.Job.Session.IncludeInFlush(FailReceivedAsync(running, reason));
         }
         else if (running.Postponement is { } delay)
         {

@@ -23,7 +23,7 @@ namespace Wiber.Node.Api.Groups;
 /// The first two answer with a <see cref="GroupAssignment"/>. Errors: 307 not_leader, 400 invalid_argument, 404 unknown_member, 409
 /// member_replaced, group_active, too_many_in_group, 503 no_leader, overloaded, 504 outcome_unknown.
 /// </remarks>
-/// <param name="groups">The groups, as this node has applied them.</param>
+/// <param name="broker">The groups, as this node has applied them.</param>
 /// <param name="leadership">Only the leader answers.</param>
 /// <param name="proposer">Brings changes into the log.</param>
 /// <param name="gate">Tells whether this node is behind.</param>
@@ -210,7 +210,7 @@ internal sealed class GroupMembersEndpoint(
         context.Response.WriteAsJsonAsync(
             GroupDocuments.Of(group, Find(context.Request, group, member, joinedAt)) with
             {
-                Policy = DeclaredQueues.Describe(broker, group)?.Policy,
+                Policy = DeclaredQueues.FindWorkerPolicy(broker, Caller.Of(context.Request), group),
                 Warning = warning,
             },
             WiberJsonContext.Default.GroupAssignment,

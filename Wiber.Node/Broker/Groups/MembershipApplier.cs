@@ -49,7 +49,7 @@ internal sealed class MembershipApplier(GroupStep step)
         }
 
         GroupEdit edit = Open(group, isQueue: true);
-        new OffsetApplier(step).StartQueue(edit, topics, command.StartsAtLatest);
+        new OffsetApplier(step).StartQueue(edit, topics, command.Start != QueueStart.Earliest, finishesEarlier: command.Start == QueueStart.Latest);
         edit.SetPolicy(command.Policy);
         return GroupStep.Done(edit, GroupStatus.Steered);
     }

@@ -116,7 +116,7 @@ internal sealed class OffsetApplier(GroupStep step)
     }
 
     /// <summary>Gives a queue an offset in every partition of these topics, where a consumer of a group would start.</summary>
-    public void StartQueue(GroupEdit edit, IReadOnlyList<string> topics, bool atLatest)
+    public void StartQueue(GroupEdit edit, IReadOnlyList<string> topics, bool atLatest, bool finishesEarlier = false)
     {
         var reader = new GroupReader(step.Table, step.Topics);
 
@@ -129,7 +129,7 @@ internal sealed class OffsetApplier(GroupStep step)
                let known = reader.FindStart(edit.Group, partition)
                select new PartitionOffset(partition, known?.Offset ?? fallback)
                {
-                   StartOffset = known?.StartOffset ?? (step.Table.Supports(ClusterFeature.StartOffsets) ? fallback : 0),
+                   StartOffset = known?.StartOffset ?? (step.Table.Supports(ClusterFeature.StartOffsets) && !finishesEarlier ? fallback : 0),
                },
         ];
         foreach (PartitionOffset start in starts)

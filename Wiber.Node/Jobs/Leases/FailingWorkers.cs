@@ -14,6 +14,9 @@ internal sealed class FailingWorkers(ConsumerGroups groups, Func<bool> isLeader)
     /// <summary>Different jobs that fail in a row. The retries of a few bad jobs are no evidence against a worker.</summary>
     public const int JobsToBackOff = 5;
 
+    /// <summary>Until a peer has succeeded, the cause may be a run of bad jobs while that peer is busy.</summary>
+    private const int UnconfirmedBackoffMsMax = 4_000;
+
     private static readonly RetryBackoff Backoff = new(FirstMs: 1_000, LongestMs: 30_000);
 
     private readonly Lock _gate = new();
@@ -147,7 +150,8 @@ internal sealed class FailingWorkers(ConsumerGroups groups, Func<bool> isLeader)
             }
         }
 
-        public void BackOff(long nowMs) => DueMs = nowMs + Backoff.AfterMs(++_backoffs);
+        public void BackOff(long nowMs) =>
+            DueMs = nowMs + Math.Min(Backoff.AfterMs(++_backoffs), IsConfirmed ? Backoff.LongestMs : UnconfirmedBackoffMsMax);
     }
 }
 

@@ -78,7 +78,7 @@ internal static class SampleCommands
             Scan = new JobScan(1, [new ScannedRange(0, 6, 10)], [], 0) { Gaps = [new ScannedRange(0, 6, 10)] },
         },
         new SteerJobs("jobs") { Cancelled = [new(Partition, 3)], Retried = [new(Partition, 4)], SentBack = [new(new(Partition, 5), 9)] },
-        new DeclareQueue("jobs", StoredPolicy.CreateDefault("jobs"), StartsAtLatest: true),
+        new DeclareQueue("jobs", StoredPolicy.CreateDefault("jobs"), QueueStart.Latest),
         new LimitQueue("jobs", 4),
         new PutToken(
             new TokenEntry("shop", ApiRole.Read, new byte[ApiToken.HashBytes])

@@ -124,7 +124,7 @@ internal sealed class QueueWorker
         if (choice == 12 && leader.Supports(ClusterFeature.DeclaredQueues))
         {
             StoredPolicy policy = StoredPolicy.CreateDefault(_world.Oracle.Topics[0]) with { Attempts = _random.Next(5) };
-            return new DeclareQueue(Group, policy, StartsAtLatest: false);
+            return new DeclareQueue(Group, policy);
         }
 
         if (_joinedAt == LogIndex.Zero || choice is 0 or 1)

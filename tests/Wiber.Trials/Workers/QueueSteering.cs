@@ -5,6 +5,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Testing;
 using Wiber.Testing.Jobs;
+using JobAttempt = Wiber.Testing.Jobs.JobAttempt;
 
 namespace Wiber.Trials.Workers;
 

@@ -29,6 +29,12 @@ internal static class DeclaredQueues
             },
         };
 
+    /// <summary>A worker that may not store output keeps none, because it could never acknowledge a job otherwise.</summary>
+    public static QueuePolicy? FindWorkerPolicy(MessageBroker broker, Caller worker, string name) =>
+        Describe(broker, name) is not { } queue ? null
+        : worker.May(ClientAction.Publish, queue.Topic + JobOutput.TopicSuffix) ? queue.Policy
+        : queue.Policy with { KeepOutput = false };
+
     /// <summary>The error for a name that is not declared. It suggests only a queue that the caller may see.</summary>
     public static ProblemException Unknown(MessageBroker broker, Caller caller, string queue)
     {

@@ -5,6 +5,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Reading;
 using MessageFilter = Wiber.Node.Broker.Filters.MessageFilter;
 
@@ -17,6 +18,13 @@ namespace Wiber.Node.Api.Groups.Queues;
 internal sealed class DelayedJobs(MessageBroker broker, JobReader reader, Caller caller)
 {
     private string Topic => field ??= FindTopic();
+
+    /// <summary>By id. A dead job outlives its message.</summary>
+    private ILookup<string?, QueueJob> DeadJobs => field ??= new JobLister(broker, reader, caller, new JobQuery(JobStatus.Dead, null, null))
+        .List(default, QueueLimits.RecordsPerOutcome).Jobs.ToLookup(job => job.Id);
+
+    /// <summary>Whether a job may have run, and have been removed since.</summary>
+    private bool IsTrimmed => broker.FindTopic(Topic)?.Partitions.Any(each => each.FirstOffset > 0) != false;
 
     /// <exception cref="ProblemException">The range has only some of the fields of a delayed job.</exception>
     public static bool IsDelayed(JobRange range) => range switch
@@ -48,7 +56,10 @@ internal sealed class DelayedJobs(MessageBroker broker, JobReader reader, Caller
     {
         // In this order, because a delivery stores the job before it deletes the pending message.
         StoredMessage? pending = FindPending(range);
-        if (pending is null && FindDelivered(Encoding.UTF8.GetBytes(range.Id!)) is { } delivered)
+
+        // Before the job is due, its id can only belong to an earlier job. The margin covers the difference between the nodes' clocks.
+        bool isDue = reader.Now + TimeSpan.FromSeconds(5) >= range.DeliverAt;
+        if (pending is null && isDue && FindDelivered(range.Id!) is { } delivered)
         {
             return (delivered, null);
         }
@@ -59,7 +70,7 @@ internal sealed class DelayedJobs(MessageBroker broker, JobReader reader, Caller
             Queue = reader.Queue,
             Topic = range.Topic,
             Offset = range.Offset,
-            State = message is not null ? "postponed" : MayBeRemoved(range.DeliverAt!.Value) ? "unknown" : "cancelled",
+            State = message is not null ? "postponed" : isDue && IsTrimmed ? "unknown" : "cancelled",
             Id = range.Id,
             Key = message?.Key is { } key ? Encoding.UTF8.GetString(key) : null,
             Preview = message?.Preview,
@@ -83,17 +94,11 @@ internal sealed class DelayedJobs(MessageBroker broker, JobReader reader, Caller
             ? message
             : null;
 
-    /// <summary>The list also finds a dead job whose message was removed.</summary>
-    private JobRange? FindDelivered(byte[] id)
+    private JobRange? FindDelivered(string id)
     {
-        var read = new TopicRead { Topic = Topic, Filter = new MessageFilter { Id = id }, MessagesMax = 1, BytesMax = 1 };
+        var read = new TopicRead { Topic = Topic, Filter = new MessageFilter { Id = Encoding.UTF8.GetBytes(id) }, MessagesMax = 1, BytesMax = 1 };
         return broker.Read(read, TopicCursor.Start).Messages is [var found]
             ? new JobRange { Topic = Topic, Partition = found.Partition, Offset = found.Offset }
-            : new JobLister(broker, reader, caller, new JobQuery(null, null, id)).List(default, limit: 1).Jobs is [var job] ? job.ToRange()
-            : null;
+            : DeadJobs[id].LastOrDefault()?.ToRange();
     }
-
-    /// <summary>Whether a job that was due at a time may have run, and have been removed since.</summary>
-    private bool MayBeRemoved(DateTimeOffset due) =>
-        reader.Now >= due && broker.FindTopic(Topic)?.Partitions.Any(each => each.FirstOffset > 0) != false;
 }

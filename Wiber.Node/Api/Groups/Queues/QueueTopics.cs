@@ -40,7 +40,7 @@ internal static class QueueTopics
         TopicConfigCommand?[] commands =
         [
             Change(topic, config => KeepUnfinished(config, retentionMs)),
-            Change(topic + DeadLetter.TopicSuffix, config => config),
+            Change(topic + DeadLetter.TopicSuffix, config => config with { RetentionMs = 0, RetentionBytes = 0, RetentionMessages = 0 }),
             Change(topic + JobOutput.TopicSuffix, config => config with { RetentionMs = retentionMs ?? config.RetentionMs }),
         ];
         return [.. commands.OfType<TopicConfigCommand>()];

@@ -92,8 +92,12 @@ internal sealed class QueuesEndpoint(
             ? []
             : [.. group.Partitions.Select(each => each.Topic).Union(group.Members.SelectMany(each => each.Member.Topics))];
         StoredPolicy policy = DeclaredQueues.Merge(broker.Groups.FindPolicy(queue) ?? StoredPolicy.CreateDefault(ChooseTopic(queue, read)), wanted);
-        long skipped = runsExisting || read.Length > 0 ? 0 : broker.FindTopic(policy.Topic)?.Partitions.Sum(each => each.MessageCount) ?? 0;
-        var declare = new DeclareQueue(queue, policy, StartsAtLatest: skipped > 0);
+
+        // A topic that already deletes finished messages would delete the skipped ones because of this declaration.
+        QueueStart start = runsExisting || read.Length > 0 || broker.FindConfig(policy.Topic) is not { } config ? QueueStart.Earliest
+            : config.DeletesFinished && wanted.RetentionMs is null ? QueueStart.LatestKeepingEarlier
+            : QueueStart.Latest;
+        var declare = new DeclareQueue(queue, policy, start);
         TopicConfigCommand[] changes = QueueTopics.Plan(broker, policy.Topic, wanted.RetentionMs);
 
         // A missing right or an unfinished upgrade must not leave topics behind.
@@ -105,8 +109,18 @@ internal sealed class QueuesEndpoint(
 
         GroupStatus status = (await proposer.ProposeAsync(declare, caller)).Group!.Status;
         return status != GroupStatus.Steered ? throw new ProblemException(GroupProblems.Of(status, queue))
-            : skipped == 0 ? null
-            : $"the existing messages of topic {policy.Topic} ({skipped}) are kept and will not run; to run them, reset the queue to earliest";
+            : runsExisting && read.Length > 0 ? $"queue {queue} already existed and keeps its position; to run earlier messages, reset it to earliest"
+            : DescribeSkipped(declare);
+    }
+
+    private string? DescribeSkipped(DeclareQueue declared)
+    {
+        string topic = declared.Policy.Topic;
+        long? skipped = broker.Groups.FindOffsets(declared.Group)?.Sum(
+            each => each.Value.Offset - broker.FindBounds(topic, each.Key.Partition)?.FirstOffset);
+        return declared.Start == QueueStart.Earliest || !(skipped > 0) ? null
+            : $"the existing messages of topic {topic} ({skipped}) will not run; to run them, reset the queue to earliest"
+                + (declared.Start == QueueStart.Latest ? "" : ". Until you reset it to earliest or latest, they can keep done jobs from being deleted");
     }
 
     private async Task ProposeAsync(Caller caller, TopicConfigCommand change)

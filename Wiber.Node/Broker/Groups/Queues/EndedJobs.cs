@@ -23,6 +23,8 @@ internal sealed class EndedJobs
 
     public int CountRecords(JobPhase phase) => _byPhase.GetValueOrDefault(phase)?.ByAge.Count ?? 0;
 
+    public long CountErrorChars(JobPhase phase) => _byPhase.GetValueOrDefault(phase)?.ErrorChars ?? 0;
+
     /// <summary>The newest record of a phase, or null.</summary>
     public JobId? FindLatest(JobPhase phase) => CountRecords(phase) > 0 ? _byPhase[phase].ByAge.Max.Id : null;
 

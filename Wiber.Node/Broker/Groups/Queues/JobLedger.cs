@@ -41,6 +41,12 @@ internal sealed class JobLedger(GroupStep step, GroupEdit edit)
         if (HasJobControl)
         {
             JobNote note = job.State.Details with { End = job.Id.Offset + 1, Link = letter, Crashes = 0, LetterError = "" };
+            if (step.Table.Supports(ClusterFeature.FailureDetails) && Ended.CountErrorChars(phase) > QueueLimits.ErrorCharsPerQueue / 2)
+            {
+                // Otherwise long errors would evict records long before their number reaches its limit.
+                note = note with { Error = JobNote.Shorten(note.Error, QueueLimits.ErrorCharsPerQueue / 2 / QueueLimits.RecordsPerOutcome) };
+            }
+
             Record(job.Id, new JobState { Phase = phase, Attempts = job.State.Attempts, TimeUs = step.TimestampUs, Note = note });
         }
     }

@@ -105,6 +105,47 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
         Assert.Equal("forbidden", (await Assert.ThrowsAsync<WiberApiException>(() => sender.AlterQueueAsync("later", new()))).Code);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Skipped_messages_stay_only_if_the_topic_kept_them_before(bool deletesFinished)
+    {
+        string name = $"limited-{deletesFinished}";
+        await _admin.CreateTopicAsync(new NewTopic { Topic = name, RetentionMs = 3_600_000, DeleteFinished = deletesFinished });
+        await _admin.PublishAsync(name, "old");
+
+        await _admin.CreateQueueAsync(name);
+
+        Assert.Equal(deletesFinished, node.Context.Broker.ListUnclaimed().Contains(name));
+    }
+
+    [Fact]
+    public async Task Cancelling_a_delayed_job_leaves_an_earlier_job_with_its_id()
+    {
+        await _admin.CreateQueueAsync("twin");
+        OutgoingMessage message = OutgoingMessage.Text("job") with { Id = "ana" };
+        JobHandle first = await _admin.StartJobAsync("twin", message);
+
+        await (await _admin.StartJobAsync("twin", message with { Delay = TimeSpan.FromDays(8) })).CancelAsync();
+
+        Assert.Equal("waiting", (await first.GetAsync()).State);
+    }
+
+    [Fact]
+    public async Task A_receive_loop_reports_a_permanent_failure_before_it_leaves()
+    {
+        await _admin.CreateQueueAsync("denied");
+        JobHandle job = await _admin.StartJobAsync("denied", "job");
+
+        await using (GroupConsumer worker = await GroupConsumer.JoinQueueAsync(_admin, "denied"))
+        {
+            (await worker.ReceiveAsync(_deadline.Token).FirstAsync()).FailPermanently("invalid");
+            worker.MarkDone();
+        }
+
+        Assert.Equal("dead", (await job.GetAsync()).State);
+    }
+
     [Fact]
     public async Task Deleting_the_topic_ends_the_declaration()
     {

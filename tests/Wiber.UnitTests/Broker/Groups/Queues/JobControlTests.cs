@@ -26,6 +26,21 @@ public sealed class JobControlTests
     }
 
     [Fact]
+    public void Long_errors_evict_no_dead_job()
+    {
+        _queue.Publish("a", key: 0, count: 3_000);
+        while (_queue.Lease("a", 1_000) is [var first, ..] offsets)
+        {
+            string error = new('x', QueueLimits.ErrorChars);
+            FailedAttempt[] failures = [.. offsets.Select(offset => new FailedAttempt(new JobId(_queue.Partition, offset), 1) { Error = error })];
+            _queue.Send(_queue.Command("a") with { Failures = failures });
+            _queue.Report("a", JobResultKind.DeadLettered, first, offsets.Length);
+        }
+
+        Assert.Equal((JobStatus.Dead, JobStatus.Dead), (Find(0).Status, Find(2_999).Status));
+    }
+
+    [Fact]
     public void Jobs_are_isolated_after_their_second_crash_while_other_jobs_run()
     {
         _queue.Publish("a", key: 0, count: 10);
