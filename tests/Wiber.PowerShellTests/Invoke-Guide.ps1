@@ -26,7 +26,7 @@ $pages = @{
         Setup = { Add-Csv; Add-DeadJob orders audit; 'a', 'logs' | ForEach-Object { Send-WiberMessage $_ tea }; $currency = 'EUR' }
     }
     production      = @{ Blocks = 'ProductionGuideTests'; Nodes = 3 }
-    queues          = @{ Setup = { Add-DeadJob videos render intro }; Fill = @{ 'videos@41' = 'videos@0' } }
+    queues          = @{ Setup = { Add-Csv; Add-DeadJob videos render intro }; Fill = @{ 'videos@41' = 'videos@0' } }
     recovery        = @{ Fill = @{ FILE = './'; ID = 'n1' } }
     scaling         = @{ Fill = @{ 'broker1:9092' = '127.0.0.1:9093' }; Setup = { Start-Target; Send-WiberMessage moved tea } }
     schemas         = @{ Blocks = 'Manual.Tests.ps1' }
@@ -73,6 +73,7 @@ $rules = [ordered]@{
     ': wiber receive chat --follow'                           = { Invoke-Step -Until 'tea' -Feed chat }
     ': wiber receive orders --group '                         = { Invoke-Step -Until 'total|hello' }
     ': wiber run prices '                                     = { Invoke-Beside $code 'wiber request prices tea --within 1m' }
+    ': wiber queue run \w'                                    = { Invoke-Step -Until 'handled' -Feed videos }
     ': wiber run \w'                                          = { Invoke-Step -Until 'handled' -Feed (-split $code)[2] }
     ': \(Invoke-WiberRequest '                                = { Invoke-Step; Unregister-WiberHandler prices }
     ': wiber request '                                        = { Invoke-Beside 'wiber run prices --group clerks --reply -- ./price' $code }
@@ -95,7 +96,7 @@ $rules = [ordered]@{
     '^powershell: .*other\.toml'                              = { Copy-Item cluster.toml other.toml; Invoke-Step; Start-Cluster }
     '^queues: \$jobs \| (Stop|Restart)'                       = { $jobs = Add-DeadJob clips cut; Invoke-Step }
     '^queues: \$jobs \| Wait'                                 = { $jobs = Get-WiberJob render -State Done; Invoke-Step }
-    '^queues: wiber groups reset '                            = { Unregister-WiberHandler videos; Invoke-Step }
+    '^queues: wiber jobs wait '                               = { Invoke-Beside 'wiber queue run render -- ./render' $code }
     '^scaling: Connect-WiberCluster '                         = { Invoke-Step ($code -replace ', broker2.*') }
     '^scaling: Get-WiberConsumerGroup '                       = { Invoke-Step; Start-Cluster }
     '^scaling: move='                                         = { $env:move = Invoke-Step "$code; printf %s `"`$move`"" }
@@ -139,7 +140,8 @@ function Add-DeadJob([string] $Topic, [string] $Queue, [string] $Id = (New-Guid)
 }
 
 function Add-Csv {
-    Set-Content app.log, orders.csv, plan.csv 'Customer,Number,Due', "ana,1,$([datetime]::UtcNow.AddHours(1).ToString('o'))"
+    Set-Content app.log, customers.csv, orders.csv, plan.csv 'Customer,Number,Due', "ana,1,$([datetime]::UtcNow.AddHours(1).ToString('o'))"
+    Set-Content Export-Report.ps1 '$args'
     Set-Content rows.csv 'Topic,Payload', 'rows,tea'
     Set-Content topics.csv 'Topic,Partitions,Retention', 'imported,2,7d'
     Set-Content Accounts.psm1 'function New-Account($Name) { Send-WiberMessage accounts $Name }'

@@ -62,7 +62,7 @@ Describe 'The README' -Tag NotOnWine {
 "@
         $LASTEXITCODE | Should -Be 0 -Because "$output"
         $output | Should -Contain '1000'
-        $output -eq 'Done' | Should -HaveCount 2 -Because "$output"
+        $output -like 'Rendered *' | Should -HaveCount 2 -Because "$output"
     }
 
     It 'has a block for other shells that runs' {
