@@ -49,6 +49,7 @@
         'New-WiberBundle'
         'New-WiberCertificate'
         'New-WiberCluster'
+        'New-WiberQueue'
         'New-WiberSchedule'
         'New-WiberToken'
         'New-WiberTopic'
@@ -80,6 +81,7 @@
         'Show-WiberDashboard'
         'Show-WiberMonitor'
         'Start-WiberCluster'
+        'Start-WiberJob'
         'Start-WiberNode'
         'Start-WiberSchedule'
         'Stop-WiberCluster'
@@ -111,6 +113,8 @@
     VariablesToExport    = @()
     # A short alias is the prefix of the verb, as Get-Verb has it, and the first letters of the noun.
     AliasesToExport      = @(
+        'Disable-WiberSchedule'
+        'Enable-WiberSchedule'
         'Get-WiberQueue'
         'Remove-WiberQueue'
         'Reset-WiberQueue'

@@ -12,7 +12,7 @@ namespace Wiber.PowerShell.Groups;
 /// <summary>Gets consumer groups and queues with their members, committed offsets and lag.</summary>
 /// <remarks>
 /// A queue has the Kind Queue, and counts its jobs in Waiting, Running, Retrying, Done, Dead, Cancelled and Expired. It is
-/// Failing if it has a dead job, or a job that keeps failing. See Get-WiberJob.
+/// Failing if it has a dead job, or a job that keeps failing. See Get-WiberJob. A declared queue also has a Policy.
 ///
 /// A name that does not exist causes an error. A wildcard pattern that matches nothing does not.
 /// </remarks>

@@ -51,7 +51,7 @@ public sealed class ResumeWiberConsumerGroupCommand : GroupPauseCommand
         client.ResumeGroupAsync(name, cancellationToken);
 }
 
-/// <summary>The base class of the cmdlets that pause, resume and limit groups.</summary>
+/// <summary>The base class of the cmdlets that pause and resume groups.</summary>
 public abstract class GroupPauseCommand : ClusterCommand
 {
     /// <summary>Specifies the names of the groups or queues.</summary>

@@ -1,12 +1,17 @@
 using System.Management.Automation;
-using Wiber.Client;
 using Wiber.Client.Api.Groups;
+using Wiber.PowerShell.Completion;
+using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Groups;
 
-/// <summary>Limits the running jobs of queues across all workers.</summary>
-/// <remarks>The cmdlet creates a queue that does not exist. Jobs that are already running finish.</remarks>
+/// <summary>Changes the policy of queues, or limits their running jobs across all workers.</summary>
+/// <remarks>
+/// Running workers follow the new policy, and the values that you omit stay. A queue without a policy gets one; see New-WiberQueue.
+///
+/// With only -MaxRunning, the cmdlet sets no policy, and creates a queue that does not exist. Jobs that are already running finish.
+/// </remarks>
 /// <example>
 /// <code>Set-WiberConsumerGroup render -MaxRunning 4</code>
 /// Runs at most four jobs at a time, however many workers there are.
@@ -15,19 +20,80 @@ namespace Wiber.PowerShell.Groups;
 /// <code>Set-WiberConsumerGroup render -MaxRunning 0 -PassThru</code>
 /// Removes the limit, and returns the queue.
 /// </example>
+/// <example>
+/// <code>New-WiberQueue backups
+/// Set-WiberConsumerGroup backups -TimeLimit 6h</code>
+/// Gives each attempt six hours. Set-WiberQueue is an alias of this cmdlet.
+/// </example>
 [Cmdlet(VerbsCommon.Set, "WiberConsumerGroup", SupportsShouldProcess = true)]
 [OutputType(typeof(WiberConsumerGroup))]
 [Alias("Set-WiberQueue")]
-public sealed class SetWiberConsumerGroupCommand : GroupPauseCommand
+public sealed class SetWiberConsumerGroupCommand : QueuePolicyCommand
 {
-    /// <summary>Specifies the maximum number of running jobs, or 0 for no limit.</summary>
-    [Parameter(Mandatory = true)]
+    /// <summary>Specifies the names of the queues.</summary>
+    [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
+    [Alias("Name", "Queue")]
+    [ArgumentCompleter(typeof(GroupCompleter))]
+    [ValidateNotNullOrEmpty]
+    public string[] Group { get; set; } = [];
+
+    /// <summary>Specifies the maximum number of running jobs, or 0 for no limit. Default: unchanged.</summary>
+    [Parameter]
     [ValidateRange(0, int.MaxValue)]
     [NotBlank]
     public int MaxRunning { get; set; }
 
-    internal override string Operation => $"Set MaxRunning to {MaxRunning}";
+    /// <summary>Returns the updated queues.</summary>
+    [Parameter]
+    [Alias("P", "Pa")] // -Pause would make these abbreviations ambiguous.
+    public SwitchParameter PassThru { get; set; }
 
-    internal override Task<GroupDescription> ApplyAsync(WiberClient client, string name, CancellationToken cancellationToken) =>
-        client.LimitQueueAsync(name, MaxRunning, cancellationToken);
+    /// <summary>
+    /// Specifies the timeout for a request to the cluster, including all retries, in seconds or as a duration such as 500ms or 2m.
+    /// If omitted, a request fails after 10 seconds without progress.
+    /// </summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(100, 3_600_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    [Alias("R", "Re")] // -Retention would make these abbreviations ambiguous.
+    public new object RequestTimeout { get => base.RequestTimeout; set => base.RequestTimeout = value; }
+
+    /// <summary>Specifies the timeout for each request to the cluster. It overrides -RequestTimeout.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(100, 3_600_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    [Alias("Ti", "Tim", "Time")] // -TimeLimit would make these abbreviations ambiguous.
+    public new object? Timeout { get => base.Timeout; set => base.Timeout = value; }
+
+    internal override void ProcessInput()
+    {
+        ClusterConnection connection = Connect();
+        Array.ForEach(Group, name => Guard(name, () => Change(connection, name)));
+    }
+
+    private void Change(ClusterConnection connection, string name)
+    {
+        bool setsLimit = IsSpecified(nameof(MaxRunning));
+        bool setsPolicy = !setsLimit || Policy != new QueuePolicy();
+        string operation = setsLimit ? $"Set {(setsPolicy ? "policy, and " : "")}MaxRunning to {MaxRunning}" : "Set policy";
+        if (!ShouldProcess($"group {name}, cluster of {connection.ConfigOrAddresses}", operation))
+        {
+            return;
+        }
+
+        // The policy comes first, because it rejects an unknown name that the limit would create.
+        if (setsPolicy)
+        {
+            Apply(token => connection.Client.AlterQueueAsync(name, Policy, token));
+        }
+
+        GroupDescription? group = setsLimit ? Await(token => connection.Client.LimitQueueAsync(name, MaxRunning, token)) : null;
+        if (PassThru)
+        {
+            group ??= Await(token => connection.Client.GetGroupAsync(name, token));
+            WriteObject(new WiberConsumerGroup(group, connection.ConfigOrAddresses));
+        }
+    }
 }

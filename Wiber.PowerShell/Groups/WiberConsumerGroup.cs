@@ -48,6 +48,9 @@ public sealed class WiberConsumerGroup
     /// <summary>The limit of a queue's running jobs, or null. See Set-WiberConsumerGroup.</summary>
     public int? MaxRunning => _group.Jobs?.MaxRunning;
 
+    /// <summary>The policy of a declared queue, or null.</summary>
+    public WiberQueuePolicy? Policy => _group.Jobs?.Policy is { } policy ? new(Group, policy, Config) : null;
+
     /// <summary>Whether a queue has a dead job, or a job that keeps failing.</summary>
     public bool Failing => _group.Jobs is { Failing: true };
 

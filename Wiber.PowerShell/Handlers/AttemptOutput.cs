@@ -25,6 +25,9 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
     /// <summary>The last information record, which PowerShell may also write to the host.</summary>
     private string? _echo;
 
+    /// <summary>The first record of the error stream, other than the standard error of a program, or null.</summary>
+    public ErrorRecord? FirstError { get; private set; }
+
     public void WriteObject(PSObject? value)
     {
         if (value?.BaseObject.GetType() is not { Namespace: FormatNamespace } type)
@@ -46,6 +49,7 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
         switch (record)
         {
             case ErrorRecord error:
+                FirstError ??= IsOfProgram(error) ? null : error;
                 Write(OutputKind.Error, error, PrefixOf(error));
                 break;
             case WarningRecord warning:
@@ -100,8 +104,10 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
     /// <summary>Replaces <see cref="Flush"/> if the runspace is stuck. Thread-safe.</summary>
     public void KeepPending() => _kept?.AddText(_objects?.TakePending() ?? "");
 
+    private static bool IsOfProgram(ErrorRecord error) => error.FullyQualifiedErrorId is "NativeCommandError" or "NativeCommandErrorMessage";
+
     private static string PrefixOf(ErrorRecord error) =>
-        error.FullyQualifiedErrorId is "NativeCommandError" or "NativeCommandErrorMessage" ? ""
+        IsOfProgram(error) ? ""
         : error.CategoryInfo.Activity is { Length: > 0 } command ? $"{command}: "
         : "ERROR: ";
 

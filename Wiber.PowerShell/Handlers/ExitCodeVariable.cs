@@ -40,6 +40,9 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
     public ScriptExit? Failure => _unwinding.FirstOrDefault(exit => exit.Code is not 0) ?? _overwritten ?? _unread
         ?? _parallel.Value?.Select(each => each.Failure).LastOrDefault(exit => exit is not null);
 
+    /// <summary>The last exit of the outermost script file, or null. Only its code would be that of <c>pwsh -File</c>.</summary>
+    public ScriptExit? OutermostExit { get; private set; }
+
     /// <summary>Whether anything but a script's exit has set the variable.</summary>
     public bool WasSetByProgram { get; private set; }
 
@@ -79,6 +82,7 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
     {
         _unwinding.Clear();
         WasSetByProgram = false;
+        OutermostExit = null;
         _parallel.Value = new();
         (_unread, _overwritten, _writer, base.Value) = (null, null, null, null);
         if (globals.Get(Name) != this)
@@ -128,6 +132,7 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
             }
 
             _unwinding.Push(exit);
+            OutermostExit = exit.IsOutermost ? exit : OutermostExit;
         }
     }
 }
@@ -144,6 +149,8 @@ internal sealed class ScriptExit(ExitException exception)
     /// <summary>The call of the script file that exits, or null for the handler's own block.</summary>
     public InvocationInfo? Call =>
         _frames.Select(frame => frame.InvocationInfo).FirstOrDefault(call => call?.MyCommand is ExternalScriptInfo);
+
+    public bool IsOutermost => _frames is [.., var outermost] && outermost.InvocationInfo == Call;
 
     public bool HasLeftScript => Call is { } call && CallStack.All(frame => frame.InvocationInfo != call);
 

@@ -81,7 +81,7 @@ internal sealed class HandlerHost(Action<string, bool> write) : PSHost
         public override SecureString ReadLineAsSecureString() => throw CannotPrompt();
 
         public override Dictionary<string, PSObject> Prompt(string caption, string message, Collection<FieldDescription> descriptions) =>
-            throw CannotPrompt();
+            throw new HostException($"{CannotPrompt().Message} (missing: {string.Join(", ", descriptions.Select(each => each.Name))})");
 
         public override int PromptForChoice(string caption, string message, Collection<ChoiceDescription> choices, int defaultChoice) =>
             throw CannotPrompt();

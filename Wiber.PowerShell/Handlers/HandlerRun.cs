@@ -69,6 +69,15 @@ internal sealed class HandlerRun
 
     public string Topic { get; }
 
+    /// <summary>The name in the registration. A queue that got its policy later can have a topic of another name.</summary>
+    public required string Name { get; init; }
+
+    public string[] Names => [Name, Topic];
+
+    public string? JoinWarning => _consumer.Warning;
+
+    public PendingWarning TextWarning => _script.TextWarning;
+
     public TimeSpan ShutdownGrace => _settings.ShutdownGrace;
 
     public Task Completion => _handling;
@@ -86,6 +95,9 @@ internal sealed class HandlerRun
 
     /// <summary>Why the running handler's consumer is stalled, or null.</summary>
     public string? Stall => _handling.IsCompleted ? null : _failures.Stall;
+
+    public bool SharesWorkWith(HandlerRun other) => other != this && !other.Completion.IsCompleted
+        && (other.Topic, other.Group, other._cluster.ToString()) == (Topic, Group, _cluster.ToString());
 
     /// <summary>What it did so far.</summary>
     /// <param name="cancellationToken">Gives up asking for the lag.</param>
@@ -193,7 +205,7 @@ internal sealed class HandlerRun
 
     private async Task RunScriptAsync(Message message, CancellationToken cancellationToken)
     {
-        object? payload = PayloadReader.Read(message, _settings.AsJson);
+        object? payload = PayloadReader.Read(message, _settings.AsJson || (_settings.RestoresObjects && PayloadForm.IsJson(message.ContentType)));
         var given = new WiberGroupMessage(message, payload, _cluster.ToString(), _consumer.Group, _consumer.Member, commit: null);
         try
         {
@@ -243,8 +255,8 @@ internal sealed class HandlerRun
     }
 }
 
-/// <summary>The values of -Parallel, -AsJson and -ShutdownGrace.</summary>
-internal sealed record HandlerSettings(int Parallel, bool AsJson, TimeSpan ShutdownGrace);
+/// <summary>The values of -Parallel, -AsJson and -ShutdownGrace, and whether the content type selects the payloads to parse.</summary>
+internal sealed record HandlerSettings(int Parallel, bool AsJson, TimeSpan ShutdownGrace, bool RestoresObjects);
 
 /// <summary>A warning that is raised in the background, and written by the next cmdlet that shows the handler.</summary>
 internal sealed class PendingWarning(string text)
@@ -253,9 +265,11 @@ internal sealed class PendingWarning(string text)
 
     public void Raise() => Volatile.Write(ref _isRaised, 1);
 
+    public string? Take() => Interlocked.Exchange(ref _isRaised, 0) == 1 ? text : null;
+
     public void WriteOnce(WiberCommand cmdlet)
     {
-        if (Interlocked.Exchange(ref _isRaised, 0) == 1)
+        if (Take() is not null)
         {
             cmdlet.WriteWarning(text);
         }

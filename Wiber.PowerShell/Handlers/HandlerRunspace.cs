@@ -66,20 +66,16 @@ internal sealed class HandlerRunspace : IDisposable
         if (attempt.Message is not { } message)
         {
             string? failure = Invoke(shell.AddCommand(InitializationName, useLocalScope: false), attempt);
-            RunspaceTemplate.StopOnErrors(_session.PSVariable);
+            RunspaceTemplate.StopOnErrors(_session.PSVariable, stops: _source.File is null);
             _baseline = new RunspaceBaseline(_session);
             return failure;
         }
 
         _baseline!.Restore();
         LastReceived.Note(message, _runspace);
-        HandlerSource.SetMessage(_session.PSVariable, message);
-        shell.AddCommand(BlockName, useLocalScope: true);
-
-        // [CmdletBinding()] param() rejects arguments.
-        bool takesArgument = _source.Block.Ast is not ScriptBlockAst { ParamBlock: { Attributes.Count: > 0, Parameters.Count: 0 } };
+        AddCall(shell, message);
         int transcripts = _host.Transcripts;
-        string? reason = Invoke(takesArgument ? shell.AddArgument(message) : shell, attempt);
+        string? reason = Invoke(shell, attempt);
         for (; _host.Transcripts > transcripts; _host.Transcripts--)
         {
             StopTranscript();
@@ -99,9 +95,33 @@ internal sealed class HandlerRunspace : IDisposable
     private void Define(string name, ScriptBlock block) =>
         ((FunctionInfo)_session.InvokeProvider.Item.Set($"function:{name}", block)[0].BaseObject).Options = ScopedItemOptions.ReadOnly;
 
+    private void AddCall(Shell shell, WiberMessage message)
+    {
+        if (_source.File is null)
+        {
+            HandlerSource.SetMessage(_session.PSVariable, message);
+            shell.AddCommand(BlockName, useLocalScope: true);
+
+            // [CmdletBinding()] param() rejects arguments.
+            if (_source.Block.Ast is not ScriptBlockAst { ParamBlock: { Attributes.Count: > 0, Parameters.Count: 0 } })
+            {
+                shell.AddArgument(message);
+            }
+        }
+        else if (_source.File.AddCall(shell, _session, message.Payload) is { } warning)
+        {
+            _warnings.Add(message, warning, "WARNING: ");
+        }
+    }
+
     private string? Invoke(Shell shell, ScriptAttempt attempt)
     {
-        shell.AddParameter(UsingValues.Parameter, _source.Using);
+        bool isFile = _source.File is not null && attempt.Message is not null;
+        if (!isFile)
+        {
+            shell.AddParameter(UsingValues.Parameter, _source.Using);
+        }
+
         AttemptOutput output = attempt.Output = new(attempt, _host, _output, _warnings);
         Forward(shell.Streams.Warning);
         Forward(shell.Streams.Information);
@@ -125,12 +145,13 @@ internal sealed class HandlerRunspace : IDisposable
 
         attempt.UsesPrograms |= _exitCode.WasSetByProgram;
         attempt.SkippedCommand = _skipped.First;
-        failure ??= _jumps.StackTrace is { } jump
+        failure ??= !isFile && _jumps.StackTrace is { } jump
             ? attempt.Describe("break or continue outside a loop ended the script block; use return instead", jump)
             : null;
-        ScriptExit? exit = _exitCode.Failure;
+        ScriptExit? exit = isFile ? _exitCode.OutermostExit : _exitCode.Failure;
         object code = exit?.Code ?? _host.ExitCode;
-        return failure ?? (code is 0 ? null : attempt.Describe($"exit code {code}", exit?.StackTrace));
+        failure ??= code is 0 ? null : attempt.Describe($"exit code {code}", exit?.StackTrace);
+        return failure ?? (isFile && output.FirstError is { } written ? attempt.Describe($"{written}", written.ScriptStackTrace) : null);
 
         void Forward<T>(PSDataCollection<T> stream) => stream.DataAdded += (_, _) =>
         {
@@ -162,6 +183,7 @@ internal sealed class HandlerRunspace : IDisposable
         {
             string? name = lookup.Command is AliasInfo alias ? alias.Definition : lookup.Command?.Name;
             attempt.UsesPrograms |= lookup.Command is ApplicationInfo || name is "Start-Process" or "Start-Job";
+            attempt.ParsesJson |= name is "ConvertFrom-Json";
             if (lookup.Command is CmdletInfo && name is "Start-Transcript" or "Stop-Transcript")
             {
                 attempt.Output!.Flush();

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Management.Automation;
+using System.Text.Json;
 using Wiber.Client.Consuming;
 using Wiber.Client.Processes;
 using Wiber.Client.Text;
@@ -19,6 +20,9 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     /// <summary>How many runspaces may be stuck in a .NET call before the handler waits for one of them.</summary>
     private const int AbandonedMax = 16;
 
+    private const string ObjectIsText = "A payload was sent as an object, but the handler has read it as JSON text, which has none of its "
+        + "properties. Add -AsJson to Register-WiberHandler, or call $_.GetText() if you need the text.";
+
     /// <summary>How long a stopped script block may take to end. PowerShell cannot interrupt a .NET call.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
@@ -32,9 +36,10 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     private readonly ConcurrentStack<ScriptRunner> _idle = new();
     private readonly SignalSentinel _signals = new();
     private TimeSpan? _replacementLimit;
+    private int _hasWarnedOfText;
 
-    /// <summary>Whether each attempt records its output.</summary>
-    public bool KeepsOutput { get; init; }
+    /// <summary>The warning that the block has read an object as text.</summary>
+    public PendingWarning TextWarning { get; } = new(ObjectIsText);
 
     /// <summary>The block's recent output.</summary>
     public HandlerLog Output { get; } = new();
@@ -75,7 +80,7 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
             await AddRunspaceAsync(_replacementLimit, shutdown).ConfigureAwait(false);
         }
 
-        var attempt = new ScriptAttempt(message, cancellationToken) { Kept = KeepsOutput ? new() : null };
+        var attempt = new ScriptAttempt(message, cancellationToken) { Kept = message.Stored.Job is { KeepsOutput: true } ? new() : null };
         int signals = _signals.Mark();
         await RunOrStopAsync(runner, attempt, cancellationToken).ConfigureAwait(false);
         attempt.Output?.KeepPending();
@@ -89,6 +94,13 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         }
 
         _idle.Push(runner);
+        if (message is { WasReadAsText: true, MayBeEdited: false, Stored.Payload.ValueKind: JsonValueKind.Object or JsonValueKind.Array }
+            && !attempt.ParsesJson && Interlocked.Exchange(ref _hasWarnedOfText, 1) == 0)
+        {
+            Warnings.Add(message, ObjectIsText, "WARNING: ");
+            TextWarning.Raise();
+        }
+
         if (attempt.UsesPrograms && _signals.WasSignaledSince(signals))
         {
             cancellationToken.ThrowIfCancellationRequested();

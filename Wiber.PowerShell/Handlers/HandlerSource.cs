@@ -26,6 +26,9 @@ internal sealed class HandlerSource
 
     public ScriptBlock Initialization { get; }
 
+    /// <summary>The script that runs instead of the block, or null.</summary>
+    public ScriptFile? File { get; init; }
+
     public UsingValues Using { get; } = [];
 
     /// <summary>The variables to define in the block's runspace.</summary>

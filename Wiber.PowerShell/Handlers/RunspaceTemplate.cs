@@ -21,11 +21,11 @@ internal sealed class RunspaceTemplate(ClusterCommand cmdlet)
     /// <summary>It includes the token, because default parameter values do not reach modules or parallel blocks.</summary>
     private readonly ClusterTarget _cluster = cmdlet.Target with { Token = cmdlet.Token ?? cmdlet.Target.Token };
 
-    /// <summary>Makes every error, including that of a program, end the script.</summary>
-    public static void StopOnErrors(PSVariableIntrinsics variables)
+    /// <summary>Makes every error, including that of a program, end the script, or restores PowerShell's defaults.</summary>
+    public static void StopOnErrors(PSVariableIntrinsics variables, bool stops = true)
     {
-        variables.Set("ErrorActionPreference", ActionPreference.Stop);
-        variables.Set("PSNativeCommandUseErrorActionPreference", true);
+        variables.Set("ErrorActionPreference", stops ? ActionPreference.Stop : ActionPreference.Continue);
+        variables.Set("PSNativeCommandUseErrorActionPreference", stops);
     }
 
     /// <summary>Opens a runspace with this module, and dedicates the calling thread to it.</summary>

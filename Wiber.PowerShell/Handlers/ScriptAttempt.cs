@@ -43,6 +43,9 @@ internal sealed class ScriptAttempt(WiberMessage? message, CancellationToken can
     /// <summary>Whether the script may have started a program.</summary>
     public bool UsesPrograms { get; set; }
 
+    /// <summary>Whether the script has called ConvertFrom-Json.</summary>
+    public bool ParsesJson { get; set; }
+
     /// <summary>Completes with null if the attempt succeeded, otherwise with the reason. Continuations run inline.</summary>
     public TaskCompletionSource<string?> Outcome { get; } = new();
 

@@ -162,8 +162,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
             }
 
             _check.Run(this, topic, partition, offset);
-            int? number = LanguagePrimitives.ConvertTo<int?>(Piped.Find(nameof(WiberJob.TopicNumber)));
-            return ReadOne(new() { Topic = topic, TopicNumber = number, Partition = partition, Offset = offset }).Where(Matches);
+            return ReadOne(PipedJob.ToRange(Piped, topic, partition, offset)).Where(Matches);
         }
 
         return State?.Distinct().SelectMany(state => List(queue, state)) ?? List(queue, null);

@@ -71,8 +71,8 @@ public sealed class RestartWiberJobCommand : JobCommand
 /// <summary>Waits until jobs of a queue have ended, and returns them.</summary>
 /// <remarks>
 /// Pipe in jobs, or the results of Send-WiberMessage -PassThru. The cmdlet shows its progress, and continues through node failures. Each
-/// returned job is Done, Dead, Cancelled or Expired, or Unknown if the queue has no record of it. A delayed message is not a job until
-/// it is delivered. If the queue has not had a worker yet, the cmdlet waits for one. While jobs are retried, it writes each new error
+/// returned job is Done, Dead, Cancelled or Expired, or Unknown if the queue has no record of it. To wait for a delayed job, use
+/// Start-WiberJob. If the queue has not had a worker yet, the cmdlet waits for one. While jobs are retried, it writes each new error
 /// once as a warning.
 /// </remarks>
 /// <example>
@@ -196,15 +196,19 @@ public abstract class JobCommand : ClusterCommand
         }
 
         _check.Run(this, Topic, Partition, Offset);
-        int? topicNumber = LanguagePrimitives.ConvertTo<int?>(Piped?.Find(nameof(WiberJob.TopicNumber)));
-        Add(connection, new() { Topic = Topic, TopicNumber = topicNumber, Partition = Partition, Offset = Offset });
+        Add(connection, PipedJob.ToRange(Piped, Topic, Partition, Offset));
     }
 
     internal override void End()
     {
         foreach (var jobs in _jobs.GroupBy(each => (each.Connection, each.Queue), each => each.Job))
         {
-            Guard(jobs.Key.Queue, () => Apply(jobs.Key.Connection, jobs.Key.Queue, [.. jobs]));
+            (ClusterConnection connection, string queue) = jobs.Key;
+            Guard(queue, () => Apply(connection, CreateControl(connection, queue), [.. jobs]));
+            foreach (HandlerRun run in HandlerList.Find(Session.Id).Where(each => each.Group == queue))
+            {
+                Advise(run.TextWarning.Take());
+            }
         }
     }
 
@@ -233,20 +237,8 @@ public abstract class JobCommand : ClusterCommand
         }
     }
 
-    private protected virtual void WriteJob(ClusterConnection connection, QueueJob state, WiberJob job) => WriteObject(job);
-
-    private void Add(ClusterConnection connection, JobRange job)
+    private protected virtual void Apply(ClusterConnection connection, JobControl control, JobRange[] jobs)
     {
-        string position = $"{job.Topic}[{job.Partition}]@{job.Offset}";
-        if (Operation is null || ShouldProcess($"job {position} of queue {Queue}, cluster of {connection.ConfigOrAddresses}", Operation))
-        {
-            _jobs.Add((connection, Queue, job));
-        }
-    }
-
-    private void Apply(ClusterConnection connection, string queue, JobRange[] jobs)
-    {
-        JobControl control = CreateControl(connection, queue);
         foreach (QueueJob state in Await(token => ApplyAsync(control, jobs, token)))
         {
             var job = new WiberJob(state, connection.ConfigOrAddresses);
@@ -257,8 +249,17 @@ public abstract class JobCommand : ClusterCommand
             }
             else if (ReturnsJobs)
             {
-                WriteJob(connection, state, job);
+                WriteObject(job);
             }
+        }
+    }
+
+    private void Add(ClusterConnection connection, JobRange job)
+    {
+        string position = $"{job.Topic}[{job.Partition}]@{job.Offset}";
+        if (Operation is null || ShouldProcess($"job {position} of queue {Queue}, cluster of {connection.ConfigOrAddresses}", Operation))
+        {
+            _jobs.Add((connection, Queue, job));
         }
     }
 }

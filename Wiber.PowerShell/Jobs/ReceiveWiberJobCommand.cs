@@ -3,14 +3,19 @@ using System.Security.Cryptography;
 using System.Xml;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
+using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Handlers;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Jobs;
 
 /// <summary>Gets the output of each job's last attempt.</summary>
 /// <remarks>
-/// The worker must run with -KeepOutput. As with Receive-Job, objects are deserialized copies without methods, and warnings, errors
+/// A declared queue keeps output by default. In other queues, the worker must run with -KeepOutput.
+///
+/// As with Receive-Job, objects are deserialized copies without methods, and warnings, errors
 /// and host messages are written to their streams. The output of a program is returned as lines. A job that is not done, or whose
 /// output is missing or truncated, causes an error. The output stays available until retention removes it, by default after 7 days.
 ///
@@ -19,7 +24,7 @@ namespace Wiber.PowerShell.Jobs;
 /// </remarks>
 /// <example>
 /// <code>Register-WiberHandler paths { Get-Item $_.Payload } -Queue inspect -KeepOutput
-/// Send-WiberMessage paths . -PassThru | Wait-WiberJob inspect | Receive-WiberJob</code>
+/// Send-WiberMessage paths . -PassThru | Receive-WiberJob inspect -Wait</code>
 /// Runs a job on a worker, and returns its objects.
 /// </example>
 /// <example>
@@ -30,18 +35,75 @@ namespace Wiber.PowerShell.Jobs;
 [OutputType(typeof(PSObject))]
 public sealed class ReceiveWiberJobCommand : JobCommand
 {
+    private const int ConcurrentReadsMax = 16;
+
     private static readonly Failure Missing = new(
         "NoJobOutput", ErrorCategory.ObjectNotFound, "Run Get-WiberJob to see the state of the job.", EndsPipeline: false);
 
     private static readonly Failure Incomplete = new(
         "IncompleteJobOutput", ErrorCategory.InvalidResult, "Return less data from the job, such as a file's path.", EndsPipeline: false);
 
+    /// <summary>
+    /// Waits for the jobs, which run in parallel, and shows their progress and failed attempts. A job's output is written when it and
+    /// the jobs of its queue that were piped in before it have ended.
+    /// </summary>
+    [Parameter]
+    public SwitchParameter Wait { get; set; }
+
+    /// <summary>
+    /// With -Wait, specifies how long to wait for each queue, in seconds or as a duration such as 90s or 2h. Otherwise, it overrides
+    /// -RequestTimeout. Default: no timeout.
+    /// </summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(100, 604_800_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public new object? Timeout { get; set; }
+
+    internal override void Begin() => base.Timeout = Wait ? null : Timeout;
+
+    internal override void ProcessInput()
+    {
+        if (Wait)
+        {
+            HandlerList.Watch(Queue);
+        }
+
+        base.ProcessInput();
+    }
+
     internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
         control.ReadAsync(jobs, token);
 
-    private protected override void WriteJob(ClusterConnection connection, QueueJob state, WiberJob job)
+    private protected override void Apply(ClusterConnection connection, JobControl control, JobRange[] jobs)
     {
-        if (Await(token => connection.Client.GetLastOutputAsync(state, token)) is not { } output)
+        IEnumerable<IReadOnlyList<QueueJob>> batches = Wait
+            ? Enumerate(token => control.WaitInOrderAsync(jobs, (TimeSpan?)Timeout, token))
+            : [Await(token => ApplyAsync(control, jobs, token))];
+        foreach (IReadOnlyList<QueueJob> batch in batches)
+        {
+            WriteJobs(connection, batch);
+        }
+    }
+
+    private void WriteJobs(ClusterConnection connection, IReadOnlyList<QueueJob> jobs)
+    {
+        var reads = new Queue<Task<JobOutput?>>();
+        for (int i = 0; i < jobs.Count; i++)
+        {
+            while (reads.Count < Math.Min(ConcurrentReadsMax, jobs.Count - i))
+            {
+                reads.Enqueue(connection.Client.GetLastOutputAsync(jobs[i + reads.Count], StopToken));
+            }
+
+            AwaitStarted(reads.Peek());
+            WriteJob(jobs[i], new WiberJob(jobs[i], connection.ConfigOrAddresses), reads.Dequeue().Result);
+        }
+    }
+
+    private void WriteJob(QueueJob state, WiberJob job, JobOutput? output)
+    {
+        if (output is null)
         {
             Fail(Missing, JobControl.DescribeMissingOutput(state, "-KeepOutput"));
             return;

@@ -117,7 +117,7 @@ public enum WiberJobState
     /// <summary>The job failed, and waits for its next attempt.</summary>
     Retrying,
 
-    /// <summary>Its handler postponed the job.</summary>
+    /// <summary>The job was started with a delay, or its handler postponed it.</summary>
     Postponed,
 
     /// <summary>The job succeeded.</summary>

@@ -34,6 +34,32 @@ internal sealed class MessageArguments
     /// <summary>The parameters that were given a script block.</summary>
     public IReadOnlyList<string> Scripts { get; }
 
+    /// <summary>Reads those of the parameters that a command line specifies.</summary>
+    /// <exception cref="CommandException">A script block has no pipeline input.</exception>
+    public static MessageArguments Of(InvocationInfo call, IEnumerable<string> parameters)
+    {
+        Dictionary<string, object> bound = call.BoundParameters;
+        var given = new MessageArguments(parameters
+            .Where(bound.ContainsKey)
+            .ToDictionary(name => name, name => Argument.Base(bound[name]) is ScriptBlock script ? script : (object?)bound[name]));
+        return given.Scripts is not [var first, ..] || call.ExpectingInput ? given : throw CommandException.InvalidArgument(
+            $"-{first} {{{bound[first]}}} is a script block, which requires pipeline input, but there is none",
+            $"Pipe objects to the command, or pass the value directly: -{first} (...).",
+            bound[first]);
+    }
+
+    /// <summary>Rejects a message after the first one if all have the same ID.</summary>
+    public void RequireNoConstantId(object? input)
+    {
+        if (TryGet(nameof(Message.Id), out object? id) && id is not ScriptBlock)
+        {
+            throw CommandException.InvalidArgument(
+                $"-Id {id} applies to a single message; this message would be discarded as a duplicate of the first",
+                "Use a script block, such as -Id { $_.OrderId }, or omit -Id.",
+                input);
+        }
+    }
+
     /// <summary>Finds what was given for a part; false if nothing was, and the object itself may say it.</summary>
     public bool TryGet(string parameter, out object? value) => _given.TryGetValue(parameter, out value);
 

@@ -36,6 +36,9 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
     /// <summary>Media type of bytes of which nothing else is known.</summary>
     public const string BytesType = "application/octet-stream";
 
+    /// <summary>Whether numbers and objects that have a string form are JSON too, so that a declared queue's handler gets them back.</summary>
+    public bool IsJob { get; init; }
+
     /// <summary>
     /// Whether a payload is to be null, as programs of Kafka want it for what is deleted. $null is not: too many variables have
     /// it that were never given a value.
@@ -89,15 +92,17 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
 
     private byte[] WriteJson(object? value)
     {
+        // A file's folder, drive and provider are best described by their names.
+        bool isFile = IsJob && Argument.Base(value) is FileSystemInfo;
         var writer = new ObjectWriter(
-            depth ?? ObjectWriter.DepthMax, depth ?? (asJson ? ObjectDepthAsJson : ObjectDepthDefault));
+            depth ?? ObjectWriter.DepthMax, depth ?? (isFile ? 1 : asJson ? ObjectDepthAsJson : ObjectDepthDefault));
         byte[] json = writer.Write(value);
-        if (writer.FirstCut is { } place)
+        if (writer.FirstCut is { } place && !isFile)
         {
             warnOnce(
                 nameof(writer.FirstCut),
-                $"The object exceeds the serialization depth: {place} and other values at that depth are sent as strings. Increase -Depth, "
-                + "or use Select-Object to choose the properties to send.");
+                $"The object exceeds the serialization depth: {place} and other values at that depth are sent as strings. "
+                + $"{(IsJob ? "Use" : "Increase -Depth, or use")} Select-Object to choose the properties to send.");
         }
 
         return json;
@@ -116,7 +121,11 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
             case var _ when OpaqueValues.IsTable(plain):
                 return null;
             case IFormattable number:
-                return FindTyped(value, plain) ?? number.ToString(null, CultureInfo.InvariantCulture);
+                string invariant = number.ToString(null, CultureInfo.InvariantCulture);
+                string typed = FindTyped(value, plain) ?? invariant;
+                return IsJob && IsNumber(plain) && typed == invariant ? null : typed;
+            case var _ when IsJob:
+                return null;
         }
 
         Type type = plain.GetType();
@@ -137,9 +146,11 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
         return own;
     }
 
+    private static bool IsNumber(object plain) => plain.GetType().IsPrimitive || plain is decimal or BigInteger;
+
     /// <summary>What a user typed is what is sent: 007 and 1.10, which PowerShell takes for the numbers 7 and 1.1.</summary>
     private static string? FindTyped(object value, object plain) =>
-        value is PSObject && (plain.GetType().IsPrimitive || plain is decimal or BigInteger)
+        value is PSObject && IsNumber(plain)
             && value.ToString() is { Length: > 0 } typed && typed != plain.ToString()
                 ? typed
                 : null;

@@ -318,6 +318,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             OnStall = reason => Warn(reason ?? "the consumer has recovered"),
         };
         GroupConsumer consumer = Await(token => GroupConsumer.JoinAsync(connection.Client, name, options, token));
+        Advise(consumer.Warning);
         Detail($"member {consumer.Member} of {(options.Queue ? "queue" : "group")} {name}");
         return consumer;
     }

@@ -192,8 +192,6 @@ public sealed class SendWiberReplyCommand : AnswerCommand
 /// <summary>A cmdlet that asks or answers.</summary>
 public abstract class AnswerCommand : ClusterCommand
 {
-    private readonly HashSet<string> _warned = [];
-
     /// <summary>
     /// Specifies headers as a hashtable, such as @{ source = 'web' }, or as a list like the HeaderList property of a message.
     /// </summary>
@@ -222,6 +220,9 @@ public abstract class AnswerCommand : ClusterCommand
     [ValidateNotNullOrEmpty]
     public new string? Config { get; set; }
 
+    /// <inheritdoc cref="PayloadWriter.IsJob"/>
+    internal virtual bool IsJob => false;
+
     /// <summary>Makes a message of an object, without an id: a copy of a message is another one here.</summary>
     internal OutgoingMessage? Make(object? input, bool asJson, params (string Name, object? Value)[] parts)
     {
@@ -230,17 +231,9 @@ public abstract class AnswerCommand : ClusterCommand
             parts.Append((nameof(Headers), Headers)).Append((nameof(ContentType), ContentType))
                 .Where(part => part.Item2 is not null)
                 .ToDictionary(part => part.Item1, part => part.Item2));
-        return new MessageTemplate(new PayloadWriter(asJson, null, WarnOnce), WarnOnce).Make(input, given) is { } message
+        return new MessageTemplate(new PayloadWriter(asJson, null, WarnOnce) { IsJob = IsJob }, WarnOnce).Make(input, given) is { } message
             ? message with { Id = null }
             : null;
-    }
-
-    private void WarnOnce(string kind, string text)
-    {
-        if (_warned.Add(kind))
-        {
-            WriteWarning(text);
-        }
     }
 }
 

@@ -33,6 +33,10 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
         new Failure("TooManyTargets", ErrorCategory.LimitsExceeded, "Use a separate pipeline for each topic.", EndsPipeline: true),
         $"a pipeline can send to at most {TopicsMax} topics and {LanesMax} partitions, counted across all clusters");
 
+    /// <summary>Adds the number of stored messages to an error that ends the pipeline.</summary>
+    public WiberApiException AddTally(WiberApiException error) =>
+        new(error.Code, error.Status, $"{error.Detail}; {Tally} before this error, later input not sent", error);
+
     /// <summary>The lane to a place, opened if it is the first message there.</summary>
     /// <exception cref="CommandException">There are too many.</exception>
     public SendLane Find(ClusterConnection connection, string topic, int? partition)

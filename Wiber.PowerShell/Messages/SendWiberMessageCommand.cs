@@ -77,6 +77,9 @@ namespace Wiber.PowerShell.Messages;
 [OutputType(typeof(WiberSendResult))]
 public sealed class SendWiberMessageCommand : ClusterCommand
 {
+    internal static readonly Failure JobCancelled = new(
+        "JobCancelled", ErrorCategory.ResourceExists, "Publish again with a new ID.", EndsPipeline: false);
+
     /// <summary>What may be a script block, which gives each message its own.</summary>
     private static readonly string[] PartParameters =
     [
@@ -99,7 +102,6 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     private static readonly TimeSpan SlowPace = TimeSpan.FromMilliseconds(50);
 
     private readonly Dictionary<(string Cluster, string Topic), bool> _isWanted = [];
-    private readonly HashSet<string> _warned = [];
     private readonly IdCollisions _ids = new();
     private readonly DroppedDuplicates _dropped = new();
     private SendLanes? _lanes;
@@ -122,7 +124,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     /// pipeline object, and leaves the other fields of the message unchanged.
     /// </summary>
     [Parameter(Mandatory = true, Position = 1, ValueFromPipeline = true)]
-    [Alias("Payload", "Message")]
+    [Alias("Payload", "Message", "Body")]
     [AllowNull]
     [AllowEmptyString]
     [AllowEmptyCollection]
@@ -249,17 +251,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         Dictionary<string, object> bound = MyInvocation.BoundParameters;
         _isTopicGiven = bound.ContainsKey(nameof(Topic));
         _isPayloadGiven = bound.ContainsKey(nameof(InputObject)) && Argument.Base(InputObject) is not ScriptBlock;
-        _given = new MessageArguments(PartParameters
-            .Where(name => bound.ContainsKey(name) && !(name == nameof(InputObject) && _isPayloadGiven))
-            .ToDictionary(name => name, name => Argument.Base(bound[name]) is ScriptBlock script ? script : (object?)bound[name]));
-        if (_given.Scripts is [var first, ..] && !MyInvocation.ExpectingInput)
-        {
-            throw CommandException.InvalidArgument(
-                $"-{first} {{{bound[first]}}} is a script block, which requires pipeline input, but there is none",
-                $"Pipe objects to the command, or pass the value directly: -{first} (...).",
-                bound[first]);
-        }
-
+        _given = MessageArguments.Of(MyInvocation, PartParameters.Where(name => !(name == nameof(InputObject) && _isPayloadGiven)));
         _lanes = new SendLanes(Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty, Acks, StopToken);
         _template = new MessageTemplate(
             new PayloadWriter(AsJson, bound.ContainsKey(nameof(Depth)) ? Depth : null, WarnOnce), WarnOnce);
@@ -324,8 +316,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
 
         if (_dropped.Problem is { } problem)
         {
-            var failure = new Failure("JobCancelled", ErrorCategory.ResourceExists, "Publish again with a new ID.", EndsPipeline: false);
-            Tell(new CommandException(failure, problem), failure, Topic);
+            Tell(new CommandException(JobCancelled, problem), JobCancelled, Topic);
         }
     }
 
@@ -383,12 +374,9 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     /// <summary>Refuses what would only be the message before it again.</summary>
     private void RequireNews()
     {
-        if (_count > 0 && _given.TryGet(nameof(Id), out object? id) && id is not ScriptBlock)
+        if (_count > 0)
         {
-            throw CommandException.InvalidArgument(
-                $"-Id {id} applies to a single message; this message would be discarded as a duplicate of the first",
-                "Use a script block, such as -Id { $_.OrderId }, or omit -Id.",
-                Subject);
+            _given.RequireNoConstantId(Subject);
         }
 
         bool hasOwnPlace = !_isTopicGiven || (Config is not null && !_given.TryGet(nameof(Config), out _));
@@ -441,11 +429,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         catch (WiberApiException error)
         {
             Deliver(lane);
-            throw new WiberApiException(
-                error.Code,
-                error.Status,
-                $"{error.Detail}; {_lanes!.Tally} before this error, later input not sent",
-                error);
+            throw _lanes!.AddTally(error);
         }
     }
 
@@ -470,15 +454,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         }
     }
 
-    private void WarnOnce(string kind, string text)
-    {
-        if (_warned.Add(kind))
-        {
-            WriteWarning(text);
-        }
-    }
-
-    private static Exception Refused(Exception error) => error switch
+    internal static Exception Refused(Exception error) => error switch
     {
         EncoderFallbackException => CommandException.InvalidArgument(error.Message, PayloadWriter.CutAdvice),
         ArgumentException => CommandException.InvalidArgument(error.Message, "Specify a -ContentType that matches the payload."),

@@ -54,6 +54,7 @@ public class WiberMessage
         get
         {
             MayBeEdited |= _payload is not string;
+            WasReadAsText |= _payload is string;
             return _payload;
         }
 
@@ -99,6 +100,9 @@ public class WiberMessage
 
     /// <summary>Whether the payload was assigned, or a script has had the chance to edit it in place.</summary>
     internal bool MayBeEdited { get; private set; }
+
+    /// <summary>Whether a script has read the payload, and received a string.</summary>
+    internal bool WasReadAsText { get; private set; }
 
     /// <summary>The beginning of the payload on one line, without what would disturb a terminal.</summary>
     public string Preview

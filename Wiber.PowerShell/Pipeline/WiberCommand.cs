@@ -26,6 +26,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly PipelinePump _pump;
     private readonly ProgressPace _progressPace = new();
+    private HashSet<string>? _warned;
     private bool _showsProgress;
     private bool _yesToAll;
     private bool _noToAll;
@@ -137,6 +138,30 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
 
     /// <summary>Like all text for the host, a warning is escaped, because it can contain names that another user chose.</summary>
     internal new void WriteWarning(string text) => base.WriteWarning(TerminalText.EscapeLines(text));
+
+    /// <summary>Writes only the first warning of each kind.</summary>
+    internal void WarnOnce(string kind, string text)
+    {
+        if ((_warned ??= []).Add(kind))
+        {
+            WriteWarning(text);
+        }
+    }
+
+    /// <summary>Writes a warning, if there is one, about a call that must keep working in scripts that stop on warnings.</summary>
+    internal void Advise(string? text)
+    {
+        if (text is not null)
+        {
+            object? action = MyInvocation.BoundParameters.GetValueOrDefault("WarningAction") ?? GetVariableValue("WarningPreference");
+            bool stops = LanguagePrimitives.TryConvertTo(action, out ActionPreference preference)
+                && preference is ActionPreference.Stop or ActionPreference.Inquire;
+            Action<string> write = stops ? Say : WriteWarning;
+            write(text);
+        }
+    }
+
+    internal bool IsSpecified(string parameter) => MyInvocation.BoundParameters.ContainsKey(parameter);
 
     internal new void WriteVerbose(string text) => base.WriteVerbose(TerminalText.EscapeLines(text));
 

@@ -16,6 +16,11 @@ namespace Wiber.PowerShell.Schedules;
 /// settings and message parts that you do not specify. The cmdlet shows the next three runs in the time zone of the schedule.
 /// </remarks>
 /// <example>
+/// <code>New-WiberQueue reports
+/// New-WiberSchedule daily '0 7 * * *' -Queue reports -Payload @{ Days = 1 }</code>
+/// Starts a job at 7:00 in this machine's time zone, unless the previous one is unfinished.
+/// </example>
+/// <example>
 /// <code>New-WiberSchedule nightly '0 2 * * *' imports start -TimeZone Europe/Berlin</code>
 /// Publishes a message every night at 2:00 Berlin time.
 /// </example>
@@ -23,7 +28,7 @@ namespace Wiber.PowerShell.Schedules;
 /// <code>New-WiberSchedule weekly '0 6 * * MON' reports @{ Days = 7 } -Missed All -Force</code>
 /// Creates or replaces a schedule that makes up for every missed run.
 /// </example>
-[Cmdlet(VerbsCommon.New, "WiberSchedule", SupportsShouldProcess = true)]
+[Cmdlet(VerbsCommon.New, "WiberSchedule", SupportsShouldProcess = true, DefaultParameterSetName = nameof(Topic))]
 [OutputType(typeof(WiberSchedule))]
 public sealed class NewWiberScheduleCommand : AnswerCommand
 {
@@ -42,11 +47,21 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     public string Cron { get; set; } = "";
 
     /// <summary>Specifies the topic. It is created if it does not exist.</summary>
-    [Parameter(Mandatory = true, Position = 2, ValueFromPipelineByPropertyName = true)]
+    [Parameter(Mandatory = true, Position = 2, ParameterSetName = nameof(Topic), ValueFromPipelineByPropertyName = true)]
     [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [NoScriptBlock]
     public string Topic { get; set; } = "";
+
+    /// <summary>
+    /// Specifies a declared queue in which each run starts a job. The schedule then defaults to the local time zone and to
+    /// -SkipIfUnfinished.
+    /// </summary>
+    [Parameter(Mandatory = true, ParameterSetName = nameof(Queue))]
+    [ValidateNotNullOrEmpty]
+    [ArgumentCompleter(typeof(GroupCompleter))]
+    [NoScriptBlock]
+    public string? Queue { get; set; }
 
     /// <summary>Specifies the payload: a string, a byte array or an object. Default: an empty string.</summary>
     [Parameter(Position = 3, ValueFromPipelineByPropertyName = true)]
@@ -55,7 +70,7 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [ValidateNotNull]
     public object Payload { get; set; } = "";
 
-    /// <summary>Specifies the IANA or Windows name of the time zone, such as (Get-TimeZone).Id. Default: UTC.</summary>
+    /// <summary>Specifies the IANA or Windows name of the time zone, such as (Get-TimeZone).Id. Default: UTC, or local with -Queue.</summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(NoCompleter))]
     [NoScriptBlock]
@@ -95,22 +110,25 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [Parameter]
     public SwitchParameter Force { get; set; }
 
+    internal override bool IsJob => Queue is not null;
+
     internal override void ProcessInput() => Guard(Name, () =>
     {
         OutgoingMessage message = Make("", AsJson, (MessageTemplate.PayloadParameter, Payload), (nameof(Key), Key))!;
         message = ReadPipedMessage() is { } piped ? Merge(piped, message) : message;
         ClusterConnection connection = Connect();
+        string topic = Queue is { } queue ? Await(token => connection.Client.GetQueueAsync(queue, token)).Topic : Topic;
         if (ShouldProcess($"schedule {Name}, cluster of {connection.ConfigOrAddresses}", "Create"))
         {
             var options = new ScheduleOptions
             {
-                TimeZone = Time ?? TimeZone,
+                TimeZone = Time ?? TimeZone ?? (IsJob ? TimeZoneInfo.Local.Id : null),
                 Missed = Missed,
-                SkipIfUnfinished = ReadSwitch(nameof(SkipIfUnfinished), SkipIfUnfinished),
-                Paused = ReadSwitch(nameof(Paused), Paused),
+                SkipIfUnfinished = ReadSwitch(nameof(SkipIfUnfinished), SkipIfUnfinished) ?? IsJob,
+                Paused = ReadSwitch(nameof(Paused), Paused) ?? false,
                 Replace = Force,
             };
-            Schedule schedule = Await(token => connection.Client.CreateScheduleAsync(Name, Cron, Topic, message, options, token));
+            Schedule schedule = Await(token => connection.Client.CreateScheduleAsync(Name, Cron, topic, message, options, token));
             if (schedule.Warning is { } warning)
             {
                 WriteWarning(warning);
@@ -125,8 +143,9 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
         }
     });
 
-    private bool ReadSwitch(string name, SwitchParameter argument) =>
-        Piped?.IsArgument(name) == false ? $"{Piped.Find(name)}" is "True" or "true" or "TRUE" : argument.IsPresent;
+    private bool? ReadSwitch(string name, SwitchParameter argument) => IsSpecified(name) ? argument.IsPresent
+        : Piped?.Find(name) is { } value ? $"{value}" is "True" or "true" or "TRUE"
+        : null;
 
     private OutgoingMessage Merge(OutgoingMessage piped, OutgoingMessage specified)
     {

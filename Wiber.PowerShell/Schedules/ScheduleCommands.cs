@@ -65,6 +65,7 @@ public sealed class GetWiberScheduleCommand : ClusterCommand
 /// </example>
 [Cmdlet(VerbsLifecycle.Suspend, "WiberSchedule", SupportsShouldProcess = true)]
 [OutputType(typeof(WiberSchedule))]
+[Alias("Disable-WiberSchedule")]
 public sealed class SuspendWiberScheduleCommand : ScheduleCommand
 {
     /// <summary>Returns the updated schedules.</summary>
@@ -87,6 +88,7 @@ public sealed class SuspendWiberScheduleCommand : ScheduleCommand
 /// </example>
 [Cmdlet(VerbsLifecycle.Resume, "WiberSchedule", SupportsShouldProcess = true)]
 [OutputType(typeof(WiberSchedule))]
+[Alias("Enable-WiberSchedule")]
 public sealed class ResumeWiberScheduleCommand : ScheduleCommand
 {
     /// <summary>Returns the updated schedules.</summary>

@@ -39,7 +39,7 @@ internal sealed record BenchmarkOptions
         Instead of the workloads, it can measure cases of everyday use, each as a ratio to a baseline. --markdown then replaces only
         their section of the file.
 
-          --cases all|NAME,...       send-loop, handler, output, ids, keys, ndjson, tls, follower
+          --cases all|NAME,...       send-loop, handler, output, queue, ids, keys, ndjson, tls, follower
           --lines N,...              the lines that `wiber send` gets in the case ids; the other cases use the lowest number
                                      (300000,3000000). Each higher number is measured only once
           --short                    all cases in about two minutes: --cases all --seconds 1.5 --lines 300000

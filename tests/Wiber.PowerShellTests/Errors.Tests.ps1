@@ -160,6 +160,7 @@ Describe 'Binding' {
 
         It 'is rejected by every parameter of every cmdlet' {
             $noSelectors = '^(Send-Wiber|Invoke-WiberRequest)\w* -(?!Topic)|^New-WiberCluster -Name|^New-WiberSchedule -(Payload|Key|Headers|ContentType)|' +
+                '^Start-WiberJob -(InputObject|Key|Delay|At)$|' +
                 '-(Token|ToToken|Credential|Setting|HostName|Address|Member|DeadLetterTopic|Acks|KeyHash|Retention\w+|Tail|LogLines|PayloadBytes)$'
             $seen = [Collections.Generic.HashSet[int]]::new()
             $accepted = foreach ($cmdlet in $cmdlets) {

@@ -15,8 +15,8 @@ Describe 'The module' {
         $exported = (Get-Command -Module Wiber -CommandType Cmdlet).Name | Sort-Object
         $exported | Should -Be ($manifest.ExportedCmdlets.Keys | Sort-Object)
         (Get-Command -Module Wiber | Where-Object CommandType -NE Cmdlet).Name |
-            Should -Be ($exported -like '*ConsumerGroup' -replace 'ConsumerGroup', 'Queue')
-        (Get-Command *Queue* -Module Wiber).Where({ $_.ResolvedCommand.ResolveParameter('Queue') }) | Should -HaveCount 7
+            Should -Be @('Disable-WiberSchedule', 'Enable-WiberSchedule'; $exported -like '*ConsumerGroup' -replace 'ConsumerGroup', 'Queue')
+        (Get-Command *Queue* -Module Wiber -CommandType Alias).Where({ $_.ResolvedCommand.ResolveParameter('Queue') }) | Should -HaveCount 7
         Remove-Module Wiber
     }
 

@@ -359,7 +359,10 @@ Describe 'A changed message' {
             'Invoke-WiberRequest' = { $null = Invoke-WiberRequest asked-again $letter -TimeoutSeconds 60; 'asked-again' }
             'Restore-WiberDeadLetter' = { ($letter | Restore-WiberDeadLetter -PassThru).Topic }
         }
-        foreach ($cmdlet in Get-Command -Module Wiber | Where-Object { $_.Parameters.InputObject.ParameterType.Name -in 'Object', 'WiberMessage[]' }) {
+
+        # Start-WiberJob sends the whole object.
+        $cmdlets = Get-Command -Module Wiber | Where-Object Name -NE Start-WiberJob
+        foreach ($cmdlet in $cmdlets | Where-Object { $_.Parameters.InputObject.ParameterType.Name -in 'Object', 'WiberMessage[]' }) {
             $calls.Keys | Should -Contain $cmdlet.Name
             $topic = & $calls[$cmdlet.Name]
             $position = $cmdlet.Name -eq 'Restore-WiberDeadLetter' ? @{ Offset = 1 } : @{ Last = 1 }

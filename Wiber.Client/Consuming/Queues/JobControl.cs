@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using System.Threading.Channels;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
@@ -17,6 +19,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     private static readonly TimeSpan ExpiredAgeMax = TimeSpan.FromHours(24);
 
     private readonly HashSet<string> _reportedErrors = [];
+    private Channel<IReadOnlyList<QueueJob>>? _polls;
     private string _summary = "the cluster has not responded";
 
     /// <summary>Receives the cause of a wait that may not end, or of a result that includes earlier failures.</summary>
@@ -102,12 +105,41 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         timeout,
         cancellationToken);
 
+    /// <summary>Waits for given jobs, and yields each as soon as it and the jobs before it have ended.</summary>
+    /// <exception cref="TimeoutException">A job has not ended within the timeout.</exception>
+    public async IAsyncEnumerable<IReadOnlyList<QueueJob>> WaitInOrderAsync(
+        IReadOnlyList<JobRange> jobs, TimeSpan? timeout, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        _polls = Channel.CreateBounded<IReadOnlyList<QueueJob>>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task waiting = WaitAsync(jobs, timeout, ending.Token);
+        Task closing = waiting.ContinueWith(_ => _polls.Writer.Complete(), TaskScheduler.Default);
+        try
+        {
+            int count = 0;
+            await foreach (IReadOnlyList<QueueJob> states in _polls.Reader.ReadAllAsync(cancellationToken).ConfigureAwait(false))
+            {
+                QueueJob[] ended = [.. states.Skip(count).TakeWhile(job => job.HasEnded)];
+                count += ended.Length;
+                yield return ended;
+            }
+
+            await waiting.ConfigureAwait(false);
+        }
+        finally
+        {
+            await ending.CancelAsync().ConfigureAwait(false);
+            await closing.ConfigureAwait(false);
+        }
+    }
+
     public void Report(IReadOnlyList<QueueJob> value)
     {
         int ended = value.Count(job => job.HasEnded);
         _summary = Summarize(value);
         progress(new ProgressReport($"{ended} of {value.Count} jobs ended: {_summary}", (int)(100L * ended / Math.Max(1, value.Count))));
         ReportErrors(value);
+        _polls?.Writer.TryWrite(value);
     }
 
     /// <summary>Reports the errors that prolong the wait. The result has those of the jobs that have ended.</summary>

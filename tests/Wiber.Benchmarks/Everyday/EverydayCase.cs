@@ -11,7 +11,7 @@ namespace Wiber.Benchmarks.Everyday;
 /// <param name="Goal">The lowest acceptable ratio of rates, or the highest of latencies. Null if the case is only reported.</param>
 internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Baseline, double? Goal)
 {
-    public static readonly string[] Ids = ["send-loop", "handler", "output", "ids", "keys", "ndjson", "tls", "follower"];
+    public static readonly string[] Ids = ["send-loop", "handler", "output", "queue", "ids", "keys", "ndjson", "tls", "follower"];
 
     public string GoalText => Goal is null ? "none" : $"{(Measured.IsLatency ? "at most" : "at least")} {Goal:0.##}";
 
@@ -52,6 +52,11 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
             new("tls", Secure(handler), oldHandler, Goal: null),
             Kept("a string", "'copied 12 files'"),
             Kept("an object", "[pscustomobject] @{ Job = $_.Offset; Result = 'copied' }"),
+            new(
+                "queue",
+                Script("`Start-WiberJob` and `Receive-WiberJob -Wait`, 4 at a time", module.RunRowsInQueueAsync),
+                Script("`ForEach-Object -Parallel`, 4 at a time", module.RunRowsInParallelAsync),
+                5),
             new("ids", ids, plain, 0.7),
             .. options.Lines.Except([fewest]).Select(
                 count => new EverydayCase("ids", SendIds(count) with { RunsOnce = true }, ids, 0.7)),

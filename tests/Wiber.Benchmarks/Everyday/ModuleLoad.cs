@@ -83,7 +83,34 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
         return RunAsync(cluster, Module, script, storedCount, cancellationToken);
     }
 
+    public Task<double> RunRowsInQueueAsync(WiberCluster cluster, CancellationToken cancellationToken) => RunRowsAsync(
+        cluster,
+        "New-WiberQueue reports; Register-WiberHandler reports { 'report ' + $_.Payload.Customer } -Parallel 4",
+        "Start-WiberJob reports | Receive-WiberJob -Wait",
+        cancellationToken);
+
+    public Task<double> RunRowsInParallelAsync(WiberCluster cluster, CancellationToken cancellationToken) =>
+        RunRowsAsync(cluster, "", "ForEach-Object -Parallel { 'report ' + $_.Customer } -ThrottleLimit 4", cancellationToken);
+
     private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+
+    /// <summary>Pipes 2,000 CSV rows at a time through a pipeline, and includes the wait for their output.</summary>
+    private Task<double> RunRowsAsync(WiberCluster cluster, string setup, string pipeline, CancellationToken cancellationToken)
+    {
+        string script = $$"""
+            $ProgressPreference = 'SilentlyContinue'
+            $null = & { {{setup}} }
+            $rows = 1..2000 | ConvertFrom-Csv -Header Customer
+            foreach ($time in $warmUp, $seconds) {
+                $done = 0
+                $clock = [Diagnostics.Stopwatch]::StartNew()
+                do { $done += ($rows | {{pipeline}}).Count } while ($clock.Elapsed.TotalSeconds -lt $time)
+            }
+            $done / $clock.Elapsed.TotalSeconds
+            Get-WiberHandler | Unregister-WiberHandler
+            """;
+        return RunAsync(cluster, Module, script, stored: 0, cancellationToken);
+    }
 
     private async Task<double> RunAsync(WiberCluster cluster, string module, string script, long stored, CancellationToken cancellationToken)
     {

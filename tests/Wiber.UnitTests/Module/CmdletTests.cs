@@ -74,7 +74,9 @@ public sealed class CmdletTests
         foreach (string set in cmdlet.ParameterSets)
         {
             int[] positions = [.. cmdlet.Parameters.Select(each => each.PlaceIn(set)?.Position).OfType<int>().Order()];
-            Assert.Equal(Enumerable.Range(0, positions.Length), positions);
+
+            // -Queue replaces the positional -Topic, and PowerShell skips the gap.
+            Assert.Equal((name, set) is ("New-WiberSchedule", "Queue") ? [0, 1, 3] : Enumerable.Range(0, positions.Length), positions);
         }
 
         string[] names = [.. cmdlet.Parameters.SelectMany(each => each.Aliases.Append(each.Name))];
@@ -87,7 +89,7 @@ public sealed class CmdletTests
     {
         string[] kinds = ["String", "String[]", "Object", "Uri[]", "TimeSpan", "DateTimeOffset", "IDictionary"];
         Assert.Empty(Find(name).Parameters
-            .Where(each => kinds.Contains(each.TypeName) && each.Name is not ("Path" or "OutFile" or "InputObject"))
+            .Where(each => kinds.Contains(each.TypeName) && each.Name is not ("Path" or "FilePath" or "OutFile" or "InputObject"))
             .Where(each => (name, each.Name) is not ("Backup-WiberCluster", "From"))
             .Where(each => !Has(name, each, "ArgumentCompleter") && !Has(name, each, "ValidateSet"))
             .Select(each => each.Name));

@@ -1,0 +1,47 @@
+using System.Management.Automation;
+using Wiber.Client.Api.Groups;
+using Wiber.PowerShell.Completion;
+using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Parameters;
+
+namespace Wiber.PowerShell.Groups;
+
+/// <summary>Declares a job queue, and returns its policy.</summary>
+/// <remarks>
+/// The queue has a topic of the same name, and the cluster stores its policy. Declaring it again changes nothing; use Set-WiberQueue.
+/// Add workers with Register-WiberHandler, and jobs with Start-WiberJob.
+/// </remarks>
+/// <example>
+/// <code>New-WiberQueue reports</code>
+/// Declares a queue whose jobs have ten attempts of up to one hour each.
+/// </example>
+/// <example>
+/// <code>New-WiberQueue mails -Attempts 3 -Pause 5s -TimeLimit 2m -Retention 30d</code>
+/// Declares a queue for short jobs, and keeps the done ones for 30 days.
+/// </example>
+[Cmdlet(VerbsCommon.New, "WiberQueue", SupportsShouldProcess = true)]
+[OutputType(typeof(WiberQueuePolicy))]
+public sealed class NewWiberQueueCommand : QueuePolicyCommand
+{
+    /// <summary>Specifies the name of the queue.</summary>
+    [Parameter(Mandatory = true, Position = 0)]
+    [Alias("Name")]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string Queue { get; set; } = "";
+
+    /// <summary>Runs the messages that the topic already has as jobs. Otherwise they are kept, and do not run.</summary>
+    [Parameter]
+    public SwitchParameter RunExisting { get; set; }
+
+    internal override void ProcessInput() => Guard(Queue, () =>
+    {
+        ClusterConnection connection = Connect();
+        if (ShouldProcess($"queue {Queue}, cluster of {connection.ConfigOrAddresses}", "Create"))
+        {
+            QueueDescription queue = Apply(token => connection.Client.CreateQueueAsync(Queue, Policy, RunExisting, token));
+            WriteObject(new WiberQueuePolicy(queue.Queue, queue.Policy, connection.ConfigOrAddresses));
+        }
+    });
+}

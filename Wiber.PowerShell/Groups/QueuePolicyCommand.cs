@@ -1,0 +1,89 @@
+using System.Globalization;
+using System.Management.Automation;
+using Wiber.Client.Api.Groups;
+using Wiber.PowerShell.Completion;
+using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Parameters;
+
+namespace Wiber.PowerShell.Groups;
+
+/// <summary>The base class of the cmdlets that specify the policy of a declared queue.</summary>
+public abstract class QueuePolicyCommand : ClusterCommand
+{
+    /// <summary>Specifies the number of attempts before a job is dead, or 0 for no limit. A new policy has 10.</summary>
+    [Parameter]
+    [ValidateRange(0, 1_000)]
+    [NotBlank]
+    public int? Attempts { get; set; }
+
+    /// <summary>Specifies the first backoff, such as 5s, which doubles after each attempt. A new policy has 30s.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(0, 86_400_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object? Pause { get; set; }
+
+    /// <summary>Specifies the maximum backoff, up to 1d. A new policy has 2h.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(0, 86_400_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object? LongestPause { get; set; }
+
+    /// <summary>Specifies how long one attempt may take, up to 7d, or 0 for no limit. A new policy has 1h.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(0, 604_800_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object? TimeLimit { get; set; }
+
+    /// <summary>
+    /// Specifies how long done jobs, their IDs and their output are kept, with a unit such as 30d, or 0 for no limit. Unfinished and
+    /// dead jobs never expire. A new topic has 7d, and an existing one keeps its retention.
+    /// </summary>
+    [Parameter]
+    [ValidateNotNullOrEmpty]
+    [ArgumentCompleter(typeof(AgeCompleter))]
+    public object? Retention { get; set; }
+
+    /// <summary>Stores each job's output for Receive-WiberJob. A new policy does, unless you specify -KeepOutput:$false.</summary>
+    [Parameter]
+    public SwitchParameter KeepOutput { get; set; }
+
+    /// <summary>The values that the user specified.</summary>
+    private protected QueuePolicy Policy { get; private set; } = new();
+
+    internal override void Begin() => Policy = new()
+    {
+        Attempts = Attempts,
+        PauseMs = (int?)ToMilliseconds(Pause),
+        PauseMsMax = (int?)ToMilliseconds(LongestPause),
+        TimeLimitMs = ToMilliseconds(TimeLimit),
+        RetentionMs = Retention is null ? null : ToMilliseconds(ReadRetention(Argument.Unwrap(Retention))),
+        KeepOutput = IsSpecified(nameof(KeepOutput)) ? KeepOutput.IsPresent : null,
+    };
+
+    private protected QueueDescription Apply(Func<CancellationToken, Task<QueueDescription>> request)
+    {
+        QueueDescription queue = Await(request);
+        if (queue.Warning is { } warning)
+        {
+            WriteWarning(warning);
+        }
+
+        return queue;
+    }
+
+    /// <summary>Rounds up, because 0 means no limit.</summary>
+    private static long? ToMilliseconds(object? value) => value is TimeSpan time ? (long)Math.Ceiling(time.TotalMilliseconds) : null;
+
+    private static TimeSpan ReadRetention(object? value)
+    {
+        bool isNumber = double.TryParse(Convert.ToString(value, CultureInfo.InvariantCulture), CultureInfo.InvariantCulture, out _);
+        return DurationTransformationAttribute.TryRead(value, out TimeSpan retention) && (!isNumber || retention == TimeSpan.Zero)
+            ? retention
+            : throw CommandException.InvalidArgument(
+                $"-Retention {value} is not a duration with a unit, such as 12h or 7d", "Add a unit, or specify 0 for no limit.", value);
+    }
+}

@@ -1,0 +1,382 @@
+using System.Management.Automation;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Consuming;
+using Wiber.Client.Services;
+using Wiber.PowerShell.Completion;
+using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Groups;
+using Wiber.PowerShell.Parameters;
+using Wiber.PowerShell.Pipeline;
+
+namespace Wiber.PowerShell.Handlers;
+
+/// <summary>Registers a script block or file that processes the jobs of a queue, or the messages of a topic, in the background.</summary>
+/// <remarks>
+/// With only a name, the handler is a worker of the queue that New-WiberQueue has declared, and payloads that were sent as objects
+/// arrive as objects. In a declared queue, the parameters that you omit follow the queue's policy instead of their defaults.
+///
+/// The script block runs once for each message, which is available as $_. It runs in a separate runspace, with this module imported and in
+/// the current directory. Use $using:name to access variables of the session, and $PSScriptRoot for the folder of the script that
+/// defines the block. Get-WiberHandler shows its recent output and warnings. Every message starts with the same location, culture
+/// and preference variables, and without $LASTEXITCODE or $Error. -Verbose also enables verbose output in the script block.
+///
+/// A message succeeds if the script block completes, or runs exit 0. It fails after an error, exit with another code, -TimeLimit, or a
+/// nonzero exit code from any program or script that it calls. To accept a script's exit code, read $LASTEXITCODE, test $? in the next
+/// statement, or use ||. A failed message is retried after a backoff, which blocks its partition.
+/// With -Attempts, a message that fails that many times is moved to the dead-letter topic. See Get-WiberDeadLetter.
+///
+/// With -Group, each partition is assigned to one handler. With -Queue, any number of handlers share the messages, even of one
+/// partition; only messages with the same key keep their order, and a failed message blocks only its key. $_.Attempt is the number
+/// of the attempt. In a queue, call $_.Postpone('5m') and return to run the job again later without using an attempt, or
+/// $_.FailPermanently('reason') to dead-letter it without further attempts. See Get-WiberJob.
+///
+/// A handler processes one message at a time, unless you specify -Parallel. It survives node failures, and runs until you call
+/// Unregister-WiberHandler, remove or reload the module, or end the session. In a worker script, add -Wait to the last handler.
+/// </remarks>
+/// <example>
+/// <code>New-WiberQueue reports
+/// Register-WiberHandler reports { "Report for $($_.Payload.Customer)" } -Parallel 4</code>
+/// Runs up to four jobs of a declared queue at a time.
+/// </example>
+/// <example>
+/// <code>Register-WiberHandler orders { $_.Payload | Add-Content orders.txt } -Group billing</code>
+/// Appends each order to a file in the background.
+/// </example>
+/// <example>
+/// <code>Register-WiberHandler orders { Send-WiberMessage invoices $_.Payload } -Group invoicing -Attempts 5 -Pause 2s</code>
+/// Publishes an invoice for each order. An order that fails five times is dead-lettered.
+/// </example>
+/// <example>
+/// <code>Register-WiberHandler orders { ./charge.ps1 $_.Payload.customer } -Group billing -AsJson -Parallel 8</code>
+/// Processes up to eight JSON orders at a time. Orders with the same key run in order.
+/// </example>
+/// <example>
+/// <code>Register-WiberHandler orders { $_.Payload | Add-Content packed.txt } -Queue packing -Attempts 3</code>
+/// Adds a worker to a queue. Run it in several sessions or on several machines to share the jobs.
+/// </example>
+[Cmdlet(VerbsLifecycle.Register, "WiberHandler", SupportsShouldProcess = true, DefaultParameterSetName = nameof(Queue))]
+[OutputType(typeof(WiberHandler))]
+public sealed class RegisterWiberHandlerCommand : ClusterCommand
+{
+    private const string GroupFile = "GroupFile";
+    private const string QueueFile = "QueueFile";
+
+    private ForegroundWorker? _foreground;
+
+    /// <summary>Specifies the declared queue, or with -Group or -Queue the topic to consume.</summary>
+    [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
+    [ArgumentCompleter(typeof(TopicCompleter))]
+    [ValidateNotNullOrEmpty]
+    public string Topic { get; set; } = "";
+
+    /// <summary>Specifies the script block to run for each message. The message is available as $_.</summary>
+    [Parameter(Mandatory = true, Position = 1, ParameterSetName = nameof(Queue))]
+    [Parameter(Mandatory = true, Position = 1, ParameterSetName = nameof(Group))]
+    [ValidateNotNull]
+    public ScriptBlock ScriptBlock { get; set; } = null!;
+
+    /// <summary>
+    /// Specifies a script to run for each message, with PowerShell's default preferences. Its parameters receive the payload's
+    /// properties of the same names; any other payload is its first argument. It fails as in pwsh -File, and if it writes an error.
+    /// </summary>
+    [Parameter(Mandatory = true, ParameterSetName = QueueFile)]
+    [Parameter(Mandatory = true, ParameterSetName = GroupFile)]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? FilePath { get; set; }
+
+    /// <summary>Specifies the consumer group that the handler joins.</summary>
+    [Parameter(Mandatory = true, ParameterSetName = nameof(Group))]
+    [Parameter(Mandatory = true, ParameterSetName = GroupFile)]
+    [ArgumentCompleter(typeof(GroupCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string Group { get; set; } = "";
+
+    /// <summary>Specifies the queue that the handler joins. Its workers share the messages, even of one partition.</summary>
+    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = QueueFile)]
+    [ArgumentCompleter(typeof(GroupCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? Queue { get; set; }
+
+    /// <summary>Specifies where the group starts if it has no committed offset: Earliest or Latest. Default: Earliest.</summary>
+    [Parameter]
+    [FetchStartTransformation]
+    [ArgumentCompleter(typeof(StartCompleter))]
+    [Alias("F")] // -FilePath would make this abbreviation ambiguous.
+    public object From { get; set; } = FetchStart.Earliest;
+
+    /// <summary>Specifies the number of failed attempts after which a message is dead-lettered. Default: unlimited.</summary>
+    [Parameter]
+    [ValidateRange(1, 1_000)]
+    public int? Attempts { get; set; }
+
+    /// <summary>
+    /// Specifies the member name. A handler that rejoins a group with the same name keeps its partitions. Default: a generated
+    /// name.
+    /// </summary>
+    [Parameter]
+    [NoScriptBlock]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    public string? Member { get; set; }
+
+    /// <summary>
+    /// Specifies the backoff after the first failed attempt, in seconds or as a duration such as 500ms or 2m. The backoff doubles after
+    /// each further attempt.
+    /// </summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(0, 86_400_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object Pause { get; set; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>Specifies the maximum backoff between two attempts, in seconds or as a duration such as 500ms or 2m.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(0, 86_400_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object LongestPause { get; set; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// Specifies how long one attempt may take, in seconds or as a duration such as 90s or 5m. At the limit, the script block and the
+    /// programs that it runs are stopped, and the attempt fails. 0 removes a declared queue's limit. Default: no limit.
+    /// </summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(0, 604_800_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    [Alias("Ti", "Tim", "Time")] // -Timeout would make these abbreviations ambiguous.
+    public object? TimeLimit { get; set; }
+
+    /// <summary>
+    /// Specifies after how long without a heartbeat this member's work is reassigned, from 1s to 5m. Running jobs survive an
+    /// outage of at least half that time.
+    /// </summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(1_000, 300_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object SessionTimeout { get; set; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// Specifies how long running script blocks may continue after Unregister-WiberHandler, SIGTERM or the end of the session, up to
+    /// 7d. They are then stopped, and their messages are redelivered.
+    /// </summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(0, 604_800_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object ShutdownGrace { get; set; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>Specifies the dead-letter topic. Default: the topic name followed by .dead.</summary>
+    [Parameter]
+    [ArgumentCompleter(typeof(TopicCompleter))]
+    [NoScriptBlock]
+    public string? DeadLetterTopic { get; set; }
+
+    /// <summary>
+    /// Specifies how many messages to process concurrently, from 1 to 256, each in a separate runspace. Messages with the same key run
+    /// one at a time, in order. The runspaces share the objects of $using: variables.
+    /// </summary>
+    [Parameter]
+    [ValidateRange(1, 256)]
+    [Alias("ThrottleLimit")]
+    public int Parallel { get; set; } = 1;
+
+    /// <summary>Parses JSON payloads into objects. A payload that is not JSON remains text.</summary>
+    [Parameter]
+    public SwitchParameter AsJson { get; set; }
+
+    /// <summary>
+    /// Stores each job's last attempt in the cluster, even if it fails: its start, duration and host, and up to 512 KiB of output for
+    /// Receive-WiberJob.
+    /// </summary>
+    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = QueueFile)]
+    public SwitchParameter KeepOutput { get; set; }
+
+    /// <summary>
+    /// Specifies a script block that runs once in each runspace, to import modules, define functions and variables, or log in. If it
+    /// fails, the handler is not registered.
+    /// </summary>
+    [Parameter]
+    [ValidateNotNull]
+    public ScriptBlock? InitializationScript { get; set; }
+
+    /// <summary>
+    /// Runs all handlers of the session in the foreground, and logs their output and failures to standard error. Ctrl+C, SIGTERM or a
+    /// handler that cannot continue stops them all, within their -ShutdownGrace.
+    /// </summary>
+    [Parameter]
+    public SwitchParameter Wait { get; set; }
+
+    private bool IsQueue => Group.Length == 0;
+
+    private bool IsDeclared => IsQueue && Queue is null;
+
+    private string GroupName => IsQueue ? Queue ?? Topic : Group;
+
+    private string Consumers => $"{(IsQueue ? "queue" : "group")} {GroupName}";
+
+    internal override void ProcessInput() => Guard(Topic, Register);
+
+    internal override bool EndsScript(Failure failure) => Wait || failure.Id == HandlerScript.InitializationFailed.Id;
+
+    internal override string SuggestRemedy(Failure failure) => IsDeclared && failure.Category == ErrorCategory.ObjectNotFound
+        ? " (to consume a topic, add -Group or -Queue)"
+        : base.SuggestRemedy(failure);
+
+    internal override void End() => _foreground?.Run(StopToken);
+
+    internal override void DisposeConnections()
+    {
+        Interlocked.Exchange(ref _foreground, null)?.Dispose();
+        base.DisposeConnections();
+    }
+
+    private bool ShouldRegister(ClusterConnection connection)
+    {
+        if (Queue is not null)
+        {
+            ConsumerRules.RequireQueueStart((FetchStart)From);
+        }
+        else if (IsDeclared && IsSpecified(nameof(From)))
+        {
+            throw CommandException.InvalidArgument("-From requires -Group or -Queue", "Use Reset-WiberQueue to move a declared queue.");
+        }
+
+        string subject = IsDeclared ? Consumers : $"topic {Topic} for {Consumers}";
+        if (!ShouldProcess($"{subject}, cluster of {connection.ConfigOrAddresses}", "Register handler"))
+        {
+            return false;
+        }
+
+        if (CallerPreferences.FindWhatIf(this) is { } caller)
+        {
+            WriteWarning($"No handler is registered, because {caller} has -WhatIf. To register it anyway, add -WhatIf:$false.");
+            return false;
+        }
+
+        return true;
+    }
+
+    private HandlerScript CreateScript()
+    {
+        ScriptFile? file = FilePath is null ? null : new(ResolvePath(FilePath));
+        bool allowsWhatIf = file is not null || ScriptSwitches.ReadOwn(this, ScriptSwitches.WhatIf) is false;
+        if (!allowsWhatIf && new ScriptSwitches(ScriptBlock.Ast, ScriptSwitches.WhatIf, this).FindCommands().FirstOrDefault() is { } name)
+        {
+            throw HandlerScript.DryRunError(name);
+        }
+
+        var source = new HandlerSource(ScriptBlock ?? ScriptBlock.Create(""), InitializationScript, SessionState) { File = file };
+        foreach (string warning in source.Warnings)
+        {
+            WriteWarning(warning);
+        }
+
+        TimeSpan? initializationLimit = InitializationScript is not null && TimeLimit is TimeSpan { Ticks: > 0 } limit ? limit : null;
+        return new HandlerScript(source, new RunspaceTemplate(this), allowsWhatIf, initializationLimit);
+    }
+
+    private GroupConsumerOptions CreateOptions(HandlerFailures failures, PendingWarning idle)
+    {
+        string consumers = Consumers;
+        var pause = (TimeSpan)Pause;
+        TimeSpan longestPause = (TimeSpan)LongestPause > pause ? (TimeSpan)LongestPause : pause;
+        return new GroupConsumerOptions
+        {
+            Topics = [Topic],
+            Queue = IsQueue,
+            KeepOutput = IsSpecified(nameof(KeepOutput)) ? KeepOutput.IsPresent : null,
+            Member = Member,
+            Start = (FetchStart)From,
+            Parallel = Parallel,
+            TimeLimit = TimeLimit is TimeSpan { Ticks: 0 } ? System.Threading.Timeout.InfiniteTimeSpan : (TimeSpan?)TimeLimit,
+            SessionTimeout = (TimeSpan)SessionTimeout,
+            OnFailure = failures.Add,
+            OnNoPartitions = idle.Raise,
+            OnStall = reason =>
+            {
+                failures.Stall = reason;
+                WorkerSession.Log($"wiber: {consumers}: {reason ?? "the consumer has recovered"}");
+            },
+            Retry = new RetryOptions
+            {
+                Attempts = Attempts,
+                FirstPause = pause,
+                LongestPause = longestPause,
+                DeadLetterTopic = DeadLetterTopic,
+                OwnAttempts = Attempts,
+                OwnFirstPause = IsSpecified(nameof(Pause)) ? pause : null,
+                OwnLongestPause = IsSpecified(nameof(LongestPause)) ? longestPause : null,
+            },
+        };
+    }
+
+    private HandlerRun Start(HandlerScript script, WiberClient client)
+    {
+        var failures = new HandlerFailures();
+        var idle = new PendingWarning(ConsumerRules.NoPartitionsWarning(Group, Topic));
+        GroupConsumerOptions options = CreateOptions(failures, idle);
+        try
+        {
+            for (int slot = 0; slot < Parallel; slot++)
+            {
+                Await(script.AddRunspaceAsync);
+            }
+
+            var settings = new HandlerSettings(Parallel, AsJson, (TimeSpan)ShutdownGrace, RestoresObjects: IsDeclared || FilePath is not null);
+            GroupConsumer consumer = Await(token => IsDeclared
+                ? GroupConsumer.JoinQueueAsync(client, Topic, queue => options = options with { Topics = queue.Topics, Start = queue.Start }, token)
+                : GroupConsumer.JoinAsync(client, GroupName, options, token));
+            return HandlerList.Add(
+                id => new HandlerRun(id, options.Topics[0], Target, client, consumer, script, failures, settings) { Name = Topic, Idle = idle },
+                hasConsole: Host.Name == "ConsoleHost");
+        }
+        catch
+        {
+            client.Dispose();
+            script.CloseAsync().GetAwaiter().GetResult();
+            throw;
+        }
+    }
+
+    private void Register()
+    {
+        EngineInternals.Require(EngineFeatures.Handlers);
+        ClusterConnection connection = Connect();
+        if (!ShouldRegister(connection))
+        {
+            return;
+        }
+
+        HandlerScript script = CreateScript();
+
+        // A service waits for the handlers itself, after its script has ended.
+        _foreground ??= Wait && !ServiceLink.IsOpen ? new ForegroundWorker() : null;
+        HandlerRun run = Start(script, connection.Reopen());
+        Advise(run.JoinWarning);
+
+        // With -Member, the user has named a second worker on purpose.
+        if (Member is null && HandlerList.Find(Session.Id).FirstOrDefault(run.SharesWorkWith) is { } earlier)
+        {
+            Advise($"Handler {earlier.Id} of this session still runs its own code for {Consumers}, and shares the work with the new one. "
+                + $"To replace it, run Unregister-WiberHandler -Id {earlier.Id}.");
+        }
+
+        // The handler goes on, whatever the pipeline does with this.
+        run.Idle.WriteOnce(this);
+        if (_foreground is null)
+        {
+            // This view has fixed widths. A table that measures its columns would not appear until a later -Wait ends.
+            var handler = PSObject.AsPSObject(Await(run.DescribeAsync));
+            handler.TypeNames.Insert(0, $"{typeof(WiberHandler)}#Registered");
+            WriteObject(handler);
+        }
+    }
+}

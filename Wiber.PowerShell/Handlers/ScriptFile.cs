@@ -1,0 +1,65 @@
+using System.Collections;
+using System.Management.Automation;
+using Wiber.Client.Consuming;
+using Wiber.PowerShell.Errors;
+using Shell = System.Management.Automation.PowerShell;
+
+namespace Wiber.PowerShell.Handlers;
+
+/// <summary>The script of -FilePath, whose parameters receive the payload. PowerShell loads the file for each message.</summary>
+internal sealed class ScriptFile
+{
+    private readonly string _path;
+
+    /// <exception cref="CommandException">The path is not that of a script.</exception>
+    public ScriptFile(string path) => _path = File.Exists(path) && path.EndsWith(".ps1", StringComparison.OrdinalIgnoreCase)
+        ? path
+        : throw CommandException.InvalidArgument($"-FilePath {path} is not an existing .ps1 file", "Check the path.", path);
+
+    /// <summary>Adds the call of the script to a pipeline.</summary>
+    /// <returns>A warning if the script receives nothing of the payload, or null.</returns>
+    public string? AddCall(Shell shell, SessionState session, object? payload)
+    {
+        shell.AddCommand(_path, useLocalScope: true);
+        if (ToTable(payload) is not { } properties)
+        {
+            if (payload is not (null or ""))
+            {
+                shell.AddArgument(payload);
+            }
+
+            return null;
+        }
+
+        bool isIgnored = properties.Count > 0;
+        foreach (ParameterMetadata parameter in FindParameters(session))
+        {
+            if (parameter.Aliases.Prepend(parameter.Name).FirstOrDefault(properties.Contains) is { } name)
+            {
+                shell.AddParameter(parameter.Name, Convert(properties[name], parameter.ParameterType));
+                isIgnored = false;
+            }
+        }
+
+        return isIgnored ? $"{Path.GetFileName(_path)} declares no parameter for any property of the payload." : null;
+    }
+
+    private static IDictionary? ToTable(object? value) => value is PSObject custom
+        ? new Hashtable(custom.Properties.ToDictionary(each => each.Name, each => each.Value), StringComparer.OrdinalIgnoreCase)
+        : value as IDictionary;
+
+    /// <summary>PowerShell converts neither a CSV cell to a Boolean nor a JSON object to a hashtable.</summary>
+    private static object? Convert(object? value, Type type) => value switch
+    {
+        string text when type == typeof(SwitchParameter) || type == typeof(bool) =>
+            bool.TryParse(text, out bool flag) || text.Length == 0 ? flag : value,
+        PSObject when type == typeof(Hashtable) || type == typeof(IDictionary) => ToTable(value),
+        _ => value,
+    };
+
+    /// <summary>The metadata omits common parameters, so a payload cannot set -WhatIf or -ErrorAction.</summary>
+    private ParameterMetadata[] FindParameters(SessionState session) =>
+        session.InvokeCommand.GetCommand(_path, CommandTypes.ExternalScript) is { } script
+            ? [.. new CommandMetadata(script).Parameters.Values]
+            : throw new MessageFailedException($"the script {_path} does not exist");
+}

@@ -1,0 +1,241 @@
+using System.Diagnostics;
+using System.Management.Automation;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Publishing;
+using Wiber.PowerShell.Completion;
+using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Messages;
+using Wiber.PowerShell.Parameters;
+
+namespace Wiber.PowerShell.Jobs;
+
+/// <summary>Starts a job in a declared queue for each input object, and returns the jobs.</summary>
+/// <remarks>
+/// The whole object is the payload, whatever its properties are called. The handler receives objects and numbers as such, and text as
+/// text. Pipeline input is sent in batches, and a job is returned once it is on disk on a majority of nodes.
+///
+/// Pipe the jobs to Receive-WiberJob -Wait, Wait-WiberJob, Get-WiberJob or Stop-WiberJob, even while they are delayed.
+/// </remarks>
+/// <example>
+/// <code>New-WiberQueue squares
+/// Register-WiberHandler squares { $_.Payload * $_.Payload }
+/// 1..10 | Start-WiberJob squares | Receive-WiberJob -Wait</code>
+/// Runs ten jobs, and returns their output in order.
+/// </example>
+/// <example>
+/// <code>New-WiberQueue reports
+/// $job = Start-WiberJob reports @{ Customer = 'ana' } -Id report-ana -Delay 2h
+/// $job | Stop-WiberJob</code>
+/// Starts a job that is due in two hours, and cancels it.
+/// </example>
+[Cmdlet(VerbsLifecycle.Start, "WiberJob", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
+[OutputType(typeof(WiberJob))]
+public sealed class StartWiberJobCommand : ClusterCommand
+{
+    private static readonly string[] PartParameters = [nameof(Id), nameof(Key), nameof(Delay), nameof(At)];
+
+    /// <summary>How long started jobs are collected, so that one request reads them all.</summary>
+    private static readonly TimeSpan WriteInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly DroppedDuplicates _dropped = new();
+    private MessageArguments _given = MessageArguments.None;
+    private MessageTemplate? _template;
+    private SendLanes? _lanes;
+    private SendLane? _lane;
+    private long _lastWrite;
+    private long _count;
+
+    /// <summary>Specifies a queue that New-WiberQueue has declared.</summary>
+    [Parameter(Mandatory = true, Position = 0)]
+    [ArgumentCompleter(typeof(GroupCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string Queue { get; set; } = "";
+
+    /// <summary>Specifies the payload: an object, a number, a string or a byte array. Default: an empty string.</summary>
+    [Parameter(Position = 1, ValueFromPipeline = true)]
+    [Alias("Payload")]
+    public object? InputObject { get; set; } = "";
+
+    /// <summary>
+    /// Specifies the job's ID, as a string or a script block such as { $_.Number }. If the queue still has a job with this ID, that job
+    /// is returned instead, with a warning if its payload differs.
+    /// </summary>
+    [Parameter]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
+    public object? Id { get; set; }
+
+    /// <summary>Specifies the key, as a string or a script block. Jobs with the same key run one at a time, in order.</summary>
+    [Parameter]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    public object? Key { get; set; }
+
+    /// <summary>Delays the job by up to 366 days. Specify a duration such as 90s, 10m or 7d, or a script block.</summary>
+    [Parameter]
+    [ArgumentCompleter(typeof(AgeCompleter))]
+    public object? Delay { get; set; }
+
+    /// <summary>Specifies when the job is due, as a timestamp or a script block such as { $_.Due }.</summary>
+    [Parameter]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    public object? At { get; set; }
+
+    /// <summary>
+    /// Specifies the cluster's configuration file, or node addresses such as 'http://10.0.0.1:9101, http://10.0.0.2:9101'. Default: the
+    /// connected cluster, then WIBER_CONFIG, then cluster.toml in the current directory, then that of this machine's services.
+    /// </summary>
+    [Parameter]
+    [ArgumentCompleter(typeof(ConfigCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public new string? Config { get => base.Config; set => base.Config = value; }
+
+    internal override bool PoolsConnections => true;
+
+    internal override ObjectKind? RelatedKind => ObjectKind.Message;
+
+    internal override void Begin()
+    {
+        _given = MessageArguments.Of(MyInvocation, PartParameters);
+        _template = new MessageTemplate(new PayloadWriter(asJson: false, depth: null, WarnOnce) { IsJob = true }, WarnOnce);
+        ClusterConnection connection = Connect();
+        string topic = Await(token => connection.Client.GetQueueAsync(Queue, token)).Topic;
+        if (ShouldProcess($"queue {Queue}, cluster of {connection.ConfigOrAddresses}", "Start jobs"))
+        {
+            _lanes = new SendLanes(Session.Id, Acks.Quorum, StopToken);
+            _lane = _lanes.Find(connection, topic, partition: null);
+            _lastWrite = Stopwatch.GetTimestamp();
+        }
+    }
+
+    internal override void ProcessInput() => Guard(InputObject, () =>
+    {
+        if (_lane is not { } lane)
+        {
+            return;
+        }
+
+        OutgoingMessage job = CreateMessage(lane);
+        bool hasBacklog = lane.NoteQueued() > 0;
+        if (!lane.Batcher.TryAdd(job, InputObject))
+        {
+            Finish(lane.Batcher.AddAsync(job, InputObject, StopToken).AsTask());
+        }
+
+        if (Stopwatch.GetElapsedTime(_lastWrite) > WriteInterval)
+        {
+            // Slow input gets each job before the next object arrives.
+            Finish(hasBacklog ? Task.CompletedTask : lane.Batcher.FlushAsync(StopToken));
+            WriteJobs(lane);
+        }
+    });
+
+    internal override void End()
+    {
+        if (_lane is { } lane)
+        {
+            Finish(lane.Batcher.FlushAsync(StopToken));
+            WriteJobs(lane);
+        }
+
+        if (_dropped.Warning is { } warning)
+        {
+            WriteWarning($"{warning}. Start the job again with a new ID.");
+        }
+
+        if (_dropped.Problem is { } problem)
+        {
+            throw new CommandException(SendWiberMessageCommand.JobCancelled, problem, Queue);
+        }
+    }
+
+    internal override void DisposeConnections()
+    {
+        _lanes?.Close();
+        base.DisposeConnections();
+    }
+
+    private OutgoingMessage CreateMessage(SendLane lane)
+    {
+        try
+        {
+            if (Argument.Base(InputObject) is ScriptBlock)
+            {
+                throw CommandException.InvalidArgument(
+                    "a job's payload is data; pass the script block to Register-WiberHandler", "Specify an object or a string.");
+            }
+
+            if (_count++ > 0)
+            {
+                _given.RequireNoConstantId(InputObject);
+            }
+
+            OutgoingMessage parts = _template!.ReadParts(row: null, _given.For(InputObject, WarnOnce));
+            return _template.ReplacePayload(parts, InputObject, keepsType: false);
+        }
+        catch (CommandException rejection)
+        {
+            lane.NoteRefusal(rejection);
+            throw;
+        }
+    }
+
+    private void Finish(Task sending)
+    {
+        try
+        {
+            AwaitStarted(sending);
+        }
+        catch (WiberApiException error)
+        {
+            throw _lanes!.AddTally(error);
+        }
+    }
+
+    private void WriteJobs(SendLane lane)
+    {
+        WiberClient client = Connect().Client;
+        var started = new List<JobRange>();
+        while (lane.TryTake(out SendOutcome outcome))
+        {
+            if (outcome.Answer is { } result)
+            {
+                _dropped.Add(result);
+                started.Add(new JobHandle(client, Queue, result).ToRange());
+            }
+            else
+            {
+                Guard(outcome.Input, () => throw SendWiberMessageCommand.Refused(outcome.Error!));
+            }
+        }
+
+        foreach (QueueJob job in Read(client, started))
+        {
+            WriteObject(new WiberJob(job, lane.Cluster));
+        }
+
+        _lastWrite = Stopwatch.GetTimestamp();
+    }
+
+    /// <summary>A publish result has neither the topic number nor the state of a duplicate.</summary>
+    private IReadOnlyList<QueueJob> Read(WiberClient client, List<JobRange> started)
+    {
+        try
+        {
+            return Await(token => client.SendJobsAsync(Queue, "status", started, token));
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.Forbidden)
+        {
+            WarnOnce(error.Code, $"The jobs are started, but cannot be returned: {error.Detail}");
+            return [];
+        }
+        catch (WiberApiException error)
+        {
+            throw _lanes!.AddTally(error);
+        }
+    }
+}

@@ -1,0 +1,237 @@
+# Declared queues, script files as handlers, and the warnings of the forms with a topic.
+
+BeforeAll {
+    Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
+}
+
+Describe 'A declared queue' {
+    BeforeAll {
+        $cluster = Start-ScenarioCluster -Nodes 1
+        Push-Location $TestDrive
+        Set-Content failing.ps1 'exit 4'
+    }
+
+    BeforeEach {
+        $queue = "q$((New-Guid).ToString('n'))"
+        $policy = New-WiberQueue $queue -Attempts 1
+    }
+
+    AfterEach {
+        Get-WiberHandler | Unregister-WiberHandler
+    }
+
+    AfterAll {
+        Pop-Location
+        Stop-ScenarioCluster $cluster
+    }
+
+    It 'shows its policy, which only Set-WiberQueue changes' {
+        "$(New-WiberQueue plain)" | Should -Be '10 attempts, time limit 1h, backoff 30s to 2h, done jobs kept for 7d, output kept'
+        "$(New-WiberQueue $queue -Attempts 5 -WarningVariable warned 3>$null)" | Should -Be "$policy"
+        "$warned" | Should -Match 'keeps its policy'
+        Get-WiberQueue $queue | Set-WiberQueue -Retention 30d -TimeLimit 0 -KeepOutput:$false -MaxRunning 2
+        Get-WiberQueue $queue | Out-String -Width 300 | Should -Match '1 attempt, no time limit, .* 30d, output not kept'
+        (Get-WiberQueue $queue).MaxRunning | Should -Be 2
+        { Set-WiberQueue $queue -Retention 7 } | Should -Throw '*with a unit*'
+    }
+
+    It 'runs existing messages only on request' {
+        'skipped', 'adopted' | ForEach-Object { Send-WiberMessage $_ old }
+        $null = New-WiberQueue skipped 3>$null
+        $null = New-WiberQueue adopted -RunExisting
+        (Get-WiberQueue adopted, skipped).Waiting | Should -Be 1, 0
+    }
+
+    It 'can be an existing queue on another topic' {
+        $null = Register-WiberHandler videos { } -Queue render
+        (Set-WiberQueue render -MaxRunning 3 -Pa -Re 30 -Time 30).Policy | Should -BeNullOrEmpty
+        (Set-WiberQueue render -PassThru).Policy.Attempts | Should -Be 10
+        Unregister-WiberHandler videos
+        (Register-WiberHandler render { $_.Topic }).Topic | Should -Be videos
+        Start-WiberJob render | Receive-WiberJob -Wait -Timeout 60 | Should -Be videos
+        Unregister-WiberHandler render -ErrorAction Stop
+    }
+
+    It 'is suggested for a typo in <_>, which creates nothing' -ForEach @(
+        'Register-WiberHandler $typo { }', 'Start-WiberJob $typo x', 'Set-WiberQueue $typo -Attempts 2 -MaxRunning 1'
+        'New-WiberSchedule never "0 2 * * *" -Queue $typo'
+    ) {
+        $typo = "${queue}s"
+        $line = "$_ -ErrorAction Stop"
+        { Invoke-Expression $line } | Should -Throw "*did you mean `"$queue`"*"
+        @(Get-WiberTopic "$typo*"; Get-WiberQueue "$typo*"; Get-WiberHandler) | Should -BeNullOrEmpty
+    }
+
+    It 'delivers whole objects, and text as text' {
+        $null = Register-WiberHandler $queue { , $_.Payload }
+        $row = [pscustomobject] @{ Payload = '007'; Id = '2026-01-31T12:00:00Z'; Key = 1; Queue = 'q'; Config = 'c'; Topic = 't'; Offset = 2 }
+        $sent = $row, $row, '{"a":1}', '42', '2026-01-31', 'true', 42, 1.5, $false, @(1, 'b')
+        $received = $sent | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60
+        $received | ConvertTo-Json -Compress | Should -BeExactly ($sent | ConvertTo-Json -Compress)
+        Start-WiberJob $queue 007 | Receive-WiberJob -Wait -Timeout 60 | Should -BeExactly '007'
+        (Get-Item failing.ps1 | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60).Name | Should -Be failing.ps1
+    }
+
+    It 'starts no job for a dry run, a script block, null or a known ID' {
+        1..3 | Start-WiberJob $queue -WhatIf | Should -BeNullOrEmpty
+        { Start-WiberJob $queue { 1 } -ErrorAction Stop } | Should -Throw '*Register-WiberHandler*'
+        { Start-WiberJob $queue $null -ErrorAction Stop } | Should -Throw '*null*'
+        $jobs = 'a1', 'b1', 'a2' | Start-WiberJob $queue -Id { $_[0] } -Key k -WarningVariable warned 3>$null
+        $jobs.Offset | Should -Be 0, 1, 0
+        "$warned" | Should -Match 'another payload'
+    }
+
+    It 'gets, cancels and awaits a delayed job' {
+        $null = Register-WiberHandler $queue { $_.Payload }
+        Start-WiberJob $queue later -At (Get-Date).AddHours(1) | Export-Clixml job.xml
+        (Import-Clixml job.xml | Get-WiberJob).State | Should -Be Postponed
+        { Import-Clixml job.xml | Receive-WiberJob -Wait -Timeout 200ms -ErrorAction Stop } | Should -Throw '*did not end*'
+        (Import-Clixml job.xml | Stop-WiberJob -PassThru | Wait-WiberJob -Timeout 60).State | Should -Be Cancelled
+        $job = Start-WiberJob $queue soon -Delay 1s
+        $job | Receive-WiberJob -Wait -Timeout 60 | Should -Be soon
+        ($job | Get-WiberJob).State | Should -Be Done
+    }
+
+    It 'returns output while a later job is unfinished' {
+        $null = Register-WiberHandler $queue { $_.Payload }
+        '0s', '1h' | Start-WiberJob $queue -Delay { $_ } | Receive-WiberJob -Wait -Timeout 60 | Select-Object -First 1 | Should -Be '0s'
+    }
+
+    It 'applies its policy unless the worker overrides it: <Line>' -ForEach @(
+        @{ Line = '$queue $block'; Attempts = 2; IsKept = $true }
+        @{ Line = '$queue $block -Queue $queue'; Attempts = 2; IsKept = $true }
+        @{ Line = '$queue $block -Attempts 3 -KeepOutput:$false'; Attempts = 3; IsKept = $false }
+    ) {
+        Set-WiberQueue $queue -Attempts 2 -Pause 0 -TimeLimit 100ms
+        $block = { Start-Sleep 60 }
+        $null = Invoke-Expression "Register-WiberHandler $Line"
+        $job = Start-WiberJob $queue | Wait-WiberJob -Timeout 60 3>$null
+        $job.State, $job.Attempts, [bool] $job.StartedAt | Should -Be Dead, $Attempts, $IsKept
+        $job.LastError | Should -Match 'Set-WiberQueue -TimeLimit'
+    }
+
+    It 'lets a worker remove the time limit' {
+        Set-WiberQueue $queue -TimeLimit 1ms
+        $null = Register-WiberHandler $queue { Start-Sleep -Milliseconds 200 } -TimeLimit 0
+        (Start-WiberJob $queue | Wait-WiberJob -Timeout 60).State | Should -Be Done
+    }
+
+    It 'stops keeping output in a running worker' {
+        $null = Register-WiberHandler $queue { 'result' }
+        Set-WiberQueue $queue -KeepOutput:$false
+        Wait-Until { -not (Start-WiberJob $queue | Wait-WiberJob -Timeout 60).StartedAt } -For 'a job without a record'
+    }
+
+    It 'gets a schedule in local time that skips overlaps' {
+        $schedule = New-WiberSchedule daily '0 2 * * *' -Queue $queue 7
+        $schedule.Topic, $schedule.SkipIfUnfinished | Should -Be $queue, $true
+        $schedule.NextRun.LocalDateTime.Hour | Should -BeIn 2, 3
+        $schedule = New-WiberSchedule daily '0 2 * * *' -Queue $queue -TimeZone Asia/Tokyo -SkipIfUnfinished:$false -Force
+        $schedule.TimeZone, $schedule.SkipIfUnfinished | Should -Be Asia/Tokyo, $false
+        Disable-WiberSchedule daily
+        (Get-WiberSchedule daily).Paused | Should -BeTrue
+    }
+
+    It 'runs a script file: <Script>' -ForEach @(
+        @{ Script = 'if ($IsWindows) { cmd /c exit 1 } else { sh -c "echo note >&2; exit 1" }'; Failure = '^$' }
+        @{ Script = './failing.ps1; . ./failing.ps1'; Failure = '^$' }
+        @{ Script = 'Get-Item missing -ErrorAction SilentlyContinue; try { throw } catch { }; exit 0'; Failure = '^$' }
+        @{ Script = 'Remove-Item failing.ps1 -WhatIf; if ($args -or $_) { throw }'; Failure = '^$' }
+        @{ Script = './failing.ps1; exit $LASTEXITCODE'; Failure = '^exit code 4' }
+        @{ Script = '[CmdletBinding()] param() function Quit { exit 3 }; 1 | ForEach-Object { Quit }'; Failure = '^exit code 3' }
+        @{ Script = '1 | ForEach-Object { . { exit 2 } }'; Failure = '^exit code 2' }
+        @{ Script = 'throw "broken"'; Failure = '^broken' }
+        @{ Script = 'Write-Error written; "continued"; exit 0'; Failure = '(?s)^written.*continued' }
+        @{ Script = 'param([Parameter(Mandatory)] $Customer)'; Failure = 'Customer' }
+        @{ Script = 'if ('; Failure = 'Missing' }
+    ) {
+        Set-Content job.ps1 $Script
+        $null = Register-WiberHandler $queue -FilePath job.ps1
+        $job = Start-WiberJob $queue @{ Other = 1 } | Wait-WiberJob -Timeout 60
+        "$($job.LastError)" | Should -Match $Failure
+        $job.State | Should -Be ($Failure -eq '^$' ? 'Done' : 'Dead')
+    }
+
+    It 'passes the payload to the declared parameters of a script file' {
+        Set-Content -LiteralPath 'job [1].ps1' {
+            [CmdletBinding(SupportsShouldProcess)] param([Alias('Client')] [string] $Name, [int] $Days = 7, [switch] $Force, [hashtable] $More)
+            "$Name|$Days|$Force|$($More.a)|$WhatIfPreference|$ErrorActionPreference"
+        }.ToString()
+        $null = Register-WiberHandler $queue -FilePath 'job [1].ps1'
+        @{ client = '$(exit 1)'; Force = 'False'; WhatIf = $true; ErrorAction = 'Ignore' }, @{ Days = '2'; Force = $true; More = @{ a = 1 } }, '-Force' |
+            Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 |
+            Should -Be '$(exit 1)|7|False||False|Continue', '|2|True|1|False|Continue', '-Force|7|False||False|Continue'
+        { Register-WiberHandler $queue -FilePath missing.ps1 -ErrorAction Stop } | Should -Throw '*not an existing*'
+    }
+
+    It 'warns of an object that the form with a topic reads as text: <Block>' -ForEach @(
+        @{ Block = { $_.Payload.Name }; Expected = 1 }
+        @{ Block = { ($_.Payload | ConvertFrom-Json).Name }; Expected = 0 }
+    ) {
+        $null = Register-WiberHandler $queue $Block -Queue $queue
+        $null = @{ Name = 'ana' }, @{ Name = 'ben' } | Start-WiberJob $queue | Wait-WiberJob -Timeout 60 -WarningVariable warned 3>$null
+        @($warned -match '-AsJson').Count | Should -Be $Expected
+    }
+
+    It 'warns of old messages and of a second registration, without stopping a script' {
+        Send-WiberMessage mails -Body old
+        $null = Register-WiberHandler mails { } -Queue mailer -WarningVariable created 3>$null
+        $null = Register-WiberHandler mails { } -Queue mailer -ThrottleLimit 2 -WarningVariable again 3>$null
+        "$created" | Should -Match 'mailer'
+        "$again" | Should -Match 'Unregister-WiberHandler -Id'
+        (Register-WiberHandler mails { } -Queue mailer -F Latest -WarningAction Stop 6>$null).State | Should -Be Running
+    }
+
+    It 'is not selected if -Group has a default value' {
+        $PSDefaultParameterValues = @{ 'Register-WiberHandler:Group' = 'usual' }
+        (Register-WiberHandler $queue { }).Group | Should -Be usual
+    }
+}
+
+Describe 'Three lines' {
+    BeforeAll {
+        $cluster = Start-ScenarioCluster
+        Push-Location $TestDrive
+    }
+
+    AfterAll {
+        Get-WiberHandler | Unregister-WiberHandler
+        Pop-Location
+        Stop-ScenarioCluster $cluster
+    }
+
+    It 'run 2,000 rows despite a killed leader, a killed worker and a bad row' {
+        1..2000 | ForEach-Object { [pscustomobject] @{ Customer = "c$_" } } | Export-Csv customers.csv
+        Set-Content Export-Report.ps1 {
+            param([string] $Customer)
+            if ($Customer -eq 'c700') { throw 'no such customer' }
+            if ($Customer -eq 'c1000' -and (New-Item leader.killed -ErrorAction Ignore)) {
+                Get-WiberNode | Where-Object Role -EQ Leader | Stop-WiberNode -Force
+            }
+
+            "report $Customer"
+        }.ToString()
+        $null = New-WiberQueue reports -Attempts 4 -Pause 1s
+        $worker = Start-Job -ArgumentList (Get-ModulePath), $cluster.Config {
+            Import-Module $args[0]
+            Register-WiberHandler reports { New-Item worker.killed; Stop-Process $PID -Force } -Config $args[1]
+            Start-Sleep 300
+        }
+        try {
+            Wait-Until { (Get-WiberQueue reports).MemberCount } -For 'the worker that is killed'
+            $null = Register-WiberHandler reports { ./Export-Report.ps1 $_.Payload.Customer }
+            $output = Import-Csv customers.csv | Start-WiberJob reports |
+                Receive-WiberJob -Wait -Timeout 3m -ErrorAction SilentlyContinue -ErrorVariable failed -WarningVariable warned 3>$null
+        }
+        finally {
+            Remove-Job $worker -Force
+        }
+
+        "$output" | Should -Be "$(1..2000 -ne 700 -replace '^', 'report c')"
+        $failed | Should -HaveCount 1
+        "$failed" | Should -Match 'is dead: no such customer'
+        "$warned" | Should -Match 'is retried: no such customer'
+        'worker.killed' | Should -Exist
+        Get-WiberNode | Where-Object State -EQ Down | Should -HaveCount 1
+    }
+}
