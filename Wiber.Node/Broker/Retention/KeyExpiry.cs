@@ -5,8 +5,8 @@ using Wiber.Node.Storage.Archive;
 namespace Wiber.Node.Broker.Retention;
 
 /// <summary>
-/// Finds the expired messages of a compacted partition by their timestamps. The offset index alone is too coarse for a key that serves as
-/// a lock, because a span expires only with its last message.
+/// Finds the expired messages of a compacted partition or a declared queue by their timestamps. The offset index alone is too coarse for
+/// a key that serves as a lock, and for the id of a daily job, because a span expires only with its last message.
 /// </summary>
 internal sealed class KeyExpiry(MessageBroker broker)
 {

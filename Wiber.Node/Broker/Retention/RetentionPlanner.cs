@@ -26,17 +26,20 @@ internal sealed class RetentionPlanner(TopicTable topics)
 
     /// <summary>The partitions of topics with <see cref="TopicConfig.DeletesFinished"/> that can be trimmed, and how far.</summary>
     /// <remarks>The default age applies to topics without retention limits; 0 keeps no finished messages.</remarks>
-    public PartitionBeginning[] PlanFinished(ConsumerGroups groups, Func<long, Timestamp> findExpired, long defaultAgeMs)
+    public PartitionBeginning[] PlanFinished(ConsumerGroups groups, Func<long, Timestamp> findExpired, long defaultAgeMs, KeyExpiry keys)
     {
         TopicState[] selected = Array.FindAll(
             topics.ToArray(), topic => topic.Config.DeletesFinished && topic.Partitions.Any(each => each.Bounds.FirstOffset < each.StableOffset));
         Dictionary<int, long[]> finished = groups.FindFinished(selected);
+        HashSet<string> declared = [.. groups.ListDeclared().Select(each => each.Topic)];
         return
         [
             .. from topic in selected
                let config = topic.Config.HasRetention ? topic.Config : (topic.Config with { RetentionMs = defaultAgeMs })
                from partition in topic.Partitions.Take(finished[topic.Number].Length)
-               let retained = config.HasRetention ? partition.FindRetained(config, findExpired) : long.MaxValue
+               let retained = config.HasRetention
+                   ? FindRetained(partition, config, findExpired, keys, isQueue: declared.Contains(topic.Name))
+                   : long.MaxValue
                let first = Math.Min(Math.Min(finished[topic.Number][partition.Partition], retained), partition.StableOffset)
                where first > partition.Bounds.FirstOffset
                select new PartitionBeginning(topic.Number, partition.Partition, first),
@@ -50,10 +53,11 @@ internal sealed class RetentionPlanner(TopicTable topics)
         .Select(partition => partition.FirstEntry?.Previous ?? applied)
         .Aggregate(applied, LogIndex.Min);
 
-    private static long FindRetained(PartitionState partition, TopicConfig config, Func<long, Timestamp> findExpired, KeyExpiry keys)
+    private static long FindRetained(
+        PartitionState partition, TopicConfig config, Func<long, Timestamp> findExpired, KeyExpiry keys, bool isQueue = false)
     {
         long first = partition.FindRetained(config, findExpired);
-        return config is { Compaction: not null, RetentionMs: > 0 }
+        return config.RetentionMs > 0 && (isQueue || config.Compaction is not null)
             ? keys.FindRetained(partition, first, config.RetentionMs, findExpired(config.RetentionMs).Us)
             : first;
     }

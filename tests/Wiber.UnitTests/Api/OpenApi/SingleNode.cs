@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Node.Api;
+using Wiber.Node.Clock;
 using Wiber.Node.Host;
 using Wiber.Node.Jobs;
 using Wiber.Node.Peers;
@@ -42,6 +43,10 @@ public class SingleNode : IAsyncLifetime
     /// <summary>How far the clock of the node is ahead of this machine.</summary>
     internal int ClockOffsetMs { get; init; }
 
+    internal IClockSource ClockSource { get; init; } = new SystemClockSource();
+
+    internal LogOptions LogOptions { get; init; } = new();
+
     /// <summary>Records requests to stop and restart, which this node does not carry out.</summary>
     internal RecordingLifetime Lifetime { get; } = new();
 
@@ -79,6 +84,7 @@ public class SingleNode : IAsyncLifetime
         var cluster = new ClusterConfig("openapi", Path.Combine(_folder, ClusterConfig.DefaultFileName), "data", raft, [address])
         {
             Limits = Limits,
+            Log = LogOptions,
             Security = Protect(_folder),
         };
         Http.BaseAddress = address.ClientUri;
@@ -136,12 +142,12 @@ public class SingleNode : IAsyncLifetime
             {
                 Limits = cluster.Limits,
                 Security = cluster.Security,
-                Log = new LogOptions { ReserveBytes = ReserveBytes },
+                Log = LogOptions with { ReserveBytes = ReserveBytes },
             }),
             _disk,
             physical.Deleted,
             _security,
-            new ShiftedClockSource(new SystemClockSource(), new ClockShift(ClockOffsetMs, DriftPpm: 0)),
+            new ShiftedClockSource(ClockSource, new ClockShift(ClockOffsetMs, DriftPpm: 0)),
             rebuildAllowedAtMs: 0,
             Log,
             exception => _failure = exception,
