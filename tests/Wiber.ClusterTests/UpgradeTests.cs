@@ -15,7 +15,7 @@ namespace Wiber.ClusterTests;
 /// node starts with each of them. <c>format-2</c> is of release 0.1.0, <c>version-2</c> of the cluster's version 2, and
 /// <c>0.2.0</c> of that release (commit 9e051f0). <c>version-3</c> has an archive, and <c>0.3.0</c> is of commit e7f775d.
 /// <c>version-4</c> has the formats that commit 2f88a8b introduced, and <c>version-5</c> those of b6d6d8a.
-/// <c>0.4.0</c> is of commit 1d6b129. <c>version-6</c> is of commit 32de74f3.
+/// <c>0.4.0</c> is of commit 1d6b129. <c>version-6</c> is of commit 32de74f3. <c>version-7</c> has a declared queue.
 /// </summary>
 public sealed class UpgradeTests
 {
@@ -146,6 +146,19 @@ public sealed class UpgradeTests
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
             fromBackup ? RestoreAsync(sample, config) : UnpackAsync(sample, "folder.zip", config.Nodes[0].DataDirectory));
 
+        Assert.Equal(("12 rows", "no such customer"), await OutputSampleData.ReadAsync(cluster.Client));
+    }
+
+    [Theory]
+    [InlineData("version-7", false)]
+    [InlineData("version-7", true)]
+    public async Task Declared_queues_and_schedule_runs_of_an_older_build_survive_the_upgrade(string sample, bool fromBackup)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
+            fromBackup ? RestoreAsync(sample, config) : UnpackAsync(sample, "folder.zip", config.Nodes[0].DataDirectory));
+
+        Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
+        Assert.Equal((QueueSampleData.Policy, "done in attempt 1: exported"), await QueueSampleData.ReadAsync(cluster.Client));
         Assert.Equal(("12 rows", "no such customer"), await OutputSampleData.ReadAsync(cluster.Client));
     }
 

@@ -10,6 +10,8 @@ public static class OutputSampleData
 {
     private const string Name = "reports";
 
+    public static IReadOnlyList<string> Topics => [Name, Name + DeadLetter.TopicSuffix, $"{Name}.job-output"];
+
     /// <summary>Stores the data.</summary>
     public static async Task FillAsync(WiberClient client)
     {

@@ -1,8 +1,16 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node.Api;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Groups.Queues;
+using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Reading;
+using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Lookups;
 using Wiber.UnitTests.Api.OpenApi;
@@ -29,6 +37,27 @@ public sealed class GroupVersionTests(SingleNode node) : IClassFixture<SingleNod
 
         broker.Apply(log.AppendCommand(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero)));
         Assert.Null(rules.ValidateGroupVersion(added[0]));
+    }
+
+    [Fact]
+    public async Task A_declaration_before_the_upgrade_is_rejected_and_creates_nothing()
+    {
+        // Only admission sees the older version, so the node would apply any command that passed it.
+        var log = new TestLog();
+        var older = new MessageBroker(new MemoryBrokerStore(), log);
+        older.Apply(log.AppendCommand(new RaiseVersion(ClusterVersion.Clocks, LogIndex.Zero)));
+        NodeContext real = node.Context;
+        var proposer = new LogProposer(real.Loop, real.Leadership, new AdmissionControl(
+            needsTokens: false, real.Settings, older, new ClusterLimits(real.Cluster.Limits, older), new DiskBudget(), NullLogger.Instance));
+        var gate = new ReadGate(real.Loop, real.Leadership, real.Applier, real.Stopping);
+        var topics = new TopicChanges(real.Broker, real.Leadership, real.Settings, proposer, gate, real.Delays, real.Stopping);
+        var http = new DefaultHttpContext { Request = { RouteValues = { ["group"] = "early" }, Body = new MemoryStream("{}"u8.ToArray()) } };
+
+        var rejected = await Assert.ThrowsAsync<ProblemException>(
+            () => new QueuesEndpoint(real.Broker, real.Leadership, proposer, gate, topics, null!).HandleDeclareAsync(http));
+
+        Assert.Contains("not all nodes are upgraded yet", rejected.Message, StringComparison.Ordinal);
+        Assert.Equal((0, 0), (real.Broker.PartitionCount, real.Broker.Groups.Count));
     }
 
     [Fact]

@@ -72,6 +72,25 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
                 .Replace("LONG", new string('x', 1_000), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("topics", 4)]
+    [InlineData("groups", 1)]
+    public async Task A_declaration_over_a_quota_is_rejected_and_can_be_repeated(string resource, long max)
+    {
+        using Team shop = await node.AddTeamAsync((resource, max));
+        string second = $"{shop.Name}2";
+        await shop.Client.CreateQueueAsync(shop.Name);
+
+        var rejected = await Assert.ThrowsAsync<WiberApiException>(() => shop.Client.CreateQueueAsync(second));
+
+        Assert.Contains($"quota of {max} ", rejected.Message, StringComparison.Ordinal);
+        Assert.False(node.Context.Broker.Groups.HasGroup(second));
+        await shop.Admin.SetQuotasAsync(shop.Name, [(resource, 6)], [], [], default);
+        Assert.Equal((await shop.Client.GetQueueAsync(shop.Name)).Policy, (await shop.Client.CreateQueueAsync(second)).Policy);
+        Assert.Equal((6, 2), (shop.Used(OwnedResource.Topics), shop.Used(OwnedResource.Groups)));
+        await shop.Admin.ReleaseUsageAsync(shop.Name, ["groups", "topics"], default);
+    }
+
     [Fact]
     public async Task Concurrent_requests_do_not_exceed_a_quota()
     {

@@ -1,0 +1,230 @@
+using System.Diagnostics;
+using System.Net;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Configuration;
+using Wiber.Client.Consuming;
+using Wiber.Testing;
+
+namespace Wiber.ClusterTests;
+
+/// <summary>Three nodes that create no topic automatically.</summary>
+public sealed class ThreeStrictNodes() : SharedCluster(() => TestCluster.StartAsync(topics: new TopicOptions { AutoCreate = false }));
+
+/// <summary>Declared queues from the CLI, C# and HTTP.</summary>
+public sealed class DeclaredQueueTests(ThreeStrictNodes shared) : IClassFixture<ThreeStrictNodes>, IAsyncLifetime
+{
+    private const string BadRow = "1234";
+
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);
+    private static readonly string Cli = ProgramRun.Locate("Wiber.Tui", "wiber");
+    private static readonly string[] Rows = [.. Enumerable.Range(0, 2_000).Select(row => $"{row}")];
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("wiber-queue-").FullName;
+    private readonly List<Process> _workers = [];
+    private TestCluster _cluster = null!;
+
+    private static IEnumerable<string> Reports => Rows.Where(row => row != BadRow).Select(row => $"report {row}");
+
+    private WiberClient Client => _cluster.Client;
+
+    private string[] Options => [.. _cluster.CliOptions, "--timeout", "60"];
+
+    public async Task InitializeAsync() => _cluster = await shared.ResetAsync();
+
+    public async Task DisposeAsync()
+    {
+        foreach (Process worker in _workers)
+        {
+            worker.Kill(entireProcessTree: true);
+            await worker.WaitForExitAsync();
+            worker.Dispose();
+        }
+
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    [UnixFact("needs sh and env")]
+    public async Task The_cli_reports_every_row_despite_a_killed_leader_a_killed_worker_and_a_bad_row()
+    {
+        const string Read = "read row < \"$WIBER_MESSAGE_PAYLOAD_FILE\"; ";
+        await SucceedAsync("queue create reports --pause 10ms --longest-pause 20ms");
+        Process doomed = StartWorker("reports --parallel 4", Read + "[ $row -lt 500 ] || { : > stuck; sleep 600; }; echo report $row");
+        Task<ProgramRun> sender = RunAsync("queue start reports --wait", string.Join('\n', Rows));
+
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(File.Exists(Path.Combine(_folder, "stuck"))), "a job to hang");
+        StartWorker("reports --parallel 4", Read + $"[ $row != {BadRow} ] || {{ echo no such customer >&2; exit 1; }}; echo report $row");
+        await KillLeaderAsync("reports");
+        doomed.Kill(entireProcessTree: true);
+
+        ProgramRun run = await sender;
+        Assert.Matches($"@{BadRow} is dead: .*no such customer", run.Errors);
+        Assert.Equal(Reports, run.Output.Split('\n').Where(line => line.StartsWith("report", StringComparison.Ordinal)));
+        Assert.Equal(1, run.ExitCode);
+        await AssertOneDeadAsync("reports");
+    }
+
+    [Fact]
+    public async Task The_client_reports_every_row_despite_a_killed_leader_a_lost_worker_and_a_bad_row()
+    {
+        using var deadline = new CancellationTokenSource(Deadline);
+        var stuck = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await Client.CreateQueueAsync("exports", new() { PauseMs = 10, PauseMsMax = 20 });
+        using WiberClient doomedClient = _cluster.CreateClient(Deadline);
+        GroupConsumer doomed = await GroupConsumer.JoinQueueAsync(doomedClient, "exports");
+        _ = doomed.HandleAsync((_, _) =>
+        {
+            stuck.TrySetResult();
+            return Task.Delay(Timeout.Infinite, deadline.Token);
+        });
+        IReadOnlyList<JobHandle> jobs = await Client.StartJobsAsync("exports", [.. Rows.Select(OutgoingMessage.Text)]);
+        Task<IReadOnlyList<QueueJob>> waiting = Client.WaitForJobsAsync("exports", jobs.Select(job => job.ToRange()), null, deadline.Token);
+        await stuck.Task.WaitAsync(deadline.Token);
+        await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(Client, "exports", options => options with { Parallel = 16 });
+        _ = worker.HandleAsync((job, stop) =>
+            job.GetText() == BadRow ? throw new InvalidDataException("no such customer") : job.StoreOutputAsync($"report {job.GetText()}", stop));
+
+        await KillLeaderAsync("exports");
+
+        // Like a killed process, a worker without a client neither returns its job nor leaves the queue.
+        doomedClient.Dispose();
+
+        IReadOnlyList<QueueJob> ended = await waiting;
+        var outputs = new List<string?>();
+        foreach (QueueJob job in ended.Where(job => job.State == "done"))
+        {
+            outputs.Add((await Client.GetLastOutputAsync(job))?.GetText());
+        }
+
+        Assert.Equal(Reports, outputs);
+        await AssertOneDeadAsync("exports");
+        await deadline.CancelAsync();
+        _ = await Record.ExceptionAsync(() => doomed.CloseAsync(TimeSpan.Zero).AsTask());
+    }
+
+    [UnixFact("needs sh and env")]
+    public async Task A_mistyped_name_suggests_the_queue_and_creates_nothing()
+    {
+        await Client.CreateQueueAsync("mails");
+
+        foreach (string command in (string[])
+            ["queue start mials x", "queue run mials -- true", "queue set mials", "queue show mials", "schedule create s @daily mials x --queue"])
+        {
+            ProgramRun run = await RunAsync(command);
+            Assert.Contains("queue \"mials\" does not exist; did you mean \"mails\"?", run.Errors, StringComparison.Ordinal);
+            Assert.Equal(1, run.ExitCode);
+        }
+
+        Assert.DoesNotContain(await Client.GetTopicsAsync(), topic => topic.Topic == "mials");
+        Assert.DoesNotContain(await Client.GetGroupsAsync(), group => group.Group == "mials");
+    }
+
+    [UnixFact("needs sh and env")]
+    public async Task The_payload_is_in_a_file_unless_the_worker_asks_for_standard_input()
+    {
+        const string Script = "echo \"input=$(cat) file=$(cat \"${WIBER_MESSAGE_PAYLOAD_FILE:-/dev/null}\")\"";
+        await Client.CreateQueueAsync("filed");
+        await Client.CreateQueueAsync("piped");
+        StartWorker("filed", Script);
+        StartWorker("piped --stdin", Script);
+
+        Assert.Equal("input= file=ana", await SucceedAsync("queue start filed ana --wait"));
+        Assert.Equal("input=ana file=", await SucceedAsync("queue start piped ana --wait"));
+    }
+
+    [UnixFact("needs sh and env")]
+    public async Task The_printed_position_of_a_delayed_job_works_before_and_after_it_is_due()
+    {
+        await Client.CreateQueueAsync("later");
+        StartWorker("later --stdin", "cat");
+        string late = await SucceedAsync("queue start later tomorrow --delay 1d --id a/b@c");
+        string soon = await SucceedAsync("queue start later soon --delay 2s");
+
+        await SucceedAsync($"jobs wait later {soon}");
+        Assert.Equal("soon", await SucceedAsync($"jobs show later {soon} --output"));
+        Assert.Matches("postponed", await SucceedAsync($"jobs show later {late}"));
+        await SucceedAsync($"jobs cancel later {late}");
+        Assert.Matches("cancelled", await SucceedAsync($"jobs show later {late}"));
+        Assert.Equal(1, (await RunAsync($"jobs wait later {late}")).ExitCode);
+    }
+
+    [Fact]
+    public async Task Queue_set_changes_only_the_specified_values()
+    {
+        Assert.Matches("attempts +10, with backoffs from 30s to 2h\ntime limit +1h", await SucceedAsync("queue create videos"));
+        QueuePolicy before = (await Client.GetQueueAsync("videos")).Policy;
+
+        await SucceedAsync("queue set videos --keep-output false --retention 1d");
+        string printed = await SucceedAsync("queue set videos --time-limit 0");
+
+        Assert.Equal(before with { KeepOutput = false, RetentionMs = 86_400_000, TimeLimitMs = 0 }, (await Client.GetQueueAsync("videos")).Policy);
+        Assert.Equal(printed, await SucceedAsync("queue show videos"));
+    }
+
+    [UnixFact("needs sh and env")]
+    public async Task A_schedule_of_a_queue_has_the_local_time_zone_and_skips_while_a_run_is_unfinished()
+    {
+        await Client.CreateQueueAsync("nightly");
+
+        ProgramRun run = await ProgramRun.OfAsync(
+            "env", ["TZ=Asia/Tokyo", Cli, .. Options, "schedule", "create", "night", "0 2 * * *", "nightly", "go", "--queue"], null, Deadline);
+
+        Assert.Matches("Asia/Tokyo", run.Output + run.Errors);
+        Assert.True(await Client.GetSchedulesAsync() is [{ Topic: "nightly", TimeZone: "Asia/Tokyo", SkipIfUnfinished: true }]);
+        await Client.RemoveScheduleAsync("night");
+    }
+
+    [Fact]
+    public async Task A_follower_accepts_a_job_over_http()
+    {
+        await Client.CreateQueueAsync("web");
+        string leader = await _cluster.WaitForLeaderAsync();
+        using HttpClient http = _cluster.CreateHttpClient(followsRedirects: false);
+        http.BaseAddress = _cluster.Address(_cluster.NodeIds.First(id => id != leader)).ClientUri;
+        using var body = new StringContent("""{"payload":{"customer":"ana"}}""", null, "application/json");
+
+        using HttpResponseMessage started = await http.PostAsync("/v1/queues/web/jobs", body);
+        using HttpResponseMessage mistyped = await http.PostAsync("/v1/queues/webb/jobs", body);
+
+        Assert.Equal((HttpStatusCode.OK, HttpStatusCode.NotFound), (started.StatusCode, mistyped.StatusCode));
+        Assert.Equal("""{"customer":"ana"}""", Assert.Single((await Client.GetJobsAsync("web")).Jobs).Preview);
+    }
+
+    private async Task KillLeaderAsync(string queue)
+    {
+        string leader = await _cluster.WaitForLeaderAsync();
+        await TestCluster.WaitUntilAsync(async () => (await Client.GetGroupAsync(queue)).Jobs!.Done > 600, "the second worker");
+        await _cluster.Node(leader).KillAsync();
+    }
+
+    private async Task AssertOneDeadAsync(string queue)
+    {
+        QueueJob dead = Assert.Single((await Client.GetJobsAsync(queue, "dead")).Jobs);
+        Assert.Equal((BadRow, 10, Rows.Length - 1), (dead.Preview, dead.Attempts, (await Client.GetGroupAsync(queue)).Jobs!.Done));
+        Assert.Matches("no such customer", dead.LastError);
+    }
+
+    private Process StartWorker(string arguments, string script)
+    {
+        Process worker = Process.Start(new ProcessStartInfo(Cli, [.. Options, "queue", "run", .. arguments.Split(' '), "--", "sh", "-c", script])
+        {
+            WorkingDirectory = _folder,
+            Environment = { ["TMPDIR"] = _folder },
+            RedirectStandardError = true,
+        })!;
+        worker.BeginErrorReadLine();
+        _workers.Add(worker);
+        return worker;
+    }
+
+    private Task<ProgramRun> RunAsync(string command, string? input = null) =>
+        ProgramRun.OfAsync(Cli, [.. Options, .. command.Split(' ')], input, Deadline);
+
+    private async Task<string> SucceedAsync(string command)
+    {
+        ProgramRun run = await RunAsync(command);
+        Assert.True(run.ExitCode == 0, $"{command}: {run}");
+        return run.Output.TrimEnd();
+    }
+}
