@@ -211,8 +211,10 @@ public sealed class DeclaredQueueTests(ThreeStrictNodes shared) : IClassFixture<
         {
             WorkingDirectory = _folder,
             Environment = { ["TMPDIR"] = _folder },
+            RedirectStandardOutput = true,
             RedirectStandardError = true,
         })!;
+        worker.BeginOutputReadLine();
         worker.BeginErrorReadLine();
         _workers.Add(worker);
         return worker;
