@@ -76,6 +76,7 @@ public sealed class OptionsBindingTests
             object value = property.GetValue(defaults) switch
             {
                 bool flag => !flag,
+                null when property.PropertyType == typeof(bool?) => true,
                 int => 7,
                 FetchStart => FetchStart.Latest,
                 _ => property.PropertyType == typeof(string) ? "text" : TimeSpan.FromMilliseconds(1500),

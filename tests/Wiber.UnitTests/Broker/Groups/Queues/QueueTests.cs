@@ -111,7 +111,7 @@ public sealed class QueueTests
                 });
         }
 
-        Assert.Equal(new QueueCounts(0, 0, 1, 0, false), _queue.Counts);
+        Assert.Equal(new QueueCounts(0, 0, 1, 0, false) { IsFailing = true }, _queue.Counts);
     }
 
     [Fact]
