@@ -346,6 +346,19 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         }
     }
 
+    /// <summary>A foreground worker keeps its standard output empty, and PowerShell would write a warning there.</summary>
+    private void Announce(string? warning)
+    {
+        if (_foreground is null)
+        {
+            Advise(warning);
+        }
+        else if (warning is not null)
+        {
+            WorkerSession.Log($"WARNING: {warning}");
+        }
+    }
+
     private void Register()
     {
         EngineInternals.Require(EngineFeatures.Handlers);
@@ -360,12 +373,12 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         // A service waits for the handlers itself, after its script has ended.
         _foreground ??= Wait && !ServiceLink.IsOpen ? new ForegroundWorker() : null;
         HandlerRun run = Start(script, connection.Reopen());
-        Advise(run.JoinWarning);
+        Announce(run.JoinWarning);
 
         // With -Member, the user has named a second worker on purpose.
         if (Member is null && HandlerList.Find(Session.Id).FirstOrDefault(run.SharesWorkWith) is { } earlier)
         {
-            Advise($"Handler {earlier.Id} of this session still runs its own code for {Consumers}, and shares the work with the new one. "
+            Announce($"Handler {earlier.Id} of this session still runs its own code for {Consumers}, and shares the work with the new one. "
                 + $"To replace it, run Unregister-WiberHandler -Id {earlier.Id}.");
         }
 

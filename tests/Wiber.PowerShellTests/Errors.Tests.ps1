@@ -334,6 +334,7 @@ Describe 'Binding' {
                 $own = switch -Regex ($type.Name) {
                     'Token|Quota' { '\w+-Wiber(Token|Quota|Usage)' }
                     'Worker|Transaction' { "\w+-$_" }
+                    'QueuePolicy' { $ofGroup }
                     'MirrorCheck' { $ofTopic }
                     default { ($row.Id ?? $row.Node) ? '\w+-Wiber(Node|Service)' : 'none' }
                 }

@@ -65,8 +65,7 @@ Describe 'Register-WiberHandler' {
         Register-WiberHandler crowded { } -Group crowded -WarningVariable first | Out-Null
         Register-WiberHandler crowded { } -Group crowded -WarningVariable second -WarningAction SilentlyContinue | Out-Null
         $first | Should -BeNullOrEmpty
-        $second.Count | Should -Be 1
-        $second[0].Message | Should -Match 'use -Queue'
+        @($second -match 'use -Queue') | Should -HaveCount 1
     }
 }
 
@@ -149,7 +148,7 @@ Describe 'A dry run' {
     It 'stops the consumer if only a called function reveals it' {
         function Send-Copy { Send-WiberMessage unsent 1 -WhatIf }
         Receive-WiberMessage rehearsed -Queue hidden -WarningVariable warnings 3>$null | ForEach-Object { Send-Copy }
-        $warnings | Should -BeLike 'Receiving stopped at*@0*'
+        $warnings[-1] | Should -BeLike 'Receiving stopped at*@0*'
         Receive-WiberMessage rehearsed -Queue hidden | Should -HaveCount 3
     }
 }

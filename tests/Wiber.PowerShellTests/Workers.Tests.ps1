@@ -199,7 +199,7 @@ Describe 'A worker' {
 
     It 'finishes its job after SIGTERM with <Ending>' -Skip:$IsWindows -ForEach @(
         @{ Ending = '-Wait'; Log = '*finished 1*' }
-        @{ Ending = '; while (Get-WiberHandler) { Start-Sleep -Milliseconds 50 }; $state.Stopping = $true'; Log = '' }
+        @{ Ending = '; while (Get-WiberHandler) { Start-Sleep -Milliseconds 50 }; $state.Stopping = $true'; Log = 'WARNING: created queue * (4)' }
     ) {
         # The job ends only after the shutdown has begun, which a foreground worker logs.
         $release = Join-Path $TestDrive $name
@@ -261,7 +261,7 @@ Describe 'A worker' {
     It 'is warned if its script ends before the work' {
         $lines = Invoke-PowerShell "$connect `$null = Register-WiberHandler $name -Group g$name { }
             while ((Get-WiberHandler).Handled -lt 4) { Start-Sleep -Milliseconds 20 }
-            `$null = Register-WiberHandler $name -Queue $name -ShutdownGrace 0 { Start-Sleep 60 }" 2>&1
+            `$null = Register-WiberHandler $name -Queue $name -ShutdownGrace 0 { Start-Sleep 60 } -WarningAction Ignore" 2>&1
         $lines | Should -HaveCount 1
         "$lines" | Should -BeLike "*stopped the handler of $name. Add -Wait*"
     }

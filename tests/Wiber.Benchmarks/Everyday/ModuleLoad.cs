@@ -98,7 +98,6 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
     private Task<double> RunRowsAsync(WiberCluster cluster, string setup, string pipeline, CancellationToken cancellationToken)
     {
         string script = $$"""
-            $ProgressPreference = 'SilentlyContinue'
             $null = & { {{setup}} }
             $rows = 1..2000 | ConvertFrom-Csv -Header Customer
             foreach ($time in $warmUp, $seconds) {
@@ -126,6 +125,7 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
 
         string command = string.Create(CultureInfo.InvariantCulture, $$"""
             $ErrorActionPreference = 'Stop'
+            $WarningPreference = $ProgressPreference = 'SilentlyContinue'
             Import-Module $env:WIBER_MODULE
             $topic, $bytes, $stored = '{{CaseSide.Topic}}', {{payloadBytes}}, {{stored}}
             $seconds = {{duration.TotalSeconds}}

@@ -20,7 +20,7 @@ public sealed class CmdletTests
 
     private static readonly string[] ApprovedVerbs =
     [
-        "Add", "Backup", "Clear", "Complete", "Connect", "Disconnect", "Export", "Get", "Install", "Invoke", "Limit", "Measure", "Move", "New",
+        "Add", "Backup", "Clear", "Complete", "Connect", "Deny", "Disconnect", "Export", "Get", "Install", "Invoke", "Limit", "Measure", "Move", "New",
         "Optimize", "Receive", "Register", "Remove", "Reset", "Restart", "Restore", "Resume", "Revoke", "Send", "Set", "Show", "Start",
         "Stop", "Suspend", "Sync", "Test", "Uninstall", "Unregister", "Update", "Wait",
     ];
@@ -152,7 +152,7 @@ public sealed class CmdletTests
         XDocument formats = XDocument.Load(FileOf("Wiber.Format.ps1xml"));
         foreach (XElement view in formats.Descendants("View"))
         {
-            string name = view.Descendants("TypeName").Single().Value;
+            string name = view.Descendants("TypeName").Single().Value.Split('#')[0];
             Type? type = Module.GetType(name) ?? typeof(WiberApiException).Assembly.GetType(name);
             Assert.True(type is not null, $"there is no {name}");
             foreach (XElement property in view.Descendants("PropertyName"))
