@@ -8,7 +8,7 @@ internal sealed class ConsumerWatch(ConsumerGroups groups) : IJob
     /// <summary>A worker that restarts after a crash is back within this time.</summary>
     public const long GraceMs = 10_000;
 
-    /// <summary>The grace period if the last worker is known to have stopped gracefully. An hourly worker is back within it.</summary>
+    /// <summary>The grace period if the last worker has stopped gracefully. An hourly worker is back within it.</summary>
     public const long PeriodicGraceMs = 2 * TimeSpan.MillisecondsPerHour;
 
     private readonly KafkaProgress _kafka = new();
@@ -52,8 +52,8 @@ internal sealed class ConsumerWatch(ConsumerGroups groups) : IJob
         groups.DescribeGroup(name) is { Jobs: not null } queue && queue.Partitions.Any(partition => partition.Lag > partition.Blocked);
 
     /// <summary>Includes the last leave, so that a worker that comes and goes between two rounds restarts the grace period.</summary>
-    private readonly record struct Absence(string Queue, (ulong Index, LeaveReason Reason) Leave)
+    private readonly record struct Absence(string Queue, (ulong Index, bool MayBePeriodic) Leave)
     {
-        public long AllowedMs => Leave is { Index: > 0, Reason: LeaveReason.Left } ? PeriodicGraceMs : GraceMs;
+        public long AllowedMs => Leave.MayBePeriodic ? PeriodicGraceMs : GraceMs;
     }
 }

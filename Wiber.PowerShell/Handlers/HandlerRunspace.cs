@@ -108,9 +108,9 @@ internal sealed class HandlerRunspace : IDisposable
                 shell.AddArgument(message);
             }
         }
-        else if (_source.File.AddCall(shell, _session, message.Payload) is { } warning)
+        else
         {
-            _warnings.Add(message, warning, "WARNING: ");
+            _source.File.AddCall(shell, _session, message.Payload);
         }
     }
 

@@ -17,8 +17,8 @@ internal sealed class ScriptFile
         : throw CommandException.InvalidArgument($"-FilePath {path} is not an existing .ps1 file", "Check the path.", path);
 
     /// <summary>Adds the call of the script to a pipeline.</summary>
-    /// <returns>A warning if the script receives nothing of the payload, or null.</returns>
-    public string? AddCall(Shell shell, SessionState session, object? payload)
+    /// <exception cref="MessageFailedException">The script would run with its defaults instead of the payload.</exception>
+    public void AddCall(Shell shell, SessionState session, object? payload)
     {
         shell.AddCommand(_path, useLocalScope: true);
         if (ToTable(payload) is not { } properties)
@@ -28,11 +28,12 @@ internal sealed class ScriptFile
                 shell.AddArgument(payload);
             }
 
-            return null;
+            return;
         }
 
-        bool isIgnored = properties.Count > 0;
-        foreach (ParameterMetadata parameter in FindParameters(session))
+        ParameterMetadata[] parameters = FindParameters(session);
+        bool isIgnored = properties.Count > 0 && parameters.Length > 0;
+        foreach (ParameterMetadata parameter in parameters)
         {
             if (parameter.Aliases.Prepend(parameter.Name).FirstOrDefault(properties.Contains) is { } name)
             {
@@ -41,7 +42,11 @@ internal sealed class ScriptFile
             }
         }
 
-        return isIgnored ? $"{Path.GetFileName(_path)} declares no parameter for any property of the payload." : null;
+        if (isIgnored)
+        {
+            throw new MessageFailedException(
+                $"no property of the payload matches a parameter of {Path.GetFileName(_path)}: {string.Join(", ", parameters.Select(each => each.Name))}");
+        }
     }
 
     private static IDictionary? ToTable(object? value) => value is PSObject custom

@@ -213,7 +213,7 @@ public abstract class JobCommand : ClusterCommand
     }
 
     private protected JobControl CreateControl(ClusterConnection connection, string queue) =>
-        new(connection.Client, queue, ProgressOf($"Waiting for queue {queue}")) { Warn = Warn };
+        new(connection.Client, queue, ProgressOf($"Waiting for queue {queue}")) { Warn = Warn, OnFailedAttempt = PostAdvice };
 
     private protected void RequireMatch(int count)
     {

@@ -44,8 +44,8 @@ public sealed class ReceiveWiberJobCommand : JobCommand
         "IncompleteJobOutput", ErrorCategory.InvalidResult, "Return less data from the job, such as a file's path.", EndsPipeline: false);
 
     /// <summary>
-    /// Waits for the jobs, which run in parallel, and shows their progress and failed attempts. A job's output is written when it and
-    /// the jobs of its queue that were piped in before it have ended.
+    /// Waits for the jobs, which run in parallel, and shows their progress and failed attempts. Each queue's output is written in
+    /// input order, except that a job that is retried does not hold back later ones.
     /// </summary>
     [Parameter]
     public SwitchParameter Wait { get; set; }
@@ -82,18 +82,18 @@ public sealed class ReceiveWiberJobCommand : JobCommand
             : [Await(token => ApplyAsync(control, jobs, token))];
         foreach (IReadOnlyList<QueueJob> batch in batches)
         {
-            WriteJobs(connection, batch);
+            WriteJobs(connection, control, batch);
         }
     }
 
-    private void WriteJobs(ClusterConnection connection, IReadOnlyList<QueueJob> jobs)
+    private void WriteJobs(ClusterConnection connection, JobControl control, IReadOnlyList<QueueJob> jobs)
     {
         var reads = new Queue<Task<JobOutput?>>();
         for (int i = 0; i < jobs.Count; i++)
         {
             while (reads.Count < Math.Min(ConcurrentReadsMax, jobs.Count - i))
             {
-                reads.Enqueue(connection.Client.GetLastOutputAsync(jobs[i + reads.Count], StopToken));
+                reads.Enqueue(control.WaitForOutputAsync(jobs[i + reads.Count], Wait ? (TimeSpan?)Timeout : TimeSpan.Zero, StopToken));
             }
 
             AwaitStarted(reads.Peek());
@@ -152,7 +152,10 @@ public sealed class ReceiveWiberJobCommand : JobCommand
                     return new RuntimeException(error.Exception.Message, innerException: null, error);
                 }
 
-                record.Replay(job, this);
+                // Programs also write notes to standard error, which must not end the wait under -ErrorAction Stop.
+                bool isNote = Wait && record.Kind == OutputKind.Error
+                    && record.ToError(job).FullyQualifiedErrorId is "NativeCommandError" or "NativeCommandErrorMessage";
+                (isNote ? record with { Kind = OutputKind.Host } : record).Replay(job, this);
             }
         }
         else

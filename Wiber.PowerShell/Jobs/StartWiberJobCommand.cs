@@ -114,12 +114,11 @@ public sealed class StartWiberJobCommand : ClusterCommand
 
     internal override void ProcessInput() => Guard(InputObject, () =>
     {
-        if (_lane is not { } lane)
+        if (_lane is not { } lane || CreateMessage(lane) is not { } job)
         {
             return;
         }
 
-        OutgoingMessage job = CreateMessage(lane);
         bool hasBacklog = lane.NoteQueued() > 0;
         if (!lane.Batcher.TryAdd(job, InputObject))
         {
@@ -159,7 +158,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
         base.DisposeConnections();
     }
 
-    private OutgoingMessage CreateMessage(SendLane lane)
+    private OutgoingMessage? CreateMessage(SendLane lane)
     {
         try
         {
@@ -174,8 +173,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
                 _given.RequireNoConstantId(InputObject);
             }
 
-            OutgoingMessage parts = _template!.ReadParts(row: null, _given.For(InputObject, WarnOnce));
-            return _template.ReplacePayload(parts, InputObject, keepsType: false);
+            return _template!.CreateJob(InputObject, _given);
         }
         catch (CommandException rejection)
         {

@@ -79,8 +79,10 @@ internal sealed class MessageRow
     public bool IsFullCopy => _cells is not null && Has(nameof(WiberMessage.HybridTime)) && Has(nameof(WiberMessage.ReplyBefore));
 
     /// <summary>True for an empty line of a table with payloads.</summary>
-    public bool IsEmptyLine => HasPayload && _cells?.Count > 1 && Argument.Base(Payload) is ""
-        && _cells.Values.All(cell => Argument.Base(cell.Value) is null or "");
+    public bool IsEmptyLine => HasPayload && Argument.Base(Payload) is "" && IsBlank;
+
+    /// <summary>Whether it is a row of several columns that are all empty.</summary>
+    public bool IsBlank => _cells?.Count > 1 && _cells.Values.All(cell => Argument.Base(cell.Value) is null or "");
 
     /// <summary>The name of a single column of text; null if there are more, or it is something else.</summary>
     public string? OnlyColumn => _cells?.Count == 1 && _cells.Values.Single() is { Value: null or string } only ? only.Name : null;

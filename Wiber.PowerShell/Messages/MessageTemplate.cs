@@ -86,7 +86,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
 
         if (row?.HasPayload is not true)
         {
-            RequireColumns(row?.OnlyColumn, input);
+            RequireColumns(row?.OnlyColumn, input, "use -Payload { $_ }");
             return WithPayload(parts, input);
         }
 
@@ -179,7 +179,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
     }
 
     /// <summary>Lines of a file that were not taken apart would be sent as they are, and look like data.</summary>
-    private void RequireColumns(string? onlyColumn, object? input)
+    private void RequireColumns(string? onlyColumn, object? input, string remedy)
     {
         const string Help = "Specify the column separator with Import-Csv -Delimiter, or skip the lines above the header: Get-Content FILE "
             + "| Select-Object -Skip 1 | ConvertFrom-Csv.";
@@ -190,7 +190,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
                 new Failure(
                     "InvalidArgument",
                     ErrorCategory.InvalidArgument,
-                    $"{Help} To send the object unchanged, use -Payload {{ $_ }}.",
+                    $"{Help} To send the object unchanged, {remedy}.",
                     EndsPipeline: true),
                 $"the object has a single column, \"{onlyColumn}\"; the table was probably not split into columns",
                 input);
@@ -203,8 +203,23 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         }
     }
 
+    /// <summary>Creates a job whose payload is the whole object, or returns null for an empty row of a table.</summary>
+    /// <exception cref="CommandException">The object cannot be a payload.</exception>
+    public OutgoingMessage? CreateJob(object? input, MessageArguments arguments)
+    {
+        MessageRow? row = MessageRow.Of(input);
+        if (row?.IsBlank is true)
+        {
+            warnOnce(nameof(row.IsBlank), "Empty table rows start no job.");
+            return null;
+        }
+
+        RequireColumns(row?.OnlyColumn, input, "pass it as a hashtable");
+        return ReplacePayload(ReadParts(row: null, arguments.For(input, warnOnce)), input, keepsType: false);
+    }
+
     /// <summary>Reads every field except the payload.</summary>
-    public OutgoingMessage ReadParts(MessageRow? row, MessageArguments given)
+    private OutgoingMessage ReadParts(MessageRow? row, MessageArguments given)
     {
         object? Find(string name) => given.TryGet(name, out object? value) ? value : row?.HasPayload is true ? row[name] : null;
         var key = KeyArgument.Read(Find(nameof(Message.Key)));

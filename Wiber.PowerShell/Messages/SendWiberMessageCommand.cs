@@ -311,7 +311,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         else if (_dropped.DifferentCount > _collisionCount)
         {
             // Collisions within the input already have a warning.
-            WriteWarning($"{_dropped.Warning}. Publish again with a new ID.");
+            Advise($"{_dropped.Warning}. Publish again with a new ID.");
         }
 
         if (_dropped.Problem is { } problem)

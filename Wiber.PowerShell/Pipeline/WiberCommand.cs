@@ -200,6 +200,9 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     /// <summary>Warns; by any thread.</summary>
     internal void Warn(string text) => _pump.Post(() => WriteWarning(text));
 
+    /// <summary>Calls <see cref="Advise"/> from any thread.</summary>
+    internal void PostAdvice(string text) => _pump.Post(() => Advise(text));
+
     /// <summary>Tells what a user has to know who asked for no details, as Write-Host does.</summary>
     internal void Say(string text) => WriteInformation(new HostInformationMessage { Message = TerminalText.EscapeLines(text) }, ["PSHOST"]);
 

@@ -12,9 +12,9 @@ namespace Wiber.Tui.Verbs;
 internal static class JobOutputPrinter
 {
     /// <summary>Prints only the output, and returns whether it is the complete output of a job that is done.</summary>
-    public static async Task<bool> PrintAsync(CommandContext context, WiberClient client, QueueJob job)
+    public static async Task<bool> PrintAsync(CommandContext context, QueueJob job, JobOutput? output)
     {
-        if (await client.GetLastOutputAsync(job, context.CancellationToken) is not { } output)
+        if (output is null)
         {
             context.Error.WriteLine($"wiber: {JobControl.DescribeMissingOutput(job, "--keep-output")}");
             return false;

@@ -157,7 +157,7 @@ internal static class JobsVerb
             {
                 if (context.Arguments.GetValue(onlyOutput))
                 {
-                    isComplete &= await JobOutputPrinter.PrintAsync(context, client, job);
+                    isComplete &= await JobOutputPrinter.PrintAsync(context, job, await client.GetLastOutputAsync(job, context.CancellationToken));
                 }
                 else
                 {

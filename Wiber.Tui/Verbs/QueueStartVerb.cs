@@ -7,7 +7,6 @@ using Wiber.Client.Importing;
 using Wiber.Client.Publishing;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
-using Wiber.Tui.Terminal;
 
 namespace Wiber.Tui.Verbs;
 
@@ -20,8 +19,8 @@ internal static class QueueStartVerb
             Prints one position per job, with which wiber jobs shows, cancels or waits for it, even while it is delayed. With --json,
             prints the results of wiber send.
 
-            With --wait, prints the jobs' output instead, in the order of the input, and exits with 1 if a job does not succeed.
-            Ctrl+C ends only the wait.
+            With --wait, prints the jobs' output instead, in input order except for jobs that are retried. It exits with 1 if a job does
+            not succeed, or if its kept output is missing or truncated. Ctrl+C ends only the wait.
 
             Examples:
               wiber queue start reports ana
@@ -62,8 +61,9 @@ internal static class QueueStartVerb
 
             return context.Output.FlushAsync(context.CancellationToken);
         });
+        bool hasFailed = waits && !await WaitAsync(context, client, queue, jobs);
         int exitCode = SendVerb.Finish(context, dropped);
-        return waits ? await WaitAsync(context, client, queue, jobs) : exitCode;
+        return hasFailed ? ExitCode.Failed : exitCode;
     }
 
     private static async Task PublishAsync(
@@ -91,18 +91,20 @@ internal static class QueueStartVerb
         }
     }
 
-    private static async Task<int> WaitAsync(CommandContext context, WiberClient client, QueueDescription queue, List<JobRange> jobs)
+    /// <summary>Returns whether all jobs are done, and their kept output is complete.</summary>
+    private static async Task<bool> WaitAsync(CommandContext context, WiberClient client, QueueDescription queue, List<JobRange> jobs)
     {
-        void Warn(string text) => context.Error.WriteLine($"wiber: {text}");
-
-        IReadOnlyList<QueueJob> ended = await ProgressLine.RunAsync(
-            context.Streams, show => new JobControl(client, queue.Queue, show) { Warn = Warn }.WaitAsync(jobs, null, context.CancellationToken));
+        var control = new JobControl(client, queue.Queue, _ => { }) { Warn = text => context.Error.WriteLine($"wiber: {text}") };
         bool isComplete = true;
-        foreach (QueueJob job in ended.Where(job => queue.Policy.KeepOutput == true || job is not { State: "done", LastAttempt: null }))
+        await foreach (IReadOnlyList<QueueJob> ended in control.WaitInOrderAsync(jobs, timeout: null, context.CancellationToken))
         {
-            isComplete &= await JobOutputPrinter.PrintAsync(context, client, job);
+            foreach (QueueJob job in ended.Where(job => queue.Policy.KeepOutput == true || job is not { State: "done", LastAttempt: null }))
+            {
+                JobOutput? output = await control.WaitForOutputAsync(job, timeout: null, context.CancellationToken);
+                isComplete &= await JobOutputPrinter.PrintAsync(context, job, output);
+            }
         }
 
-        return isComplete ? ExitCode.Done : ExitCode.Failed;
+        return isComplete;
     }
 }

@@ -97,6 +97,20 @@ Describe 'A declared queue' {
         '0s', '1h' | Start-WiberJob $queue -Delay { $_ } | Receive-WiberJob -Wait -Timeout 60 | Select-Object -First 1 | Should -Be '0s'
     }
 
+    It 'returns output past a job that is retried, and that of all ended jobs at a timeout' {
+        Set-WiberQueue $queue -Attempts 2 -Pause 1h
+        $null = Register-WiberHandler $queue { if ($_.Payload -eq 'bad') { throw 'invalid' } else { $_.Payload } }
+        $jobs = 'bad', 'good' | Start-WiberJob $queue
+        $jobs | Receive-WiberJob -Wait -WarningAction Stop 6>$null | Select-Object -First 1 | Should -Be good
+        $late = Start-WiberJob $queue late -Delay 1h
+        $late, $jobs[1] | Receive-WiberJob -Wait -Timeout 5s | Select-Object -First 1 | Should -Be good
+    }
+
+    It 'starts no job for an empty row, or for a table that was not split' {
+        'Name,Team', 'ana,sales', ',' | ConvertFrom-Csv | Start-WiberJob $queue 3>$null | Should -HaveCount 1
+        { 'Name;Team', 'ana;sales' | ConvertFrom-Csv | Start-WiberJob $queue } | Should -Throw '*not split*'
+    }
+
     It 'applies its policy unless the worker overrides it: <Line>' -ForEach @(
         @{ Line = '$queue $block'; Attempts = 2; IsKept = $true }
         @{ Line = '$queue $block -Queue $queue'; Attempts = 2; IsKept = $true }
@@ -143,6 +157,7 @@ Describe 'A declared queue' {
         @{ Script = 'throw "broken"'; Failure = '^broken' }
         @{ Script = 'Write-Error written; "continued"; exit 0'; Failure = '(?s)^written.*continued' }
         @{ Script = 'param([Parameter(Mandatory)] $Customer)'; Failure = 'Customer' }
+        @{ Script = 'param($Path = 1)'; Failure = '^no property .* Path' }
         @{ Script = 'if ('; Failure = 'Missing' }
     ) {
         Set-Content job.ps1 $Script

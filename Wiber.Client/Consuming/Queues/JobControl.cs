@@ -25,6 +25,9 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     /// <summary>Receives the cause of a wait that may not end, or of a result that includes earlier failures.</summary>
     public Action<string>? Warn { get; init; }
 
+    /// <summary>Receives each new error of a job that is retried, instead of <see cref="Warn"/>.</summary>
+    public Action<string>? OnFailedAttempt { get; init; }
+
     /// <summary>Why a job was left unchanged, for each such job.</summary>
     public Dictionary<QueueJob, string> Errors { get; } = [];
 
@@ -105,7 +108,10 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         timeout,
         cancellationToken);
 
-    /// <summary>Waits for given jobs, and yields each as soon as it and the jobs before it have ended.</summary>
+    /// <summary>
+    /// Waits for given jobs, and yields each when it has ended, in order. A job that has failed loses its turn, because its attempts can
+    /// take hours. After a timeout, all jobs that have ended are yielded.
+    /// </summary>
     /// <exception cref="TimeoutException">A job has not ended within the timeout.</exception>
     public async IAsyncEnumerable<IReadOnlyList<QueueJob>> WaitInOrderAsync(
         IReadOnlyList<JobRange> jobs, TimeSpan? timeout, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -116,20 +122,41 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         Task closing = waiting.ContinueWith(_ => _polls.Writer.Complete(), TaskScheduler.Default);
         try
         {
-            int count = 0;
+            var yielded = new HashSet<int>();
+            IReadOnlyList<QueueJob> last = [];
+            QueueJob[] TakeEnded(IEnumerable<QueueJob> states) => [.. states.Where((job, i) => job.HasEnded && yielded.Add(i))];
+
             await foreach (IReadOnlyList<QueueJob> states in _polls.Reader.ReadAllAsync(cancellationToken).ConfigureAwait(false))
             {
-                QueueJob[] ended = [.. states.Skip(count).TakeWhile(job => job.HasEnded)];
-                count += ended.Length;
-                yield return ended;
+                last = states;
+                yield return TakeEnded(states.TakeWhile(job => job.HasEnded || job.Attempts > (job.State == "running" ? 1 : 0)));
             }
 
+            yield return TakeEnded(last);
             await waiting.ConfigureAwait(false);
         }
         finally
         {
             await ending.CancelAsync().ConfigureAwait(false);
             await closing.ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Reads the output of an awaited job. Like the wait, it outlasts an outage, up to the same timeout.</summary>
+    /// <exception cref="WiberApiException">The request was rejected, or the outage has outlasted the timeout.</exception>
+    public async Task<JobOutput?> WaitForOutputAsync(QueueJob job, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        long start = client.Time.GetTimestamp();
+        while (true)
+        {
+            try
+            {
+                return await client.GetLastOutputAsync(job, cancellationToken).ConfigureAwait(false);
+            }
+            catch (WiberApiException error) when (error.IsTransient && !(client.Time.GetElapsedTime(start) >= timeout))
+            {
+                await Task.Delay(RequestLimits.RetryPause, client.Time, cancellationToken).ConfigureAwait(false);
+            }
         }
     }
 
@@ -156,7 +183,8 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
                 && _reportedErrors.Add(error.Split('\n', 2)[0]))
             {
                 string limit = _reportedErrors.Count == ReportedErrorsMax ? "; list the jobs to see further errors" : "";
-                Warn?.Invoke(TerminalText.Escape($"job {PositionOf(job)} failed, and is retried: {JobError.Summarize(error, charsMax: 400)}{limit}"));
+                (OnFailedAttempt ?? Warn)?.Invoke(
+                    TerminalText.Escape($"job {PositionOf(job)} failed, and is retried: {JobError.Summarize(error, charsMax: 400)}{limit}"));
             }
         }
     }

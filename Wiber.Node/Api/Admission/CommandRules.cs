@@ -107,9 +107,9 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
             ? Problem.NotReady(
                 "key hashes and LogAppendTime are not available until all nodes are upgraded; upgrade the remaining nodes")
         : command is AlterTopic { Config: { Compaction: not null } or { HasRetention: true, DeletesFinished: false } } alter
-            && broker.Groups.ListDeclared().Any(each => each.Topic == alter.Name || each.Topic + DeadLetter.TopicSuffix == alter.Name)
+            && broker.Groups.ListDeclared().Any(each => each.Topic == alter.Name)
             ? Problem.InvalidArgument(
-                $"topic \"{alter.Name}\" belongs to a declared queue, whose dead or unfinished jobs these settings would delete; "
+                $"topic \"{alter.Name}\" belongs to a declared queue, whose unfinished jobs these settings would delete; "
                 + "change the queue's retention with wiber queue set or Set-WiberQueue")
         : command is not TopicConfigCommand { Config.DeletesFinished: true } topic ? null
         : topic.Name is PlannedDelivery.WaitingTopic or ReplyAddress.RepliesTopic

@@ -12,8 +12,13 @@ internal sealed partial class ConsumerGroups
             .OrderBy(each => each.Queue, StringComparer.Ordinal),
     ];
 
-    /// <inheritdoc cref="JobQueue.LastLeave"/>
-    public (ulong Index, LeaveReason Reason) FindLastLeave(string queue) => Read(_ => _table.Find(queue)?.Queue?.LastLeave ?? default);
+    /// <summary>
+    /// The entry of a queue's <see cref="JobQueue.LastLeave"/>, and whether its worker may be periodic. After a restart of the node, that
+    /// applies to every queue that has finished a job.
+    /// </summary>
+    public (ulong Index, bool MayBePeriodic) FindLastLeave(string queue) => Read(_ => _table.Find(queue) is { Queue.LastLeave: var leave } group
+        ? (leave.Index, leave.Index > 0 ? leave.Reason == LeaveReason.Left : group.Totals.Done > 0)
+        : default);
 
     private QueueFailures DescribeFailures(string name, JobQueue queue)
     {

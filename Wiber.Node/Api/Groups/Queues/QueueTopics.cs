@@ -36,11 +36,15 @@ internal static class QueueTopics
             : change(known) != known ? new AlterTopic(name, change(known))
             : null;
 
+        // A limit that an operator puts on the dead letters of a declared queue is deliberate.
+        bool isDeclared = broker.Groups.ListDeclared().Any(each => each.Topic == topic);
         retentionMs ??= broker.FindConfig(topic) is null ? RetentionMsDefault : null;
         TopicConfigCommand?[] commands =
         [
             Change(topic, config => KeepUnfinished(config, retentionMs)),
-            Change(topic + DeadLetter.TopicSuffix, config => config with { RetentionMs = 0, RetentionBytes = 0, RetentionMessages = 0 }),
+            Change(topic + DeadLetter.TopicSuffix, config => isDeclared
+                ? config
+                : config with { RetentionMs = 0, RetentionBytes = 0, RetentionMessages = 0, DeletesFinished = false }),
             Change(topic + JobOutput.TopicSuffix, config => config with { RetentionMs = retentionMs ?? config.RetentionMs }),
         ];
         return [.. commands.OfType<TopicConfigCommand>()];
