@@ -115,7 +115,8 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
         faults.Inject(Leader);
         _settledUs = NowUs + faults.SuspendedUs + FollowUs;
 
-        long latestUs = NowUs + faults.SuspendedUs + (backoffMs * 1_000L * 10 / 9) + LatencyUs;
+        // Jitter adds up to a fifth.
+        long latestUs = NowUs + faults.SuspendedUs + (backoffMs * 1_200L * 10 / 9) + LatencyUs;
         for (bool isLeased = false; !isLeased;)
         {
             // Elections are not bounded, so the check is that no request after the deadline returns without the job.
