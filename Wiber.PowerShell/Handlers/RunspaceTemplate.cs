@@ -3,6 +3,7 @@ using System.Management.Automation;
 using System.Management.Automation.Host;
 using System.Management.Automation.Runspaces;
 using System.Security;
+using Wiber.Client.Processes;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Pipeline;
 
@@ -34,6 +35,7 @@ internal sealed class RunspaceTemplate(ClusterCommand cmdlet)
         (CultureInfo.CurrentCulture, CultureInfo.CurrentUICulture) = _cultures;
         var initial = InitialSessionState.CreateDefault2();
         initial.ImportPSModule([Path.Combine(Path.GetDirectoryName(typeof(RunspaceTemplate).Assembly.Location)!, "Wiber.psd1")]);
+        PipeSignal.RestoreForPrograms();
         Runspace runspace = RunspaceFactory.CreateRunspace(host, initial);
         runspace.ThreadOptions = PSThreadOptions.UseCurrentThread;
         runspace.Open();

@@ -168,6 +168,11 @@ public sealed class StartWiberJobCommand : ClusterCommand
                     "a job's payload is data; pass the script block to Register-WiberHandler", "Specify an object or a string.");
             }
 
+            if (Argument.Base(InputObject) is WiberJob)
+            {
+                throw CommandException.InvalidArgument("a job is not a payload; to run it again, use Restart-WiberJob", "Specify the job's input.");
+            }
+
             if (_count++ > 0)
             {
                 _given.RequireNoConstantId(InputObject);
@@ -213,6 +218,11 @@ public sealed class StartWiberJobCommand : ClusterCommand
 
         foreach (QueueJob job in Read(client, started))
         {
+            if (WiberJob.StateOf(job) == WiberJobState.Unknown)
+            {
+                WarnOnce(nameof(WiberJobState.Unknown), "An ID belongs to a message that the queue will not run. Start the job with a new ID.");
+            }
+
             WriteObject(new WiberJob(job, lane.Cluster));
         }
 

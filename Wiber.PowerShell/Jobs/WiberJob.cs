@@ -38,8 +38,11 @@ public sealed class WiberJob
     /// <summary>The message key, or null.</summary>
     public string? Key => _job.Key;
 
-    /// <summary>The first 200 bytes of the payload, or null if the message was removed. Its alias is Payload.</summary>
+    /// <summary>The first 200 bytes of the payload, or null if the message was removed.</summary>
     public string? Preview => Escape(_job.Preview);
+
+    /// <summary>Up to 4 KiB of the payload if the job has an error; otherwise the preview. Its alias is Payload.</summary>
+    public string? LongPreview => Escape(_job.LongPreview ?? _job.Preview);
 
     /// <summary>The number of attempts, including a running one. A job that is done has it only with kept output.</summary>
     public int? Attempts => _job.RecordedAttempts;

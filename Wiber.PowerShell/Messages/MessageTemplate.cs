@@ -219,7 +219,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
     }
 
     /// <summary>Reads every field except the payload.</summary>
-    private OutgoingMessage ReadParts(MessageRow? row, MessageArguments given)
+    public OutgoingMessage ReadParts(MessageRow? row, MessageArguments given)
     {
         object? Find(string name) => given.TryGet(name, out object? value) ? value : row?.HasPayload is true ? row[name] : null;
         var key = KeyArgument.Read(Find(nameof(Message.Key)));

@@ -63,7 +63,7 @@ internal static class JobsText
         yield return ("key", job.Key);
         yield return ("worker", worker);
         yield return ("retry at", job.NextRetry is { } next ? formatTime(next) : null);
-        yield return ("payload", job.Preview);
+        yield return ("payload", job.LongPreview ?? job.Preview);
         if (job.Progress is { } progress)
         {
             yield return ("progress", progress);

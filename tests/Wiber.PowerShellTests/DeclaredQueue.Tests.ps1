@@ -40,6 +40,7 @@ Describe 'A declared queue' {
         $null = New-WiberQueue skipped 3>$null
         $null = New-WiberQueue adopted -RunExisting
         (Get-WiberQueue adopted, skipped).Waiting | Should -Be 1, 0
+        "$(New-WiberQueue skipped -RunExisting 3>&1)" | Should -Match 'keeps its position'
     }
 
     It 'can be an existing queue on another topic' {
@@ -79,6 +80,12 @@ Describe 'A declared queue' {
         $jobs = 'a1', 'b1', 'a2' | Start-WiberJob $queue -Id { $_[0] } -Key k -WarningVariable warned 3>$null
         $jobs.Offset | Should -Be 0, 1, 0
         "$warned" | Should -Match 'another payload'
+        { $jobs | Start-WiberJob $queue -ErrorAction Stop } | Should -Throw '*Restart-WiberJob*'
+    }
+
+    It 'starts programs with the default action for SIGPIPE' -Skip:$IsWindows {
+        $null = Register-WiberHandler $queue { sh -c 'sh -c "kill -PIPE \$\$"; echo $?' }
+        Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 | Should -Be 141
     }
 
     It 'gets, cancels and awaits a delayed job' {

@@ -45,6 +45,9 @@ internal static partial class JobError
         return TakeStart(head, SentCharsMax - tail.Length) + tail;
     }
 
+    /// <summary>Appends output, if there is any, to a <see cref="QueueJob.LastError"/>.</summary>
+    public static string Append(string error, string? output) => output is null ? error : $"{error}\n{TailHeading}{output}";
+
     /// <summary>Returns a <see cref="QueueJob.LastError"/> as one line: its first line, and the last line of each output.</summary>
     /// <param name="error">The error.</param>
     /// <param name="charsMax">A longer line loses its middle, because either end can have the cause.</param>

@@ -35,6 +35,10 @@ public sealed class QueueJob
     /// <summary>Gets the first 200 bytes of the payload as text, or null if the message was removed.</summary>
     public string? Preview { get; init; }
 
+    /// <summary>Gets up to 4 KiB of the payload if the job has an error and <see cref="Preview"/> is truncated; otherwise null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? LongPreview { get; init; }
+
     /// <summary>Gets the number of attempts, including a running one. A job that is done has it only with kept output.</summary>
     [JsonIgnore]
     [JsonPropertyName("ignoredAttempts")] // .NET 8 binds an ignored init property too, so it needs a distinct name.

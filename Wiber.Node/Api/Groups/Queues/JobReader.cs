@@ -23,6 +23,8 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
 
     private const int PreviewBytes = 200;
 
+    private const int LongPreviewBytes = 4 << 10;
+
     /// <summary>A page ends at this amount of read messages. At twice the amount, given jobs are described without them.</summary>
     private const long ReadBytesMax = 64 << 20;
 
@@ -91,13 +93,14 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
             Id = message?.Id,
             Key = message?.Key is { } key ? Encoding.UTF8.GetString(key) : null,
             Preview = message?.Preview,
+            LongPreview = note.LastError.Length > 0 ? message?.LongPreview : null,
             Attempts = job.Status == JobStatus.Done
                 ? attempt?.Number ?? 0
                 : state.Attempts + (state is { Holder: not null, Phase: not JobPhase.Exhausted } ? 1 : 0),
             Worker = state.Holder ?? (note.Worker.Length > 0 ? note.Worker : null),
             Since = ToTime(state.Holder is not null || state.IsRecord ? state.TimeUs : message?.TimestampUs),
             NextRetry = isDelayed ? clocks.ToCalendar(state.Time).Date : null,
-            LastError = note.LastError is [_, ..] error ? error : null,
+            LastError = note.LastError is [_, ..] error ? JobError.Append(error, progress.FindBeforeCrash(queue, job)) : null,
             Client = string.IsNullOrEmpty(client) ? null : client,
             FailedAt = ToTime(state.FailedUs),
             Progress = progress.Find(queue, job),
@@ -116,22 +119,28 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
 
     public JobMessage Summarize(string topic, StoredMessage stored, bool isLetter)
     {
-        Span<char> preview = stackalloc char[PreviewBytes];
         MessageView message = stored.Open();
-        ReadOnlySpan<byte> start = message.Payload[..Math.Min(message.Payload.Length, PreviewBytes)];
-        Utf8.ToUtf16(start, preview, out _, out int chars, isFinalBlock: start.Length == message.Payload.Length);
         _readBytes += stored.Bytes;
         return new JobMessage(
             isLetter
                 ? MessageHeader.ToTexts(message.Headers.ToArray()).GetValueOrDefault(DeadLetterHeaders.Id)
                 : SentBackMark.FindProducerId(message, topic) ?? stored.Place.ToString(),
             message.Has(MessageFields.Key) ? message.Key.ToArray() : null,
-            new string(preview[..chars]),
+            Decode(message.Payload, PreviewBytes),
+            message.Payload.Length > PreviewBytes ? Decode(message.Payload, LongPreviewBytes, ellipsis: "…") : null,
             stored.TimestampUs,
             SentBackMark.FindAddressee(message, topic) is { } addressee && addressee != queue);
     }
 
     public DateTimeOffset? ToTime(long? timeUs) => timeUs > 0 ? clocks.FindDate(new Timestamp(timeUs.Value)).Date : null;
+
+    private static string Decode(ReadOnlySpan<byte> payload, int bytesMax, string ellipsis = "")
+    {
+        Span<char> text = stackalloc char[Math.Min(payload.Length, bytesMax)];
+        bool isWhole = payload.Length <= bytesMax;
+        Utf8.ToUtf16(payload[..text.Length], text, out _, out int chars, isFinalBlock: isWhole);
+        return string.Concat(text[..chars], isWhole ? "" : ellipsis);
+    }
 
     private JobMessage? FindMessage(JobId id, bool isLetter)
     {
@@ -151,4 +160,4 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
 }
 
 /// <summary>The part of a message that describes its job.</summary>
-internal sealed record JobMessage(string? Id, byte[]? Key, string Preview, long TimestampUs, bool IsForOtherGroup);
+internal sealed record JobMessage(string? Id, byte[]? Key, string Preview, string? LongPreview, long TimestampUs, bool IsForOtherGroup);

@@ -38,7 +38,9 @@ internal sealed class QueuesEndpoint(
             {
                 bool differs = DeclaredQueues.Merge(known, wanted) != known
                     || (wanted.RetentionMs is { } ms && ms != broker.FindConfig(known.Topic)?.RetentionMs);
-                return differs ? $"queue {queue} already exists and keeps its policy; change it with wiber queue set or Set-WiberQueue" : null;
+                return differs ? $"queue {queue} already exists and keeps its policy; change it with wiber queue set or Set-WiberQueue"
+                    : runsExisting ? $"queue {queue} already exists and keeps its position; to run earlier messages, reset the queue"
+                    : null;
             }
 
             string? warning = await DeclareAsync(caller, queue, wanted, runsExisting);

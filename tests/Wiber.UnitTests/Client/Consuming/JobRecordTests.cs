@@ -96,6 +96,42 @@ public sealed class JobRecordTests(SingleNode node) : IClassFixture<SingleNode>,
         Assert.StartsWith("copying", (await _client.GetLastOutputAsync(cancelled))!.GetText(), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(200, 0, null)]
+    [InlineData(4_096, 4_096, "")]
+    [InlineData(4_097, 4_096, "…")]
+    public async Task A_failed_job_shows_more_of_a_long_payload(int length, int shown, string? end)
+    {
+        string name = $"long-{length}";
+        await _client.PublishAsync(name, new string('x', length));
+        await using GroupConsumer worker = await WorkAsync(Options(name), job => job.FailPermanently("too long"));
+
+        QueueJob dead = (await WaitAsync(name))[0];
+
+        Assert.Equal((new string('x', 200), end is null ? null : new string('x', shown) + end), (dead.Preview, dead.LongPreview));
+    }
+
+    [Fact]
+    public async Task The_error_of_a_job_whose_worker_was_lost_ends_with_its_last_line()
+    {
+        await _client.PublishAsync("lost", "job");
+        using var connection = new WiberClient([node.Http.BaseAddress!]);
+        GroupConsumer worker = await GroupConsumer.JoinAsync(connection, "lost", Options("lost") with { SessionTimeout = TimeSpan.FromSeconds(5) });
+        _ = worker.HandleAsync(
+            (job, stop) =>
+            {
+                job.WriteOutput("loading 9 GB");
+                return Task.Delay(Timeout.Infinite, stop);
+            },
+            _deadline.Token);
+        await TestCluster.WaitUntilAsync(async () => (await ReadAsync("lost")).Progress is not null, "the progress");
+
+        connection.Dispose();
+
+        await TestCluster.WaitUntilAsync(async () => (await ReadAsync("lost")).State != "running", "the end of the session");
+        Assert.EndsWith("\nLast output:\nloading 9 GB", (await ReadAsync("lost")).LastError, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_permanent_failure_ends_a_job_that_has_unlimited_attempts()
     {

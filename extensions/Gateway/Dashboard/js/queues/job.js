@@ -11,7 +11,8 @@ import { tones } from './states.js';
 /**
  * @typedef {{ number: number, startedAt: string, durationMs: number, host: string, processId: number }} Attempt
  * @typedef {{ queue: string, topic: string, topicNumber: number, partition: number, offset: number, state: string, attempts?: number,
- *   id?: string, key?: string, preview?: string, workerName?: string, since?: string, nextRetry?: string, lastError?: string,
+ *   id?: string, key?: string, preview?: string, longPreview?: string,
+ *   workerName?: string, since?: string, nextRetry?: string, lastError?: string,
  *   time?: string, failedAt?: string, errorSummary?: string, progress?: string, lastAttempt?: Attempt,
  *   canRetry: boolean, canCancel: boolean }} Job
  * @typedef {(pressed: HTMLElement, action: 'retry' | 'cancel', jobs: Job[]) => unknown} Act
@@ -92,7 +93,7 @@ function showDetails(job, act) {
   /** @type {HTMLDialogElement} */
   const dialog = openDialog(`Job ${nameOf(job)}`, [
     h('dl', { class: 'detail' }, facts.filter(([, value]) => value).flatMap(([name, text]) => [h('dt', { text: name }), h('dd', { text })])),
-    textBlock('Payload (first 200 bytes)', job.preview ?? 'The message was removed.'),
+    textBlock(job.lastError ? 'Payload' : 'Payload (first 200 bytes)', job.longPreview ?? job.preview ?? 'The message was removed.'),
     job.lastError ? textBlock('Last error', job.lastError) : null,
     last || job.state === 'done' ? outputBlock(job) : null,
   ], [h('a', { class: 'button', text: 'Open message', href, on: { click: close } }), retry, cancel, button('Close', 'plain', close)]);
