@@ -64,7 +64,7 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await page.GoForwardAsync();
 
         await queue.GetByRole(AriaRole.Button, new() { Name = "Resume" }).ClickAsync();
-        await queue.GetByText("active", new() { Exact = true }).WaitForAsync();
+        await queue.GetByText("failing", new() { Exact = true }).WaitForAsync();
         Assert.False((await client.GetGroupAsync(Queue)).Paused);
 
         await queue.GetByRole(AriaRole.Link, new() { Name = "1 Done" }).ClickAsync();

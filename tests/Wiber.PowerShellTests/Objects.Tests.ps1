@@ -395,7 +395,7 @@ Describe 'A changed message' {
         $copies[2].Payload = '"edited"'
         Get-Warning { $copies | Send-WiberMessage verbatim } | Should -BeLike '3 messages acknowledged (1 stored, 2 skipped as duplicates)*'
         (Get-WiberMessage verbatim).Payload | Should -BeExactly $message.GetText()
-        Get-Warning { $message | Send-WiberMessage verbatim -Payload { 1 } -Id { $_.Id } } | Should -BeNullOrEmpty
+        Get-Warning { $message | Send-WiberMessage verbatim -Payload { 1 } -Id { $_.Id } } | Should -BeLike '*"p1" belongs to * another payload*'
         Get-WiberMessage verbatim | Should -HaveCount 1
     }
 }

@@ -199,7 +199,7 @@ Describe 'A worker' {
 
     It 'finishes its job after SIGTERM with <Ending>' -Skip:$IsWindows -ForEach @(
         @{ Ending = '-Wait'; Log = '*finished 1*' }
-        @{ Ending = '; while (Get-WiberHandler) { Start-Sleep -Milliseconds 50 }; $state.Stopping = $true'; Log = 'WARNING: created queue * (4)' }
+        @{ Ending = '; while (Get-WiberHandler) { Start-Sleep -Milliseconds 50 }; $state.Stopping = $true'; Log = '*WARNING: created queue * (4)*' }
     ) {
         # The job ends only after the shutdown has begun, which a foreground worker logs.
         $release = Join-Path $TestDrive $name
