@@ -130,7 +130,7 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
             $topic, $bytes, $stored = '{{CaseSide.Topic}}', {{payloadBytes}}, {{stored}}
             $seconds = {{duration.TotalSeconds}}
             $warmUp = $seconds / {{CaseSide.WarmUpDivisor}}
-            "$(& { {{script}} })"
+            [string] (& { {{script}} })
             """);
         var environment = new Dictionary<string, string>
         {
