@@ -9,21 +9,22 @@ public sealed record WorkProblem
     internal const string FailingJobs = "failing_jobs";
     internal const string FailingWorker = "failing_worker";
     internal const string StalledGroup = "stalled_group";
+    internal const string ExpiringWork = "expiring_work";
     internal const string ExpiringToken = "expiring_token";
 
     /// <summary>The minutes without a commit after which a Kafka group is stalled: the default of <c>max.poll.interval.ms</c>.</summary>
     internal const int StalledMinutes = 5;
 
     /// <summary>
-    /// Gets the kind: <c>dead_jobs</c>, <c>failing_jobs</c>, <c>failing_worker</c>, <c>stalled_group</c> or <c>expiring_token</c>.
-    /// A newer node can report other kinds.
+    /// Gets the kind: <c>dead_jobs</c>, <c>failing_jobs</c>, <c>failing_worker</c>, <c>stalled_group</c>, <c>expiring_work</c> or
+    /// <c>expiring_token</c>. A newer node can report other kinds.
     /// </summary>
     public required string Kind { get; init; }
 
     /// <summary>Gets the name of the queue, group or token.</summary>
     public required string Name { get; init; }
 
-    /// <summary>Gets the number of dead or failing jobs, or of a worker's failed attempts.</summary>
+    /// <summary>Gets the number of dead or failing jobs, of expiring messages, or of a worker's failed attempts.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long Count { get; init; }
 

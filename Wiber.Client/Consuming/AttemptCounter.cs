@@ -228,6 +228,7 @@ internal sealed class AttemptCounter(
                 return await committer.InTurnAsync(
                     async () =>
                     {
+                        await committer.ReportStartAsync(tried.Owner, offset, cancellationToken).ConfigureAwait(false);
                         AttemptAnswer answer = await requests.CountAttemptAsync(
                             Describe(tried.Owner, offset, attempt, reason), cancellationToken).ConfigureAwait(false);
                         lock (partitions.Gate)

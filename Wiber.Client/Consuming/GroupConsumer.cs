@@ -169,6 +169,11 @@ public sealed class GroupConsumer : IWiberConsumer
     public IAsyncEnumerable<Message> ReceiveAsync(CancellationToken cancellationToken = default) =>
         DeliverAsync(isForHandler: false, cancellationToken);
 
+    /// <summary>The <see cref="CommitOffset.StartOffset"/> for a commit of a message that is sent after the consumer has left.</summary>
+    internal long? FindStartOffset(Message message) =>
+        Array.Find(_partitions.ToArray(), each => each.Partition == new PartitionRef(message.Topic, message.Partition))
+            ?.At(message.Offset + 1).StartOffset;
+
     private async IAsyncEnumerable<Message> DeliverAsync(bool isForHandler, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         if (_parallel is not null)

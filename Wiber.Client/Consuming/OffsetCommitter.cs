@@ -86,6 +86,22 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
         return false;
     }
 
+    /// <summary>
+    /// Makes the partition's first commit ahead of an attempt, which commits the same offset but cannot report the group's start.
+    /// The caller must be in <see cref="InTurnAsync"/>.
+    /// </summary>
+    public async Task ReportStartAsync(OwnedPartition owner, long offset, CancellationToken cancellationToken)
+    {
+        if (owner.Committed is null or 0 && owner.At(offset) is var commit && commit.StartOffset < offset)
+        {
+            await SendNowAsync(owner.JoinedAt, [commit], cancellationToken).ConfigureAwait(false);
+            lock (partitions.Gate)
+            {
+                owner.NoteCommitted(offset);
+            }
+        }
+    }
+
     /// <summary>Does what changes offsets: one after the other, so that a later one never overtakes an earlier one.</summary>
     public async Task<T> InTurnAsync<T>(Func<Task<T>> change, CancellationToken cancellationToken)
     {

@@ -313,7 +313,7 @@ internal sealed class OwnedPartition(AssignedPartition assigned, long joinedAt, 
         Partition = Partition.Partition,
         Offset = offset,
 
-        // A first commit reports even a start at 0, because the leader does not see the fetches that a follower serves.
+        // A first commit reports even a start at 0, because the leader otherwise takes the committed offset as the start.
         StartOffset = _skippedBefore <= offset ? _skippedBefore : offset > 0 && Committed is null or 0 ? 0 : null,
     };
 

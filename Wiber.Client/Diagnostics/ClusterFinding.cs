@@ -81,5 +81,7 @@ public interface IClusterAdvice
 
     internal string DescribeGroup(string group) => $"wiber groups describe {ShellQuote.Sh(group)}";
 
+    internal string ResetGroup(string topic) => $"wiber groups reset GROUP --topic {ShellQuote.Sh(topic)} --partition N --to OFFSET";
+
     internal string RenewToken(string token) => $"wiber token rotate {ShellQuote.Sh(token)} --expires-in 90d";
 }

@@ -33,7 +33,8 @@ internal sealed class WorkCheck(ClusterSurvey cluster, IClusterAdvice advice)
             "Retention",
             topic,
             "this topic keeps its finished messages, because no group is known to have received an earlier message",
-            "Consume it from the earliest offset in a new group or queue. To discard the earlier messages, reset a group past them.")),
+            "Consume it from the earliest offset in a new group or queue; Kafka clients do not report where they started. To release the "
+                + $"messages instead, stop a group's consumers and reset it to its current offsets: `{advice.ResetGroup(topic)}`.")),
     ];
 
     private IEnumerable<ClusterFinding> CheckSchedules() =>

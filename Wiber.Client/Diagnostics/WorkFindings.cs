@@ -33,6 +33,12 @@ internal static class WorkFindings
             problem,
             $"messages are waiting in a partition whose committed offset has not advanced for {WorkProblem.StalledMinutes} minutes",
             $"Find the partition and its Kafka consumer with `{advice.DescribeGroup(problem.Name)}`, and read the consumer's log."),
+        WorkProblem.ExpiringWork => Warn(
+            "Retention",
+            problem,
+            $"after sleep, downtime or a clock step, this group or queue loses {problem.Count} unfinished "
+                + $"{(problem.Count == 1 ? "message" : "messages")} within an hour",
+            "If the date is wrong, correct the clocks. Otherwise start its consumers, and raise the retention age if they need longer."),
         WorkProblem.ExpiringToken => Warn(
             "Token",
             problem,

@@ -13,6 +13,7 @@ using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Jobs.Digests;
 using Wiber.Node.Jobs.Leases;
+using Wiber.Node.Jobs.Retention;
 using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -98,6 +99,9 @@ internal sealed record NodeContext(
 
     /// <inheritdoc cref="ConsumerWatch"/>
     public required ConsumerWatch Consumers { get; init; }
+
+    /// <inheritdoc cref="GapRiskWatch"/>
+    public required GapRiskWatch GapRisks { get; init; }
 
     /// <inheritdoc cref="SkipWatch"/>
     public required SkipWatch Skips { get; init; }

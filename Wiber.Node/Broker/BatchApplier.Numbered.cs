@@ -24,7 +24,8 @@ internal sealed partial class BatchApplier
         }
 
         ulong producerId = (ulong)sent.ProducerId;
-        if (partition.RecordProducers.ForgetIdle(step.Entry.Header.TimestampUs - BrokerLimits.RecordProducerIdleUs) is { } idle)
+        if (!state.Has(ClusterFeature.ProducerExpiry)
+            && partition.RecordProducers.ForgetIdle(step.Entry.Header.TimestampUs - BrokerLimits.RecordProducerIdleUs) is { } idle)
         {
             Forget(partition, idle);
         }

@@ -62,6 +62,9 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>A failure records its time and client, backoffs have jitter, and a job that is retried by hand always runs.</summary>
     public static ClusterFeature FailureDetails => new(ClusterVersion.JobRecords);
 
+    /// <summary>Producers expire through <see cref="Retention.ExpireProducers"/> instead of the timestamps of other entries.</summary>
+    public static ClusterFeature ProducerExpiry => new(ClusterVersion.JobRecords);
+
     /// <summary>A schedule records the messages of its last runs.</summary>
     public static ClusterFeature RecentRuns => new(ClusterVersion.JobRecords);
 

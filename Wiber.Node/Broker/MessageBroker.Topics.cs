@@ -3,6 +3,7 @@ using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Clock;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker;
 
@@ -28,22 +29,18 @@ internal sealed partial class MessageBroker
     /// <inheritdoc cref="ConsumerGroups.ListUnclaimed"/>
     public string[] ListUnclaimed() => Groups.ListUnclaimed([.. _state.Topics.ToArray().Where(each => each.Config.DeletesFinished)]);
 
-    /// <inheritdoc cref="PartitionState.NoteFetched"/>
-    public void NoteFetched(string topic, int partition, long from, long to) =>
-        _state.Topics.Find(topic)?.FindPartition(partition)?.NoteFetched(from, to);
+    /// <inheritdoc cref="RiskFinder.Find"/>
+    public GroupRisk[] FindRisks(Func<long, PostponedRange?> findPostponed, long logAgeMs, LogIndex sealedThrough) =>
+        new RiskFinder(_state.Topics, Groups).Find(findPostponed, logAgeMs, sealedThrough);
 
-    /// <summary>
-    /// Adds the group's start to a commit. If the consumer reports none, its first commit is its start, unless this node has served all
-    /// earlier messages. A fetch does not name its group, so those of all clients count.
-    /// </summary>
-    public PartitionOffset AddStart(string group, PartitionOffset commit, long? reported = null)
-    {
-        bool MayHaveSkipped() => commit.Offset > 0
-            && !Groups.HasOffset(group, commit.Partition)
-            && _state.Topics.Find(commit.Partition.Topic)?.FindPartition(commit.Partition.Partition)?.WasFetchedBefore(commit.Offset) != true;
+    /// <inheritdoc cref="ExpireProducers.Plan"/>
+    public ExpireProducers? PlanProducerExpiry(Func<long, Timestamp> findExpired) =>
+        Supports(ClusterFeature.ProducerExpiry) ? ExpireProducers.Plan(_state, findExpired) : null;
 
-        return Supports(ClusterFeature.StartOffsets) ? commit with { StartOffset = reported ?? (MayHaveSkipped() ? commit.Offset : 0) } : commit;
-    }
+    /// <summary>Adds the group's start to a commit. If the consumer reports none, no message before its first commit counts as finished.</summary>
+    public PartitionOffset AddStart(string group, PartitionOffset commit, long? reported = null) => Supports(ClusterFeature.StartOffsets)
+        ? commit with { StartOffset = reported ?? (commit.Offset > 0 && !Groups.HasOffset(group, commit.Partition) ? commit.Offset : 0) }
+        : commit;
 
     /// <summary>Returns the uncompressed size of a partition's messages, or null if it does not exist.</summary>
     public long? FindPartitionBytes(string topic, int partition) =>

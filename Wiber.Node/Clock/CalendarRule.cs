@@ -1,7 +1,7 @@
 namespace Wiber.Node.Clock;
 
 /// <summary>
-/// Decides how far calendar time is ahead of a node's synchronized clock. Calendar time moves only if a majority of the voters' wall
+/// Decides how far calendar time is ahead of a node's clock line. Calendar time moves only if a majority of the voters' wall
 /// clocks is on one side of it, and only to the nearest clock of that majority. With all voters measured, that is the median.
 /// </summary>
 /// <remarks>Every node decides for itself, from data that all releases announce.</remarks>
@@ -16,27 +16,30 @@ internal sealed class CalendarRule(string self)
     private ClockMoment? _roundStart;
     private bool _isRoundOver;
     private long? _stepUs;
-    private long _wallStepUs;
+    private long? _wallStepUs;
 
     public void BeginRound(ClockMoment now) => (_roundStart, _isRoundOver) = (now, false);
 
     public void EndRound() => _isRoundOver = true;
 
-    /// <summary>Returns calendar time minus the synchronized clock; null until a majority was measured.</summary>
+    /// <summary>Returns calendar time minus the clock line; null until a majority was measured.</summary>
     /// <param name="nowUs">The monotonic clock.</param>
     /// <param name="view">The group.</param>
-    /// <param name="clock">The synchronized clock.</param>
+    /// <param name="clock">The clock line.</param>
+    /// <param name="steppedUs">See <see cref="SynchronizedClock.SteppedUs"/>.</param>
     /// <param name="peers">The other members.</param>
     /// <param name="reference">The time of the NTP servers minus the monotonic clock. It corrects the wall clocks.</param>
-    public long? Decide(long nowUs, ClusterView view, ClockLine clock, IEnumerable<PeerClock> peers, ClockInterval? reference)
+    public long? Decide(long nowUs, ClusterView view, ClockLine clock, long steppedUs, IEnumerable<PeerClock> peers, ClockInterval? reference)
     {
+        long IgnoreSmall(long us) => Math.Abs(us - steppedUs) < StepUsMin ? steppedUs : us;
+
         // The first decision has no earlier one to fall back on, so it waits for the remaining voters if the clocks disagree.
         if (FindRange(nowUs, view, peers) is { } range
             && (_stepUs is not null || _isRoundOver || range.HalfWidthUs < StepUsMin / 2))
         {
             long offsetUs = clock.OffsetUs(nowUs);
-            _wallStepUs = IgnoreSmall(range.Shift(-offsetUs).Clamp(_wallStepUs));
-            _stepUs = reference?.Shift(-offsetUs).Clamp(_stepUs ?? 0) is { } stepUs && Math.Abs(stepUs - _wallStepUs) <= CorrectionUsMax
+            _wallStepUs = IgnoreSmall(range.Shift(-offsetUs).Clamp(_wallStepUs ?? steppedUs));
+            _stepUs = reference?.Shift(-offsetUs).Clamp(_stepUs ?? steppedUs) is { } stepUs && Math.Abs(stepUs - _wallStepUs.Value) <= CorrectionUsMax
                 ? IgnoreSmall(stepUs)
                 : _wallStepUs;
         }
@@ -47,8 +50,6 @@ internal sealed class CalendarRule(string self)
     /// <summary>Whether the latest round found a majority of the wall clocks at this node's own.</summary>
     public bool ConfirmsWall(ClockMoment now, ClusterView view, IEnumerable<PeerClock> peers) =>
         FindRange(now.MonotonicUs, view, peers)?.FarthestUs(now.DifferenceUs) < StepUsMin;
-
-    private static long IgnoreSmall(long stepUs) => Math.Abs(stepUs) < StepUsMin ? 0 : stepUs;
 
     /// <summary>Uses only the latest round. Two clocks that were wrong at different times are not a majority.</summary>
     private ClockInterval? FindRange(long nowUs, ClusterView view, IEnumerable<PeerClock> peers)

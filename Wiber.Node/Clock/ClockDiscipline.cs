@@ -17,6 +17,7 @@ internal sealed class ClockDiscipline
     private readonly LeaderRule _leader;
     private readonly FollowerRule _follower;
     private readonly CalendarRule _calendar;
+    private readonly StepRule _steps = new();
 
     private ClockVerdict _verdict = new(ClockState.Unsynchronized);
     private ClusterTimeRange? _reference;
@@ -85,13 +86,19 @@ internal sealed class ClockDiscipline
     /// <summary>Decides anew, and sets the clock.</summary>
     public ClockVerdict Decide(ClockMoment now, ClusterView view)
     {
-        _clock.PeerResets = [.. _peers.Values.Select(peer => peer.Resets).OfType<ResetHistory>()];
+        _clock.PeersSettledUs = _peers.Values.Max(peer => peer.Announced?.SettledUs) ?? 0;
         ClockSetting? own = _clock.Setting;
         _verdict = view.IsLeading && !(own?.Reign > view.Term)
-            ? _leader.Decide(now, view, own, _peers.Values, _reference?.At(now.MonotonicUs, _clock.Drift))
+            ? _leader.Decide(now, view, own, _peers.Values, _reference?.At(now.MonotonicUs, _clock.Drift), _clock.SteppedUs)
             : _follower.Decide(now, view, own, _peers.Values);
         if (_verdict.Setting is { } setting)
         {
+            if (own is null)
+            {
+                // The first line comes from the peers, if any is synchronized, and is wrong without their steps.
+                _clock.SteppedUs = FindBestPeer()?.SteppedUs ?? 0;
+            }
+
             _clock.Set(setting);
         }
 
@@ -119,7 +126,7 @@ internal sealed class ClockDiscipline
             return;
         }
 
-        long offsetUs = _clock.Setting!.Line.OffsetUs(now.MonotonicUs) - now.DifferenceUs;
+        long offsetUs = _clock.Setting!.Line.OffsetUs(now.MonotonicUs) + _clock.SteppedUs - now.DifferenceUs;
         _successes++;
         _lastSyncUs = now.WallUs + offsetUs;
         _offsets.Enqueue(offsetUs);
@@ -136,7 +143,7 @@ internal sealed class ClockDiscipline
     {
         long nowUs = now.MonotonicUs;
         ClockSetting? setting = _clock.Setting;
-        long offsetUs = setting is null ? 0 : setting.Line.OffsetUs(nowUs) - now.DifferenceUs;
+        long offsetUs = setting is null ? 0 : setting.Line.OffsetUs(nowUs) + _clock.SteppedUs - now.DifferenceUs;
         PeerClock? source = _verdict.Source is { } name ? _peers.GetValueOrDefault(name) : null;
         return new ClockStatus
         {
@@ -151,7 +158,7 @@ internal sealed class ClockDiscipline
             DriftPpm = setting is { IsLeading: true } ? setting.Line.RatePpb / 1000.0 : source?.Window.FindPpb() / 1000.0,
             PredictedOffsetUs = setting is null
                 ? 0
-                : setting.Line.OffsetUs(nowUs + _options.IntervalUs) - now.DifferenceUs,
+                : setting.Line.OffsetUs(nowUs + _options.IntervalUs) + _clock.SteppedUs - now.DifferenceUs,
             LastSyncUs = _lastSyncUs,
             SyncAttempts = _attempts,
             SuccessfulSyncs = _successes,
@@ -166,11 +173,17 @@ internal sealed class ClockDiscipline
     {
         long nowUs = now.MonotonicUs;
         if (_clock.Setting is { } setting
-            && _calendar.Decide(nowUs, view, setting.Line, _peers.Values, _reference?.At(nowUs, _clock.Drift)) is { } stepUs)
+            && _calendar.Decide(nowUs, view, setting.Line, _clock.SteppedUs, _peers.Values, _reference?.At(nowUs, _clock.Drift)) is { } stepUs)
         {
+            long? leaderUs = _verdict.State == ClockState.Following ? FindBestPeer()?.SteppedUs : null;
+            _clock.SteppedUs = _steps.Decide(_clock.SteppedUs, stepUs, leaderUs, view.Latest.Us - nowUs - setting.Line.OffsetUs(nowUs));
             _clock.SetCalendarStep(stepUs);
         }
     }
+
+    /// <summary>The latest leader, or else the synchronized peer that is closest to it.</summary>
+    private ClockAnnouncement? FindBestPeer() => _peers.Values.Where(peer => peer.Claim is not null).Select(peer => peer.Announced!)
+        .OrderByDescending(each => each.Reign).ThenBy(each => each.BoundUs).FirstOrDefault();
 
     private PeerClockStatus Describe(PeerClock peer, ClockMoment now, ClockSetting? setting)
     {
@@ -180,7 +193,9 @@ internal sealed class ClockDiscipline
         return new PeerClockStatus
         {
             Node = peer.Name,
-            OffsetUs = setting is null ? null : peerUs + peer.Announced?.ClusterOffsetUs - setting.Line.OffsetUs(nowUs),
+            OffsetUs = setting is null
+                ? null
+                : peerUs + peer.Announced?.ClusterOffsetUs + peer.Announced?.SteppedUs - setting.Line.OffsetUs(nowUs) - _clock.SteppedUs,
             OffsetBoundUs = peerUs is { } estimateUs ? offset?.FarthestUs(estimateUs) : null,
             WallOffsetUs = peerUs + peer.Announced?.WallOffsetUs - now.DifferenceUs,
             DelayUs = offset is null ? null : peer.Window.DelayUs(nowUs),

@@ -21,6 +21,7 @@ internal sealed class ClockRounds(SynchronizedClock clock, ClockDiscipline disci
     private long? _wallOffsetUs;
     private long? _roundBeganUs;
     private long? _leaderChangedUs;
+    private long _steppedUs;
     private bool _isRequested;
     private bool _hasWallJumped;
 
@@ -38,6 +39,10 @@ internal sealed class ClockRounds(SynchronizedClock clock, ClockDiscipline disci
         _isRequested |= IsDueAfterElection(now, leader) || !connected.IsSubsetOf(_connected);
         _connected = connected;
         NoteWall(now);
+
+        // The followers may have measured the leader just before its step.
+        _hasWallJumped |= clock.SteppedUs != _steppedUs && clock.Setting is { IsLeading: true };
+        _steppedUs = clock.SteppedUs;
         long pauseUs = clock.CalendarStepUs is null ? SearchIntervalUs : IsSettled ? intervalUs : Math.Min(intervalUs, SettlingIntervalUs);
         return _isRequested || _hasWallJumped || !(now.MonotonicUs - _roundBeganUs < pauseUs);
     }

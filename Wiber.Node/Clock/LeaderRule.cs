@@ -19,12 +19,14 @@ internal sealed class LeaderRule(string self, DisciplineOptions options, DriftLi
     /// <param name="own">What the clock goes by.</param>
     /// <param name="peers">The other members.</param>
     /// <param name="reference">What external servers say, minus the monotonic clock; nothing without any.</param>
+    /// <param name="steppedUs">See <see cref="SynchronizedClock.SteppedUs"/>.</param>
     public ClockVerdict Decide(
         ClockMoment now,
         ClusterView view,
         ClockSetting? own,
         IReadOnlyCollection<PeerClock> peers,
-        ClockInterval? reference)
+        ClockInterval? reference,
+        long steppedUs)
     {
         if (_term != view.Term)
         {
@@ -34,7 +36,7 @@ internal sealed class LeaderRule(string self, DisciplineOptions options, DriftLi
         PeerClock[] heard = [.. peers.Where(peer => peer.IsReached && view.Voters.Contains(peer.Name))];
         if (own is { IsLeading: true } && own.Reign == view.Term)
         {
-            return Judge(now, view, own, heard) with { Setting = Steer(now, view, own, heard, reference) };
+            return Judge(now, view, own, heard) with { Setting = Steer(now, view, own, heard, reference, steppedUs) };
         }
 
         ClockSetting? beginning = own is not null
@@ -107,11 +109,11 @@ internal sealed class LeaderRule(string self, DisciplineOptions options, DriftLi
     /// Moves cluster time, slowly and at one rate, until it lies within what the wall clocks or the external servers agree on.
     /// </summary>
     private ClockSetting? Steer(
-        ClockMoment now, ClusterView view, ClockSetting own, PeerClock[] heard, ClockInterval? reference)
+        ClockMoment now, ClusterView view, ClockSetting own, PeerClock[] heard, ClockInterval? reference, long steppedUs)
     {
         ClockInterval? goal = reference ?? (heard.Length + 1 >= view.Majority ? WallAgreement.Of(Walls(now, heard)) : null);
         long offsetUs = own.Line.OffsetUs(now.MonotonicUs);
-        long ratePpb = goal is not { } wanted ? 0
+        long ratePpb = goal?.Shift(-steppedUs) is not { } wanted ? 0
             : offsetUs < wanted.LowUs ? SteerPpb
             : offsetUs > wanted.HighUs ? -SteerPpb
             : 0;

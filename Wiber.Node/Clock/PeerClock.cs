@@ -4,7 +4,6 @@ namespace Wiber.Node.Clock;
 internal sealed class PeerClock(string name, DriftLimit drift)
 {
     private ClockAnnouncement? _latest;
-    private long _latestWallUs;
 
     public string Name => name;
 
@@ -22,11 +21,6 @@ internal sealed class PeerClock(string name, DriftLimit drift)
     /// <summary>What it said last; nothing if it was not reached.</summary>
     public ClockAnnouncement? Announced => IsReached ? _latest : null;
 
-    /// <summary>The unsettled lag of a stopped peer would delay retention indefinitely, so it counts as a reset at its last response.</summary>
-    public ResetHistory? Resets => !IsReached && _latest?.Resets is { UnsettledUs: > 0 } history
-        ? new ResetHistory(0, [.. history.Resets, new ClockReset(_latestWallUs, history.UnsettledUs)])
-        : _latest?.Resets;
-
     public void Add(ClockExchange sample, ClockAnnouncement announcement)
     {
         if (_latest is { } before && before.Epoch != announcement.Epoch)
@@ -38,7 +32,6 @@ internal sealed class PeerClock(string name, DriftLimit drift)
         IsReached = true;
         JumpUs = Window.Add(sample);
         ClockInterval offset = Window.FindOffset(sample.ReceivedUs)!.Value;
-        _latestWallUs = sample.ReceivedUs + offset.HighUs + announcement.WallOffsetUs;
         Claim = announcement.ClusterOffsetUs is not { } clusterOffsetUs
             ? null
             : new ClusterTimeClaim(
@@ -71,7 +64,7 @@ internal sealed record ClockAnnouncement
     /// <summary>Its wall clock minus its monotonic clock, in microseconds.</summary>
     public required long WallOffsetUs { get; init; }
 
-    /// <summary>Its synchronized clock minus its monotonic clock, in microseconds; nothing if it is not synchronized.</summary>
+    /// <summary>Its clock line minus its monotonic clock, in microseconds; nothing if it is not synchronized.</summary>
     public long? ClusterOffsetUs { get; init; }
 
     /// <summary>How far its synchronized clock can be from cluster time, in microseconds.</summary>
@@ -83,8 +76,11 @@ internal sealed record ClockAnnouncement
     /// <summary>Whether it is that leader: then its clock is cluster time.</summary>
     public bool IsLeading { get; init; }
 
-    /// <summary>Null if it knows none, or runs release 0.4.0 or earlier.</summary>
-    public ResetHistory? Resets { get; init; }
+    /// <summary>See <see cref="SynchronizedClock.SteppedUs"/>. Release 0.5.0 and earlier send none, and follow only the line.</summary>
+    public long SteppedUs { get; init; }
+
+    /// <summary>Cluster time without the gaps that the node still waits for; 0 if unknown.</summary>
+    public long SettledUs { get; init; }
 
     /// <summary>What a clock goes by, as it is told to others at a moment.</summary>
     public static ClockAnnouncement Of(ulong epoch, ClockMoment now, ClockSetting? setting, DriftLimit drift) => setting is null

@@ -1,8 +1,8 @@
 namespace Wiber.Node.Clock;
 
 /// <summary>
-/// A node's estimate of cluster time. Before its first synchronization it is the wall clock and says so; then it steps once, and
-/// from there on it never runs backwards nor jumps. Any number of threads may read it, without a lock.
+/// A node's estimate of cluster time. Before its first synchronization it is the wall clock and says so; then it is a line that
+/// never runs backwards nor jumps, plus <see cref="SteppedUs"/>. Any number of threads may read it, without a lock.
 /// </summary>
 internal sealed class SynchronizedClock(IClockSource source, DriftLimit drift)
 {
@@ -10,6 +10,9 @@ internal sealed class SynchronizedClock(IClockSource source, DriftLimit drift)
 
     private readonly StepHistory _steps = new();
     private ClockSetting? _setting;
+    private long _steppedUs;
+
+    /// <summary>Relative to the line, so that no reader counts a step twice while the clock follows it.</summary>
     private long _calendarStepUs = NotAgreed;
     private long _latestUs = long.MinValue;
 
@@ -19,54 +22,62 @@ internal sealed class SynchronizedClock(IClockSource source, DriftLimit drift)
     /// <summary>Whether cluster time will start at this node's wall clock: a majority agrees with it, and no peer is synchronized.</summary>
     public bool IsWallConfirmed { get; set; }
 
-    /// <summary>Whether <see cref="Read"/> rests on more than this node's wall clock.</summary>
+    /// <summary>Whether <see cref="Read()"/> rests on more than this node's wall clock.</summary>
     public bool IsConfirmed => Setting is not null || IsWallConfirmed;
 
-    public ResetHistory? OwnResets { get; set; }
+    /// <summary>The sum of the steps of calendar time that this clock has followed, see <see cref="StepRule"/>.</summary>
+    public long SteppedUs
+    {
+        get => Volatile.Read(ref _steppedUs);
+        set => Volatile.Write(ref _steppedUs, value);
+    }
 
-    public ResetHistory[] PeerResets { get; set; } = [];
+    /// <inheritdoc cref="ClockAnnouncement.SettledUs"/>
+    public long SettledUs { get; set; }
+
+    /// <summary>The highest <see cref="SettledUs"/> of the reachable peers.</summary>
+    public long PeersSettledUs { get; set; }
 
     public IClockSource Source => source;
 
     public DriftLimit Drift => drift;
 
-    public ClockReading Read()
-    {
-        if (Setting is not { } setting)
-        {
-            return new ClockReading(source.WallUs, null);
-        }
-
-        long monotonicUs = source.MonotonicUs;
-        long shownUs = monotonicUs + setting.Line.OffsetUs(monotonicUs);
-        long timeUs = RaiseTo(shownUs);
-        long boundUs = setting.IsLeading ? setting.TakeoverBoundUs : setting.BoundUs(monotonicUs, drift);
-        return new ClockReading(timeUs, Math.Max(1, boundUs + timeUs - shownUs));
-    }
-
     /// <summary>Calendar time minus this clock; null until <see cref="CalendarRule"/> has decided.</summary>
-    public long? CalendarStepUs => Volatile.Read(ref _calendarStepUs) is not NotAgreed and var stepUs ? stepUs : null;
+    public long? CalendarStepUs => LineToCalendarUs - SteppedUs;
+
+    private long? LineToCalendarUs => Volatile.Read(ref _calendarStepUs) is not NotAgreed and var stepUs ? stepUs : null;
+
+    public ClockReading Read() => Setting is { } setting ? Read(setting, SteppedUs) : new ClockReading(source.WallUs, null);
 
     /// <param name="followsSteps">False while an older release can become the leader, which delivers by cluster time.</param>
-    public CalendarReading ReadCalendar(bool followsSteps = true) => CalendarStepUs is { } stepUs
-        ? new CalendarReading(new CalendarTime(Read().TimeUs + (followsSteps ? stepUs : 0)), IsAgreed: true)
+    public CalendarReading ReadCalendar(bool followsSteps = true) => LineToCalendarUs is { } stepUs
+        ? new CalendarReading(new CalendarTime(Read(Setting!, followsSteps ? stepUs : 0).TimeUs), IsAgreed: true)
         : new CalendarReading(new CalendarTime(source.WallUs), IsAgreed: false);
 
     /// <inheritdoc cref="StepHistory.FindDate"/>
     public CalendarTime FindDate(Timestamp past) => _steps.FindDate(past);
 
-    /// <summary>Discounts the resets by the history that makes messages youngest.</summary>
-    public Timestamp Discount(Timestamp now, long ageMs) =>
-        new(PeerResets.Append(OwnResets).Min(history => (history?.Discount(now, ageMs) ?? now).Us));
+    public ClockAnnouncement Announce(ulong epoch, ClockMoment now) =>
+        ClockAnnouncement.Of(epoch, now, Setting, drift) with { SteppedUs = SteppedUs, SettledUs = SettledUs };
 
+    /// <param name="stepUs">Calendar time minus the line.</param>
     public void SetCalendarStep(long stepUs)
     {
-        _steps.Note(new Timestamp(Read().TimeUs), stepUs);
+        _steps.Note(new Timestamp(Read().TimeUs), stepUs - SteppedUs);
         Volatile.Write(ref _calendarStepUs, stepUs);
     }
 
     /// <summary>Goes by something else from now on. Only its owner does this, one at a time.</summary>
     public void Set(ClockSetting setting) => Volatile.Write(ref _setting, setting);
+
+    private ClockReading Read(ClockSetting setting, long stepUs)
+    {
+        long monotonicUs = source.MonotonicUs;
+        long shownUs = monotonicUs + setting.Line.OffsetUs(monotonicUs);
+        long timeUs = RaiseTo(shownUs);
+        long boundUs = setting.IsLeading ? setting.TakeoverBoundUs : setting.BoundUs(monotonicUs, drift);
+        return new ClockReading(timeUs + stepUs, Math.Max(1, boundUs + timeUs - shownUs));
+    }
 
     /// <summary>
     /// A thread that took the line before the present one and was then held up may already have read a little more than this line

@@ -1,7 +1,7 @@
 namespace Wiber.Node.Clock;
 
 /// <summary>
-/// A time of the <see cref="HybridClock"/>, in microseconds since 1970. It ignores steps of the wall clocks and is in every log
+/// A time of the <see cref="HybridClock"/>, in microseconds since 1970. It never goes back and is in every log
 /// entry, so the replicated state measures durations with it. It can be far from <see cref="CalendarTime"/>.
 /// </summary>
 internal readonly record struct Timestamp(long Us)

@@ -126,6 +126,7 @@ internal sealed class NodeServices : IAsyncDisposable
         var synchronized = new SynchronizedClock(clockSource, new DriftLimit(cluster.Clock.DriftPpmMax));
         HybridClock clock = Recovery.CreateClock(log, synchronized.Read, () => ElapsedTime.Of(clockSource), () => synchronized.IsConfirmed);
         Clocks = CreateClocks(cluster, self, synchronized, clock, addresses);
+        ExpiryClock = new ExpiryClock(disk, synchronized, synchronized.Read, () => Clocks.Elapsed, () => clock.LatestUs);
         var delaySignal = new JobSignal();
         var delays = new DelayedDelivery(() => synchronized.ReadCalendar(broker.Supports(ClusterFeature.CalendarSteps)), delaySignal.Set)
         {
@@ -220,6 +221,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Repairs = recovery.Repairs,
             FailingWorkers = new FailingWorkers(broker.Groups, () => Loop.Status.Role == Role.Leader),
             Consumers = new ConsumerWatch(broker.Groups),
+            GapRisks = new GapRiskWatch(broker, ExpiryClock, () => settings.Log.RetentionMs, () => log.Segments[^1].First.Previous),
             Skips = new SkipWatch(broker),
             BackupReports = new BackupReports(node.DataDirectory),
             Archiver = _archiving.Archiver,
@@ -260,7 +262,7 @@ internal sealed class NodeServices : IAsyncDisposable
             JobMetrics.Of(_jobs),
             HealthMetrics.Of(() => Context.Health),
         ]);
-        _ages = new EntryAgeWatch(disk, broker, log, clock, synchronized, synchronized.Read, () => Clocks.Elapsed);
+        _ages = new EntryAgeWatch(disk, broker, log, clock, ExpiryClock, synchronized.Read);
         var retention = new RetentionParts(broker, log, _snapshots, backups.Hold, _ages, _logger)
         {
             Status = () => Loop.Status,
@@ -293,6 +295,7 @@ internal sealed class NodeServices : IAsyncDisposable
         [
             new HealthLog(() => Context.Health, _logger),
             new PacedJob(Context.Consumers, () => Context.Consumers.ScannedCount),
+            new PacedJob(Context.GapRisks, () => broker.PartitionCount + broker.Groups.Count),
             new PacedJob(Context.Skips, () => broker.Schedules.Count),
         ]);
         _jobs.Add([digests], _digestPoller.Responded);
@@ -331,6 +334,8 @@ internal sealed class NodeServices : IAsyncDisposable
     public PeerClient PeerClient { get; }
 
     public ClockSynchronizer Clocks { get; }
+
+    public ExpiryClock ExpiryClock { get; }
 
     public NodeContext Context { get; }
 
@@ -406,6 +411,7 @@ internal sealed class NodeServices : IAsyncDisposable
         await _jobs.DisposeAsync();
         _deleted.Stop();
         _ages.Save();
+        ExpiryClock.Save();
         await _founderPoller.Completion;
         await _diskPoller.Completion;
         await _digestPoller.Completion;

@@ -10,6 +10,7 @@ internal sealed class ClockLog(string self, ILogger logger)
     private (ClockState State, string? Source, ulong Reign) _followed = (ClockState.Unsynchronized, null, 0);
     private bool _isInBound = true;
     private long _calendarStepUs;
+    private long _steppedUs;
 
     public void Write(ClockStatus status)
     {
@@ -27,6 +28,15 @@ internal sealed class ClockLog(string self, ILogger logger)
     public void WriteJump(string peer, long jumpUs) => logger.LogWarning(
         "[{Node}] CLOCK: the monotonic clock of {Peer} jumped relative to this node's by {Jump} more than drift_ppm_max allows",
         self, peer, Ms(jumpUs));
+
+    public void WriteStep(long steppedUs)
+    {
+        if (Math.Abs(steppedUs - _steppedUs) >= CalendarRule.StepUsMin)
+        {
+            logger.LogInformation("[{Node}] CLOCK: cluster time followed the wall clocks by {Step}", self, Ms(steppedUs - _steppedUs));
+            _steppedUs = steppedUs;
+        }
+    }
 
     public void WriteCalendar(long stepUs)
     {

@@ -75,8 +75,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     }
 
     /// <summary>What this node says of its clocks at a moment.</summary>
-    public ClockAnnouncement Announce(ClockMoment now) =>
-        ClockAnnouncement.Of(_epoch, now, Clock.Setting, Clock.Drift) with { Resets = Clock.OwnResets };
+    public ClockAnnouncement Announce(ClockMoment now) => Clock.Announce(_epoch, now);
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
@@ -186,6 +185,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         _discipline.SetPeers([.. Others().Select(member => member.Id.Value)]);
         _discipline.Decide(now, View());
         _log.Write(_discipline.Describe(now));
+        _log.WriteStep(Clock.SteppedUs);
         _log.WriteCalendar(Clock.CalendarStepUs ?? 0);
     }
 

@@ -4,6 +4,7 @@ using Wiber.Client;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Clock;
+using Wiber.Node.Jobs.Retention;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 
@@ -28,33 +29,22 @@ internal sealed class EntryAgeWatch : IJob
     private readonly LogStore _log;
     private readonly HybridClock _times;
     private readonly Func<ClockReading> _clusterTime;
-    private readonly Func<ElapsedTime> _elapsed;
     private readonly EntryAges _ages;
-    private readonly ClockResets _resets;
-    private readonly SynchronizedClock _clock;
     private long _savedUs;
 
-    public EntryAgeWatch(
-        IDisk disk,
-        MessageBroker broker,
-        LogStore log,
-        HybridClock times,
-        SynchronizedClock clock,
-        Func<ClockReading> clusterTime,
-        Func<ElapsedTime> elapsed)
+    public EntryAgeWatch(IDisk disk, MessageBroker broker, LogStore log, HybridClock times, ExpiryClock clock, Func<ClockReading> clusterTime)
     {
         _disk = disk;
-        _resets = new ClockResets(disk);
-        _clock = clock;
-        _clock.OwnResets = _resets.History;
         _broker = broker;
         _log = log;
         _times = times;
         _clusterTime = clusterTime;
-        _elapsed = elapsed;
-        _savedUs = elapsed().Us;
+        Clock = clock;
+        _savedUs = clock.Read().RunningUs;
         _ages = new EntryAges(EntryAgesFile.Read(disk, _savedUs));
     }
+
+    public ExpiryClock Clock { get; }
 
     public string Name => "entry_ages";
 
@@ -64,15 +54,13 @@ internal sealed class EntryAgeWatch : IJob
     /// <inheritdoc cref="EntryAges.FindExpired"/>
     public Timestamp FindExpired(long ageMs)
     {
-        ClockReading reading = _clusterTime();
-        Timestamp? now = reading.BoundUs is null ? null : _clock.Discount(new Timestamp(reading.TimeUs), ageMs);
-        return new Timestamp(_ages.FindExpired(ageMs, now?.Us, _elapsed().Us));
+        ExpiryReading now = Clock.Read(ageMs);
+        return new Timestamp(_ages.FindExpired(ageMs, now.TimeUs, now.RunningUs));
     }
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        NoteStep();
-        long nowUs = _elapsed().Us;
+        long nowUs = Clock.Read().RunningUs;
         long aheadUs = _clusterTime().TimeUs + AheadUsMin;
         if (_times.LatestUs > aheadUs && TimeOf(_broker.AppliedIndex) is { } latestUs && latestUs > aheadUs)
         {
@@ -90,13 +78,12 @@ internal sealed class EntryAgeWatch : IJob
     /// <summary>Writes down what is known, for the next start.</summary>
     public void Save()
     {
-        NoteStep();
         if (_ages.Seen.Count == 0)
         {
             return;
         }
 
-        _savedUs = _elapsed().Us;
+        _savedUs = Clock.Read().RunningUs;
         try
         {
             // Archived messages are older than the log, and retention may still need their ages.
@@ -107,15 +94,6 @@ internal sealed class EntryAgeWatch : IJob
         catch (StorageException)
         {
             // The next start then knows less, and lets go later.
-        }
-    }
-
-    private void NoteStep()
-    {
-        if (_clock.CalendarStepUs is { } stepUs)
-        {
-            _resets.Note(new Timestamp(_clusterTime().TimeUs), stepUs);
-            _clock.OwnResets = _resets.History;
         }
     }
 

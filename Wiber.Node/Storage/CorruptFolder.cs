@@ -12,7 +12,7 @@ internal static class CorruptFolder
     /// <summary>These are prefixes, which also cover temporary files and those of SQLite.</summary>
     private static readonly string[] Files =
     [
-        StorageLayout.ClockResets, StorageLayout.LateDelays,
+        StorageLayout.TimeGaps, StorageLayout.LateDelays,
         StorageLayout.Members, StorageLayout.Restored, StorageLayout.Ages, StorageLayout.CommitMark, StorageLayout.Broker,
         StorageLayout.Checkpoint, StorageLayout.Terms, UncertainEnd.Prefix, ConflictMark.Prefix,
     ];

@@ -16,7 +16,7 @@ internal static class StorageLayout
     public const string Restored = "restored";
     public const string Terms = "terms";
     public const string Ages = "ages";
-    public const string ClockResets = "clock-resets";
+    public const string TimeGaps = "time-gaps";
     public const string LateDelays = "late-delays";
     public const string CommitMark = "committed";
     public const string Retired = "retired";

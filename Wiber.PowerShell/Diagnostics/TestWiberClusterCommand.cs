@@ -97,6 +97,9 @@ internal sealed class ModuleAdvice : IClusterAdvice
 
     string IClusterAdvice.DescribeGroup(string group) => $"(Get-WiberConsumerGroup {ShellQuote.PowerShell(group)}).Partitions";
 
+    string IClusterAdvice.ResetGroup(string topic) =>
+        $"Reset-WiberConsumerGroup GROUP -Topic {ShellQuote.PowerShell(topic)} -Partition N -To OFFSET";
+
     string IClusterAdvice.RenewToken(string token) => $"Update-WiberToken {ShellQuote.PowerShell(token)} -ExpiresIn 90d";
 }
 

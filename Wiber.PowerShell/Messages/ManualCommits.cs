@@ -33,6 +33,7 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
             _partitions[message.Partition] = ranges = new FinishedRanges(message.Offset);
         }
 
+        long? groupStart = consumer.FindStartOffset(message);
         long start = ranges.DeliveredEnd;
         ranges.DeliveredEnd = message.Offset + 1;
         return () =>
@@ -46,7 +47,7 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
 
             if (finished > message.Offset)
             {
-                Task.Run(() => CommitAsync(message, finished)).GetAwaiter().GetResult();
+                Task.Run(() => CommitAsync(message, finished, groupStart)).GetAwaiter().GetResult();
             }
         };
     }
@@ -82,7 +83,7 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
         return page.Messages is [var stored] && stored.Offset == message.Offset && stored.Timestamp != message.Timestamp;
     }
 
-    private async Task CommitAsync(Message message, long finished)
+    private async Task CommitAsync(Message message, long finished, long? groupStart)
     {
         try
         {
@@ -107,7 +108,7 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
                 + "after the message was received, so the offset belongs to another message; receive the messages again");
         }
 
-        var offset = new CommitOffset { Topic = message.Topic, Partition = message.Partition, Offset = finished };
+        var offset = new CommitOffset { Topic = message.Topic, Partition = message.Partition, Offset = finished, StartOffset = groupStart };
         CommitAnswer answer = await _client.Value.CommitAsync(consumer.Group, new GroupCommit { Offsets = [offset] }).ConfigureAwait(false);
         if (answer.Refused is [var refused, ..])
         {

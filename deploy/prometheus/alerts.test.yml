@@ -183,6 +183,7 @@ tests:
       - {series: 'wiber_raft_is_leader{job="wiber", instance="a"}', values: 1x70}
       - {series: 'wiber_queue_unattended{job="wiber", instance="a", group="q"}', values: 1x70}
       - {series: 'wiber_group_stuck{job="wiber", instance="a", group="g"}', values: 1x70}
+      - {series: 'wiber_group_expiring{job="wiber", instance="a", group="g"}', values: 1x70}
       - {series: 'wiber_topic_unclaimed{job="wiber", instance="a", topic="t"}', values: 1x70}
       - {series: 'wiber_peer_connected{job="wiber", instance="a", peer="n2"}', values: 0x70}
       - {series: 'wiber_build_info{job="wiber", instance="a", version="1"}', values: 1x70}
@@ -196,6 +197,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="WiberQueueUnattended", group="q"}', value: 1}
           - {labels: '{alertname="WiberGroupStuck", group="g"}', value: 1}
+          - {labels: '{alertname="WiberWorkExpiring", group="g"}', value: 1}
           - {labels: '{alertname="WiberTopicUnclaimed"}', value: 1}
           - {labels: '{alertname="WiberPeerDisconnected", instance="a"}', value: 1}
           - {labels: '{alertname="WiberMixedVersions"}', value: 1}

@@ -209,6 +209,12 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "Group {{ $labels.group }} does not get past a message, which blocks its partition."}
 
+      - alert: WiberWorkExpiring
+        expr: max by (job, group) (wiber_group_expiring and on (job, instance) wiber_raft_is_leader == 1) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "After sleep, downtime or a clock step, group {{ $labels.group }} loses unfinished messages within an hour."}
+
       - alert: WiberTopicUnclaimed
         expr: max by (job, topic) (wiber_topic_unclaimed and on (job, instance) wiber_raft_is_leader == 1) == 1
         for: 1h

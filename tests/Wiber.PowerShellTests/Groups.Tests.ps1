@@ -116,6 +116,13 @@ Describe 'A member' {
         (Receive-WiberMessage manual -Group deciding).Payload | Should -Be 4
     }
 
+    It 'reports the start of its group in a commit after the pipeline has ended' {
+        New-WiberTopic finishing -DeleteFinished | Out-Null
+        1..2 | Send-WiberMessage finishing
+        (Receive-WiberMessage finishing -Group afterwards -ManualCommit)[1].Commit()
+        (Get-WiberTopic finishing).UnclaimedCount | Should -Be 0
+    }
+
     It 'rejects $_.Commit() for a message of a topic that was recreated since' {
         1..2 | Send-WiberMessage reborn
         $stale = Receive-WiberMessage reborn -Group late -ManualCommit

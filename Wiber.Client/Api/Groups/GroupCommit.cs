@@ -35,7 +35,7 @@ public sealed record CommitOffset
 
     /// <summary>
     /// Gets the offset at which the group started, if it skipped the earlier messages. These do not count as finished for
-    /// <see cref="TopicSettings.DeleteFinished"/>.
+    /// <see cref="TopicSettings.DeleteFinished"/>. The default is the offset of the first commit, so specify 0 if the group skipped nothing.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? StartOffset { get; init; }

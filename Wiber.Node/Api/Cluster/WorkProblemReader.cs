@@ -24,6 +24,8 @@ internal sealed class WorkProblemReader(NodeContext node, Caller caller)
                 Worker = WorkerName.Of(worker.Member, worker.Client.Length > 0 ? worker.Client : null),
             }),
             node.Consumers.StalledGroups.Where(MaySee).Select(group => new WorkProblem { Kind = WorkProblem.StalledGroup, Name = group }),
+            node.GapRisks.Groups.Where(risk => MaySee(risk.Group))
+                .Select(risk => new WorkProblem { Kind = WorkProblem.ExpiringWork, Name = risk.Group, Count = risk.Count }),
             ExpiringTokens.List(node).Where(token => Authorization.MaySeeOwner(caller.Grant, token.Name))
                 .Select(token => new WorkProblem { Kind = WorkProblem.ExpiringToken, Name = token.Name, ExpiresAt = token.ExpiresAt }),
         ];

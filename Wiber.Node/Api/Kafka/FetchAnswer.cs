@@ -140,7 +140,6 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         using BatchReadResult read = ReadBatches(topic, asked.Partition, asked.FetchOffset, Math.Max(bytesMax, 1));
         var writer = new RecordBatchWriter(read.Batches.Sum(batch => batch.Bytes));
         pass.Writers.Add(writer);
-        node.Broker.NoteFetched(topic, asked.Partition, asked.FetchOffset, read.NextOffset);
         bool hasLogTimestamps = node.Broker.FindConfig(topic)?.Kafka.IsLogAppendTime ?? false;
 
         // A fetch does not name its group, so all Kafka clients get the retries of a group that has moved to Kafka clients.

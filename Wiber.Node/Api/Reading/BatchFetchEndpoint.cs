@@ -48,7 +48,6 @@ internal sealed class BatchFetchEndpoint(NodeContext node, ReadGate gate)
 
         using MemoryUse held =
             node.Limits.AnswerBytes.Hold(Caller.Of(context.Request).Grant?.Name, result.Batches.Sum(batch => (long)batch.Bytes));
-        node.Broker.NoteFetched(query.Topic, query.Partition ?? 0, query.Offset, result.NextOffset);
         await BatchFetchAnswer.WriteAsync(context.Response, result);
     }
 

@@ -127,11 +127,6 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
             result = query.WaitMs > 0 && !read.Filter.IsNone ? source.Read() : result;
         }
 
-        if (read.Filter.IsNone && result.Status == ReadStatus.Found && source.Next.OnlyPartition is { } partition)
-        {
-            node.Broker.NoteFetched(query.Topic, partition, start[partition], source.Next[partition]);
-        }
-
         return result with { Next = source.Next };
     }
 

@@ -41,7 +41,10 @@ internal sealed class RecordProducerTable
     }
 
     /// <summary>Forgets a producer that stored nothing since a time; nothing if there is none.</summary>
-    public RecordProducer? ForgetIdle(long sinceUs) => _byUse.First?.Value.LastUsedUs < sinceUs ? ForgetFirst() : null;
+    public RecordProducer? ForgetIdle(long sinceUs) => HasIdle(sinceUs) ? ForgetFirst() : null;
+
+    /// <summary>Another thread can call this, but may get an outdated result.</summary>
+    public bool HasIdle(long sinceUs) => _byUse.First?.Value.LastUsedUs < sinceUs;
 
     private RecordProducer ForgetFirst()
     {

@@ -1,6 +1,7 @@
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 
@@ -57,6 +58,15 @@ internal sealed partial class ConsumerGroups
             ReadByTopic(topics, (topic, readers) => readers.Length > 0 && topic.Partitions.Any(each => CountUnclaimed(each, readers) > 0));
         return [.. topics.Where(each => isHeld[each.Number]).Select(each => each.Name).Order(StringComparer.Ordinal)];
     }
+
+    /// <summary>The messages of each group from its position to an offset, for up to <see cref="CountedReadersMax"/> groups.</summary>
+    public GroupRisk[] ListUnfinished(PartitionState partition, long before) => Read<GroupRisk[]>(reader =>
+    [
+        .. from each in _table.ReadersOf(partition.Topic).Take(CountedReadersMax)
+           let start = reader.FindStart(each, new TopicPartition(partition.Topic, partition.Partition))?.Offset ?? before
+           where start < before
+           select new GroupRisk(each.Name, partition.CountRetained(start, before)),
+    ]);
 
     /// <summary>Whether a group has committed a position. A negative Kafka offset is not one.</summary>
     public bool HasOffset(string group, TopicPartition partition) =>

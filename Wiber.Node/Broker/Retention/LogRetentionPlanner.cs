@@ -23,20 +23,26 @@ internal sealed class LogRetentionPlanner(TopicTable topics, ConsumerGroups grou
             return null;
         }
 
-        // The unfinished and dead jobs of a declared queue never expire.
-        HashSet<string> kept =
-            [PlannedDelivery.WaitingTopic, .. groups.ListDeclared().SelectMany(each => new[] { each.Topic, each.Topic + DeadLetter.TopicSuffix })];
-        PartitionState[] partitions =
-        [
-            .. topics.ToArray()
-                .Where(topic => !kept.Contains(topic.Name) && topic.Config is { Compaction: null, DeletesFinished: false })
-                .SelectMany(topic => topic.Partitions),
-        ];
+        PartitionState[] partitions = ListPartitions();
         LogIndex overLimit = limits.BytesMax > 0 ? FindOverLimit(partitions, limits.BytesMax, sealedThrough) : LogIndex.Zero;
         Timestamp expired = limits.AgeMsMax > 0 ? findExpired(limits.AgeMsMax) : new Timestamp(long.MinValue);
         return TrimPartitions.Of(partitions.Select(partition => (partition, Math.Max(
             partition.FindFirstOffsetAfter(overLimit),
             Math.Min(partition.FindFirstUnexpired(expired), partition.FindFirstOffsetAfter(sealedThrough))))));
+    }
+
+    /// <summary>The partitions to which the limits apply.</summary>
+    public PartitionState[] ListPartitions()
+    {
+        // The unfinished and dead jobs of a declared queue never expire.
+        HashSet<string> kept =
+            [PlannedDelivery.WaitingTopic, .. groups.ListDeclared().SelectMany(each => new[] { each.Topic, each.Topic + DeadLetter.TopicSuffix })];
+        return
+        [
+            .. topics.ToArray()
+                .Where(topic => !kept.Contains(topic.Name) && topic.Config is { Compaction: null, DeletesFinished: false })
+                .SelectMany(topic => topic.Partitions),
+        ];
     }
 
     /// <summary>The last entry after which the partitions still hold at least the limit; 0 if there is none.</summary>

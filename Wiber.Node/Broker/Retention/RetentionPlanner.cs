@@ -14,6 +14,9 @@ namespace Wiber.Node.Broker.Retention;
 /// </summary>
 internal sealed class RetentionPlanner(TopicTable topics)
 {
+    public static bool ExpiresUnfinished(TopicState topic) =>
+        topic.Config is { HasRetention: true, DeletesFinished: false } && topic.Name != PlannedDelivery.WaitingTopic;
+
     /// <summary>
     /// The command for what may go, or null if nothing may. Delayed messages stay, because they were not delivered yet.
     /// </summary>
@@ -21,7 +24,7 @@ internal sealed class RetentionPlanner(TopicTable topics)
     /// <param name="keys">Refines the result for compacted topics.</param>
     /// <remarks>What is over <see cref="BrokerLimits.PartitionsPerTrim"/> is found the next time.</remarks>
     public TrimPartitions? Plan(Func<long, Timestamp> findExpired, KeyExpiry keys) => TrimPartitions.Of(topics.ToArray()
-        .Where(topic => topic.Config is { HasRetention: true, DeletesFinished: false } && topic.Name != PlannedDelivery.WaitingTopic)
+        .Where(ExpiresUnfinished)
         .SelectMany(topic => topic.Partitions.Select(partition => (partition, FindRetained(partition, topic.Config, findExpired, keys)))));
 
     /// <summary>The partitions of topics with <see cref="TopicConfig.DeletesFinished"/> that can be trimmed, and how far.</summary>

@@ -64,6 +64,18 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
         }
     }
 
+    /// <summary>Removes the ids without an open transaction that were last used before a timestamp.</summary>
+    public void RemoveIdle(long beforeUs)
+    {
+        lock (_table.Gate)
+        {
+            while (_table.OldestIdle is { } oldest && oldest.UsedUs < beforeUs)
+            {
+                Remove(oldest);
+            }
+        }
+    }
+
     /// <summary>Removes a deleted topic from the open transactions, which can still commit their other messages.</summary>
     public void RemoveTopic(TopicState topic)
     {
@@ -144,10 +156,9 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
 
     private TransactionOutcome Create(InitTransactions command)
     {
-        long idleUs = entry.Header.TimestampUs - TransactionLimits.IdleUs;
-        while (_table.OldestIdle is { } oldest && oldest.UsedUs < idleUs)
+        if (!state.Has(ClusterFeature.ProducerExpiry))
         {
-            Remove(oldest);
+            RemoveIdle(entry.Header.TimestampUs - TransactionLimits.IdleUs);
         }
 
         if (_table.Producers.Count >= TransactionLimits.IdsMax)

@@ -12,7 +12,7 @@ internal static class TransactionLimits
     /// <summary>The highest timeout without <see cref="ClusterFeature.LongTransactions"/>.</summary>
     public const int TimeoutMsMax = 15 * 60 * 1_000;
 
-    /// <summary>A transactional id that was not used for this long is removed when another one is added.</summary>
+    /// <summary>A transactional id that was not used for this long is removed.</summary>
     public const long IdleUs = 7L * 24 * 60 * 60 * 1_000_000;
 
     /// <summary>The offset ranges of one transaction. Only another writer of the same partition starts a new range.</summary>

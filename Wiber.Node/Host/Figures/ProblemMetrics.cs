@@ -15,6 +15,11 @@ internal static class ProblemMetrics
         Flags("wiber.queue.unattended", "1 for each queue whose jobs have no worker.", "group", () => node.Consumers.UnattendedQueues),
         Flags("wiber.group.stuck", "1 for each group that does not get past one message.", "group", () => node.Consumers.StuckGroups),
         Flags("wiber.topic.unclaimed", "1 for each topic that is held back by messages that no group receives.", "topic", node.Broker.ListUnclaimed),
+        Flags(
+            "wiber.group.expiring",
+            "1 for each group whose unfinished messages expire within an hour because of a gap in time.",
+            "group",
+            () => node.GapRisks.Groups.Select(risk => risk.Group)),
         Metric.Gauges(
             "wiber.queue.problem.jobs",
             MetricUnit.Count,

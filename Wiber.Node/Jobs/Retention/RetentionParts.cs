@@ -62,12 +62,14 @@ internal sealed record RetentionParts(
     /// <summary>The jobs must run in one <see cref="JobLane"/>, because <see cref="Ages"/> is not thread-safe.</summary>
     public IJob[] CreateJobs() =>
     [
+        Ages.Clock,
         Ages,
         new PacedJob(new TopicRetentionJob(this), () => Broker.PartitionCount),
         new FinishedRetentionJob(this),
         new ExpiryReportJob(Broker.Groups.Overtaken, Logger),
         new PacedJob(new CompactionJob(this), () => Broker.PartitionCount),
         new PacedJob(new GroupExpiryJob(this), () => Broker.Groups.Count),
+        new ProducerExpiryJob(this),
         new TrimLogJob(this),
         new PacedJob(new LogRetentionJob(this), () => Broker.PartitionCount),
         new ReclaimJob(this),

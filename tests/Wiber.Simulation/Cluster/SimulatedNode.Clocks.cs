@@ -22,7 +22,9 @@ internal sealed partial class SimulatedNode
         _synchronizer = _world.Load.SynchronizesClocks ? new SimulatedSynchronizer(_world, this, Calls) : null;
         _synchronizer?.Wake();
         return _times = new HybridClock(
-            () => _synchronizer?.Clock.Read() ?? new ClockReading(Clock.WallUs, null),
+            () => _world.Mutant == Mutant.TimestampsIgnoreSleep
+                ? new ClockReading(Synchronizer.Clock.ReadCalendar(followsSteps: false).Time.Us, 0)
+                : _synchronizer?.Clock.Read() ?? new ClockReading(Clock.WallUs, null),
             () => _world.Mutant == Mutant.TimestampsStopWhileAhead ? default : ElapsedTime.Of(Clock),
             () => _synchronizer?.Clock.IsConfirmed != false);
     }
@@ -33,13 +35,19 @@ internal sealed partial class SimulatedNode
         return _world.Mutant switch
         {
             Mutant.DelayedDeliveredEarly => reading with { Time = reading.Time + TimeSpan.FromSeconds(1) },
-            Mutant.CalendarIgnoresSteps => reading with { Time = new CalendarTime(Synchronizer.Clock.Read().TimeUs) },
+            Mutant.CalendarIgnoresSteps => Synchronizer.Clock.ReadCalendar(followsSteps: false),
             Mutant.CalendarFollowsOneClock => reading with { Time = new CalendarTime(Clock.WallUs) },
             _ => reading,
         };
     }
 
-    private ClockReading ReadRetentionClock() => _world.Mutant == Mutant.RetentionFollowsSteps
-        ? new ClockReading(ReadCalendar().Time.Us, 0)
-        : _synchronizer?.Clock.Read() ?? new ClockReading(Clock.WallUs, 0);
+    private ClockReading ReadRetentionClock()
+    {
+        if (_world.Mutant == Mutant.RetentionFollowsSteps)
+        {
+            Synchronizer.Clock.PeersSettledUs = long.MaxValue;
+        }
+
+        return _synchronizer?.Clock.Read() ?? new ClockReading(Clock.WallUs, 0);
+    }
 }

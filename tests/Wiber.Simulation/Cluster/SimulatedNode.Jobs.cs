@@ -56,7 +56,8 @@ internal sealed partial class SimulatedNode
     private void StartRetention(HybridClock times)
     {
         SynchronizedClock clock = _synchronizer?.Clock ?? new SynchronizedClock(Clock, new DriftLimit(DriftPpmMax));
-        var ages = new EntryAgeWatch(_owned!, Broker, _store!, times, clock, ReadRetentionClock, () => new ElapsedTime(_world.Events.NowUs));
+        var expiry = new ExpiryClock(_owned!, clock, ReadRetentionClock, () => new ElapsedTime(_world.Events.NowUs), () => times.LatestUs);
+        var ages = new EntryAgeWatch(_owned!, Broker, _store!, times, expiry, ReadRetentionClock);
         var parts = new RetentionParts(Broker, _store!, _snapshots!, new BackupHold(), ages, NullLogger.Instance)
         {
             Status = ReadStatus,
@@ -78,7 +79,7 @@ internal sealed partial class SimulatedNode
         {
             foreach (SeenTime seen in job == ages ? ages.Seen : [])
             {
-                _checker.Dated(Name, seen.TimestampUs, seen.SeenUs);
+                _checker.Dated(Name, seen.TimestampUs, seen.SeenUs + _world.Events.NowUs - expiry.Read().RunningUs);
             }
         };
         new SimulatedLane(_world, this, lane, _profile.CompactionUs).Wake();

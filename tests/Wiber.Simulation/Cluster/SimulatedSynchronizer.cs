@@ -104,6 +104,6 @@ internal sealed class SimulatedSynchronizer : IJob
             Wake();
         }
 
-        return (Now.MonotonicUs, ClockAnnouncement.Of((ulong)_node.Life, Now, Clock.Setting, Clock.Drift) with { Resets = Clock.OwnResets });
+        return (Now.MonotonicUs, Clock.Announce((ulong)_node.Life, Now));
     }
 }

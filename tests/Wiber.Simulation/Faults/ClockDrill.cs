@@ -24,9 +24,12 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
     private const string Jobs = "alpha";
     private const string Later = "later";
     private const string Kept = "kept";
+    private const string Brief = "brief";
     private const string Worker = "worker";
     private const long Second = 1_000_000;
     private const long KeptMs = 3_600_000;
+    private const long BriefMs = 20_000;
+    private const long Day = 86_400 * Second;
 
     /// <summary>The time in which calendar time must follow a step.</summary>
     private const long FollowUs = 5 * Second;
@@ -41,6 +44,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
     private ExchangeJobs _poll = null!;
     private int _messages;
     private int _runs;
+    private (long Offset, long SentUs)? _brief;
 
     /// <summary>The median's offset before the latest fault. It may be in use until <see cref="_settledUs"/>.</summary>
     private long _formerOffsetUs;
@@ -63,24 +67,21 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
     {
         // A schedule that makes up for every second needs short steps.
         bool runsAll = world.Random.Next(3) == 0;
-        long[] stepsUs = runsAll ? [3 * Second, 20 * Second, 90 * Second] : [20 * Second, 7_200 * Second, 365 * 86_400 * Second];
+        long[] stepsUs = runsAll ? [3 * Second, 20 * Second, 90 * Second] : [20 * Second, 7_200 * Second, 10 * Day, 365 * Day];
         var faults = new ClockFaults(world, nodes, stepsUs);
         JobId job = SetUp(runsAll ? MissedRuns.All : world.Random.Next(2) == 0 ? MissedRuns.Once : MissedRuns.None);
+        long stampUs = Publish(Kept).Entry.Header.TimestampUs;
         while (NowUs < (long)ticks * World.TickUs && !IsHistoryNearlyFull)
         {
-            long keptOffset = Commit(() => DelayedProducer.Encode(Kept, NextNumber(Kept))).BaseOffset;
+            _brief ??= (Publish(Brief).BaseOffset, NowUs);
             Commit(EncodeDelayed);
             CheckBackoff(job, faults);
             WaitFor(() => NowUs >= _settledUs, "the clocks settle");
             CheckSchedule();
-
-            // A step while no node runs is downtime, which counts.
-            long downtimeUs = faults.HasReset ? MedianUs - NowUs - _formerOffsetUs : 0;
-            Check.That(
-                downtimeUs >= KeptMs * 1_000 || model.Topics.Find(Kept)!.Partitions[0].FirstOffset <= keptOffset,
-                $"retention followed a step of the clocks");
+            stampUs = CheckTimestamp(stampUs, faults.HasReset);
         }
 
+        WaitFor(() => _brief is null, "a postponed deletion happens");
         world.Tally.Add("scheduled runs", _runs);
     }
 
@@ -89,6 +90,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
         string[] topics = [Jobs, Later, ScheduleModel.Name, PlannedDelivery.WaitingTopic];
         Array.ForEach(topics, topic => Commit(new CreateTopic(topic, TopicConfig.Default)));
         Commit(new CreateTopic(Kept, TopicConfig.Default with { RetentionMs = KeptMs }));
+        Commit(new CreateTopic(Brief, TopicConfig.Default with { RetentionMs = BriefMs }));
         model.Schedule.OnRun = number => world.Oracle.Sent(ScheduleModel.Name, number);
         ScheduleDefinition definition = ScheduleClient.Definition with { Missed = missed };
         Commit(new PutSchedule(ScheduleModel.Name, LogIndex.Zero, ScheduleState.Active, MedianUs / Second * Second, definition));
@@ -96,7 +98,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
         _poll = new ExchangeJobs(QueueModel.Name, Worker, joined.Group!.JoinedAt, LogIndex.Zero);
 
         // A retry may store a second message.
-        long offset = Commit(() => DelayedProducer.Encode(Jobs, NextNumber(Jobs))).BaseOffset;
+        long offset = Publish(Jobs).BaseOffset;
         while (Exchange(_poll with { Max = 10 }).Messages.All(message => message.Offset != offset))
         {
             Check.That(NowUs < 120 * Second, $"the job is not leased");
@@ -125,8 +127,8 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
             Check.That(isLeased || askedUs <= latestUs, $"a backoff of {backoffMs} ms has not ended after {(askedUs - sentUs) / 1_000} ms");
         }
 
-        // A reset moves the timestamps forward to the wall clocks.
-        long skippedUs = faults.HasReset ? Math.Max(0, MedianUs - NowUs - stampOffsetUs) : 0;
+        // A gap moves the timestamps forward to the wall clocks.
+        long skippedUs = Math.Max(0, MedianUs - NowUs - stampOffsetUs);
         long earliestUs = sentUs + (backoffMs * 1_000L) - (Term == term ? 0 : faults.SpreadUs + ErrorUs);
         Check.That(
             NowUs >= earliestUs - skippedUs,
@@ -147,6 +149,35 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
             Check.That(
                 MedianUs - model.Schedule.NextUs < Math.Max(Second + LatencyUs, lateUs.Value - Second),
                 $"the schedule is late by {lateUs} us; calendar time is off by {Leader?.Synchronizer.Clock.ReadCalendar().Time.Us - MedianUs} us");
+        }
+    }
+
+    /// <summary>Checks the timestamp of a new message against that of the previous one, and returns it.</summary>
+    private long CheckTimestamp(long previousUs, bool hasReset)
+    {
+        long medianUs = MedianUs;
+        long stampUs = Publish(Kept).Entry.Header.TimestampUs;
+        if (medianUs - previousUs < 29 * Day)
+        {
+            Check.That(medianUs - stampUs <= Second + ErrorUs, $"a new message is stamped {medianUs - stampUs} us ago");
+        }
+
+        Check.That(hasReset || stampUs - previousUs < 31 * Day, $"timestamps followed a step of {stampUs - previousUs} us");
+        return stampUs;
+    }
+
+    /// <summary>Gaps take no simulated time, so a message with a retention age of up to an hour must stay for that whole age.</summary>
+    private void CheckRetention()
+    {
+        long FindFirst(string topic) => model.Topics.Find(topic)?.Partitions[0].FirstOffset ?? 0;
+
+        Check.That(NowUs >= KeptMs * 1_000 || FindFirst(Kept) == 0, $"retention followed a step of the clocks");
+        if (_brief is var (offset, sentUs) && FindFirst(Brief) > offset)
+        {
+            // A gap of less than a second counts at once, and so does the time to commit.
+            Check.That(NowUs - sentUs >= (BriefMs * 1_000) - (2 * Second), $"retention followed a step after {NowUs - sentUs} us");
+            world.Tally.Add("expiries measured");
+            _brief = null;
         }
     }
 
@@ -206,6 +237,8 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
         return request.Result;
     }
 
+    private ApplyOutcome Publish(string topic) => Commit(() => DelayedProducer.Encode(topic, NextNumber(topic)));
+
     private ApplyOutcome Commit(BrokerCommand command) => Commit(() => Proposal.Of(EntryKind.Command, command.Encode()));
 
     private ApplyOutcome Commit(Func<Proposal> encode)
@@ -232,6 +265,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
         {
             Check.That(NowUs < endUs, $"{what}: not within a minute");
             world.RunTick();
+            CheckRetention();
         }
     }
 }

@@ -272,8 +272,11 @@ public enum Mutant
     /// <summary>Schedules and delays use the leader's wall clock.</summary>
     CalendarFollowsOneClock,
 
-    /// <summary>Retention uses calendar time.</summary>
+    /// <summary>Retention counts a gap in time at once.</summary>
     RetentionFollowsSteps,
+
+    /// <summary>Timestamps do not follow a step of the wall clocks.</summary>
+    TimestampsIgnoreSleep,
 
     /// <summary>Checkpoints omit owners and quotas.</summary>
     OwnersNotStored,

@@ -23,6 +23,7 @@ public sealed class CommandTests
         new DeleteMessage(int.MaxValue, 255, long.MaxValue),
         new RaiseVersion(ClusterVersion.Newest, new LogIndex(7)),
         new ReserveProducerIds(),
+        new ExpireProducers(2, 1),
     ];
 
     [Fact]

@@ -286,7 +286,7 @@ public sealed class ClockDisciplineTests
         Become(term: 1);
 
         Assert.Equal(expected, MeasureCalendar(second, third));
-        Assert.InRange(_clock.Read().TimeUs - _source.WallUs, -1_000, 1_000);
+        Assert.InRange(_clock.Read().TimeUs - _source.WallUs - (expected * 1_000_000L), -1_000, 1_000);
     }
 
     [Fact]
@@ -347,15 +347,25 @@ public sealed class ClockDisciplineTests
     }
 
     [Fact]
-    public void A_node_that_missed_a_step_discounts_the_reset_that_a_peer_announced()
+    public void Cluster_time_follows_any_number_of_plausible_steps_and_their_correction()
+    {
+        Become(term: 1);
+        foreach ((int days, int expected) in new[] { (20, 20), (40, 40), (405, 40), (0, 0), (-365, -365), (0, 0) })
+        {
+            MeasureCalendar(days * 86_400, days * 86_400);
+            Assert.Equal(expected, Math.Round(TimeSpan.FromMicroseconds(_discipline.Describe(_source.Now).OffsetUs).TotalDays));
+        }
+    }
+
+    [Fact]
+    public void A_restarted_node_takes_the_steps_and_the_settled_time_of_its_leader()
     {
         long nowUs = _source.MonotonicUs;
-        var announcement = new ClockAnnouncement { Epoch = 1, WallOffsetUs = 0, Resets = new(0, [new(9_000, 7_000)]) };
-        _discipline.Add("n2", new ClockExchange(nowUs, 0, 0, nowUs), announcement);
-        _discipline.Miss("n2");
+        var leader = new ClockAnnouncement { Epoch = 1, WallOffsetUs = 0, ClusterOffsetUs = 0, Reign = 1, IsLeading = true };
+        _discipline.Add("n2", new ClockExchange(nowUs, 0, 0, nowUs), leader with { SteppedUs = 2 * StepRule.ForwardUsMax, SettledUs = 7 });
         Follow();
 
-        Assert.Equal(3_000, _clock.Discount(new Timestamp(10_000), ageMs: 5).Us);
+        Assert.Equal((2 * StepRule.ForwardUsMax, 7), (_clock.Read().TimeUs, _clock.PeersSettledUs));
     }
 
     [Fact]
@@ -365,7 +375,7 @@ public sealed class ClockDisciplineTests
         MeasureCalendar(0, 0);
         var before = new Timestamp(_clock.Read().TimeUs);
         _source.Pass(5_000_000);
-        MeasureCalendar(7_200, 7_200);
+        MeasureCalendar(31_536_000, 31_536_000);
         var after = new Timestamp(_clock.Read().TimeUs);
 
         Assert.Equal(before.Us, _clock.FindDate(before).Us);

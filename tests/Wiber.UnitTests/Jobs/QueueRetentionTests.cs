@@ -4,8 +4,6 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Consuming;
-using Wiber.Node.Clock;
-using Wiber.Node.Host;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Xunit.Abstractions;
@@ -17,7 +15,7 @@ public sealed class QueueRetentionTests(ITestOutputHelper output) : IAsyncLifeti
 {
     private const int JobsPerDay = 20;
 
-    private readonly SkippingClock _clock = new();
+    private readonly SkippingClockSource _clock = new();
     private SingleNode _node = null!;
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -34,7 +32,7 @@ public sealed class QueueRetentionTests(ITestOutputHelper output) : IAsyncLifeti
         long firstWeek = 0;
         for (int day = 1; day <= 28; day++)
         {
-            _clock.Skip(days: 1);
+            _clock.Run(_node, TimeSpan.FromDays(1));
             await RunAsync(client, "reports", CreateJobs());
             await RunAsync(client, "quiet", [JobOf(day)]);
             if (day % 7 == 0)
@@ -64,7 +62,7 @@ public sealed class QueueRetentionTests(ITestOutputHelper output) : IAsyncLifeti
             await client.PublishAsync("filler", CreateJobs());
         }
 
-        _clock.Skip(days: 30);
+        _clock.Run(_node, TimeSpan.FromDays(30));
 
         await WaitAsync(() => Count("ordinary") == 0 && Count("reports") < 2);
         Assert.True(await waiting.GetAsync() is { State: "waiting", Preview: "waiting" });
@@ -127,16 +125,4 @@ public sealed class QueueRetentionTests(ITestOutputHelper output) : IAsyncLifeti
 
     private long Measure(string pattern) => new DirectoryInfo(_node.Context.Cluster.Nodes[0].DataDirectory)
         .EnumerateFiles(pattern, SearchOption.AllDirectories).Sum(file => file.Exists ? file.Length : 0);
-
-    private sealed class SkippingClock : IClockSource
-    {
-        private readonly SystemClockSource _system = new();
-        private long _skippedUs;
-
-        public long MonotonicUs => _system.MonotonicUs + Volatile.Read(ref _skippedUs);
-
-        public long WallUs => _system.WallUs + Volatile.Read(ref _skippedUs);
-
-        public void Skip(int days) => Interlocked.Add(ref _skippedUs, days * TimeSpan.MicrosecondsPerDay);
-    }
 }

@@ -7,6 +7,7 @@ using Wiber.Node.Api;
 using Wiber.Node.Clock;
 using Wiber.Node.Host;
 using Wiber.Node.Jobs;
+using Wiber.Node.Jobs.Retention;
 using Wiber.Node.Peers;
 using Wiber.Node.Storage;
 using Wiber.Testing;
@@ -56,6 +57,8 @@ public class SingleNode : IAsyncLifetime
     internal List<string> RestoreWarnings { get; } = [];
 
     internal NodeContext Context => (_services ?? throw new InvalidOperationException("not started")).Context;
+
+    internal ExpiryClock ExpiryClock => _services!.ExpiryClock;
 
     internal OpenApiDocument Document => _document ?? throw new InvalidOperationException("not started");
 

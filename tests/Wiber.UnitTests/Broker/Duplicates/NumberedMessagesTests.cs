@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Lookups;
@@ -223,8 +224,13 @@ public sealed class NumberedMessagesTests : IDisposable
         Send(other, 0);
         Assert.Equal(0, Send(id, 0).BaseOffset);
 
+        Assert.Null(PlanExpiry());
         _log.TimestampUs += 200;
         Send(other, 5);
+
+        // The day may have been a gap, so only the leader's command removes the producer.
+        Assert.Equal(0, Send(id, 0).BaseOffset);
+        _broker.Apply(_log.AppendCommand(PlanExpiry()!));
 
         AssertStored(15, Send(id, 100));
         Assert.Equal(ApplyStatus.OutOfOrder, Send(id, 0).Status);
@@ -329,6 +335,8 @@ public sealed class NumberedMessagesTests : IDisposable
         Assert.Equal((ApplyStatus.Stored, offset), (outcome.Status, outcome.BaseOffset));
 
     private void Raise() => _broker.Apply(_log.AppendCommand(new RaiseVersion(ClusterVersion.Newest, _broker.RestoredTo)));
+
+    private ExpireProducers? PlanExpiry() => _broker.PlanProducerExpiry(ageMs => new(_log.TimestampUs - (ageMs * 1_000)));
 
     private long NewId()
     {

@@ -209,8 +209,10 @@ public sealed class TransactionStateTests
         Restart();
         End(isCommit: true);
 
-        _log.TimestampUs += TransactionLimits.IdleUs + 1;
+        _log.TimestampUs += TransactionLimits.IdleUs + 1_000;
         Apply(new InitTransactions("other", ProducerEpoch.None, 1_000));
+        Assert.Equal(2, _broker.Transactions.Producers.Count);
+        Apply(_broker.PlanProducerExpiry(ageMs => new Timestamp(_log.TimestampUs - (ageMs * 1_000)))!);
         Restart();
 
         Assert.Equal("other", Assert.Single(_broker.Transactions.DescribeAll()).Id);

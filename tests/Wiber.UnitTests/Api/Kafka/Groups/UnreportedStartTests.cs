@@ -1,13 +1,15 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Api.Kafka.Groups;
 
-/// <summary>The first commit of a consumer that reports no start finishes only messages that were fetched.</summary>
+/// <summary>The first commit of a consumer that reports no start finishes no messages, whatever was fetched.</summary>
 public sealed class UnreportedStartTests : IAsyncLifetime
 {
     private readonly SingleNode _node = new() { HasAllPorts = true };
@@ -19,14 +21,14 @@ public sealed class UnreportedStartTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Only_a_group_that_reads_from_the_beginning_frees_the_topic(bool isKafka)
+    public async Task Messages_before_an_unknown_start_stay_until_a_reset(bool isKafka)
     {
         using var client = new WiberClient(_node.Context.Cluster, LongTimeouts.Client);
         await client.CreateTopicAsync(new NewTopic { Topic = "t", DeleteFinished = true });
         await client.PublishAsync("t", [.. Enumerable.Repeat(OutgoingMessage.Text("job"), 3)]);
         using KafkaWire wire = await KafkaWire.ConnectAsync(_node);
 
-        foreach ((string group, long start, long unclaimed) in new[] { ("watch", 3L, 3L), ("late", 1L, 3L), ("work", 0L, 0L) })
+        foreach ((string group, long start) in new[] { ("watch", 3L), ("work", 0L) })
         {
             if (isKafka)
             {
@@ -41,8 +43,26 @@ public sealed class UnreportedStartTests : IAsyncLifetime
                 await client.CommitAsync(group, new GroupCommit { Offsets = [new() { Topic = "t", Partition = 0, Offset = 3 }] });
             }
 
-            Assert.Equal(unclaimed, (await client.GetTopicAsync("t")).UnclaimedCount);
-            Assert.Equal(unclaimed > 0, _node.Context.Broker.ListUnclaimed() is ["t"]);
+            Assert.Equal(3, (await client.GetTopicAsync("t")).UnclaimedCount);
+            Assert.Equal(["t"], _node.Context.Broker.ListUnclaimed());
         }
+
+        await client.ResetGroupAsync("work", new GroupReset { Topic = "t", Partition = 0, Offset = 3 });
+        Assert.Empty(_node.Context.Broker.ListUnclaimed());
+    }
+
+    [Fact]
+    public async Task A_consumer_reports_its_start_even_if_an_attempt_precedes_its_first_commit()
+    {
+        using var client = new WiberClient(_node.Context.Cluster, LongTimeouts.Client);
+        await client.CreateTopicAsync(new NewTopic { Topic = "t", DeleteFinished = true });
+        await client.PublishAsync("t", [.. Enumerable.Repeat(OutgoingMessage.Text("job"), 3)]);
+        var options = new GroupConsumerOptions { Topics = ["t"], CommitInterval = TimeSpan.FromHours(1), Retry = new() { Attempts = 100 } };
+        await using GroupConsumer consumer = await GroupConsumer.JoinAsync(client, "g", options);
+
+        _ = consumer.HandleAsync((message, _) => message.Offset < 2 ? Task.CompletedTask : throw new InvalidOperationException("failed"));
+
+        await TestCluster.WaitUntilAsync(async () => (await client.GetGroupAsync("g")).Partitions is [{ Offset: 2 }], "the failed attempt");
+        Assert.Equal(0, (await client.GetTopicAsync("t")).UnclaimedCount);
     }
 }

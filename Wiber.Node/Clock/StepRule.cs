@@ -1,0 +1,26 @@
+namespace Wiber.Node.Clock;
+
+/// <summary>
+/// Decides whether a node's synchronized clock follows a step of calendar time. It follows every step except an implausible one,
+/// because timestamps cannot go back. All steps are relative to the <see cref="ClockLine"/>.
+/// </summary>
+internal sealed class StepRule
+{
+    /// <summary>How far a step may lead past the latest time that the cluster has had.</summary>
+    public const long ForwardUsMax = 30 * TimeSpan.MicrosecondsPerDay;
+
+    private long _highestUs = long.MinValue;
+
+    /// <summary>Returns the new <see cref="SynchronizedClock.SteppedUs"/>.</summary>
+    /// <param name="ownUs">The current one.</param>
+    /// <param name="calendarUs">The step to calendar time.</param>
+    /// <param name="leaderUs">The leader's step. A follower prefers it, so that its error bound holds.</param>
+    /// <param name="logUs">The step to the timestamp of the last log entry.</param>
+    public long Decide(long ownUs, long calendarUs, long? leaderUs, long logUs)
+    {
+        _highestUs = Math.Max(_highestUs, ownUs);
+        return leaderUs is { } ledUs && Math.Abs(calendarUs - ledUs) < CalendarRule.StepUsMin ? ledUs
+            : Math.Abs(calendarUs - ownUs) < CalendarRule.StepUsMin || calendarUs - Math.Max(_highestUs, logUs) > ForwardUsMax ? ownUs
+            : calendarUs;
+    }
+}
