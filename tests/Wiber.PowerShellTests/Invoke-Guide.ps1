@@ -23,10 +23,14 @@ $pages = @{
     outbox          = @{ Blocks = 'Manual.Tests.ps1' }
     powershell      = @{
         Fill  = @{ NAME = 'Get-WiberNode'; '10.0.0.1' = '127.0.0.1'; broker1 = '127.0.0.1'; PSScriptRoot = 'PWD' }
-        Setup = { Add-Csv; Add-DeadJob orders audit; 'a', 'logs' | ForEach-Object { Send-WiberMessage $_ tea }; $currency = 'EUR' }
+        Setup = {
+            Add-Csv; Add-DeadJob orders audit; New-WiberQueue staff
+            'a', 'logs' | ForEach-Object { Send-WiberMessage $_ tea }
+            $currency = 'EUR'
+        }
     }
     production      = @{ Blocks = 'ProductionGuideTests'; Nodes = 3 }
-    queues          = @{ Setup = { Add-Csv; Add-DeadJob videos render intro }; Fill = @{ 'videos@41' = 'videos@0' } }
+    queues          = @{ Setup = { Add-Csv; New-WiberQueue render; Add-DeadJob render render intro }; Fill = @{ '@41' = '@0' } }
     recovery        = @{ Fill = @{ FILE = './'; ID = 'n1' } }
     scaling         = @{ Fill = @{ 'broker1:9092' = '127.0.0.1:9093' }; Setup = { Start-Target; Send-WiberMessage moved tea } }
     schemas         = @{ Blocks = 'Manual.Tests.ps1' }
@@ -61,7 +65,7 @@ $rules = [ordered]@{
 
     ': wiber init'                                            = { Stop-Cluster; Remove-Item * -Recurse; Invoke-Step; Start-Cluster }
     'kcat -'                                                  = (Get-Command kcat -ErrorAction Ignore) ? { Invoke-Step } : 'needs kcat'
-    'wiber down$|: Stop-WiberCluster$'                        = { Invoke-Step; Start-Cluster }
+    'wiber down$|: Stop-WiberCluster( -Force)?$'              = { Invoke-Step; Start-Cluster }
     ' --offline '                                             = { Stop-Cluster; Remove-Item *.wiberbackup; Invoke-Step; Start-Cluster }
     ': wiber-node --id'                                       = { Stop-Cluster; Invoke-Step -Until 'n1'; Start-Cluster }
     ': wiber-node --log-format'                               = { Stop-Cluster; Invoke-Step "$code --id n1" -Until '\{"'; Start-Cluster }
@@ -73,7 +77,7 @@ $rules = [ordered]@{
     ': wiber receive chat --follow'                           = { Invoke-Step -Until 'tea' -Feed chat }
     ': wiber receive orders --group '                         = { Invoke-Step -Until 'total|hello' }
     ': wiber run prices '                                     = { Invoke-Beside $code 'wiber request prices tea --within 1m' }
-    ': wiber queue run \w'                                    = { Invoke-Step -Until 'handled' -Feed videos }
+    ': wiber queue run \w'                                    = { Invoke-Step -Until 'handled' -Feed render }
     ': wiber run \w'                                          = { Invoke-Step -Until 'handled' -Feed (-split $code)[2] }
     ': \(Invoke-WiberRequest '                                = { Invoke-Step; Unregister-WiberHandler prices }
     ': wiber request '                                        = { Invoke-Beside 'wiber run prices --group clerks --reply -- ./price' $code }
@@ -88,11 +92,8 @@ $rules = [ordered]@{
     '^security: wiber token create me '                       = { Enable-Token $code }
     '^security: mv new-ca'                                    = { Stop-Cluster; Start-Cluster; Invoke-Step }
     '^security: export '                                      = { Invoke-Step "$code; wiber token list | grep rescue" }
-    '^powershell: Get-WiberNode$'                             = { Invoke-Step; Stop-WiberCluster -Force; Start-Cluster }
     '^powershell: Connect-WiberCluster -'                     = { Invoke-Step; Start-Cluster }
-    '^powershell: (Start-WiberCluster -N|New-WiberCluster)'   = { Use-OtherFolder { Invoke-Step } }
-    '^powershell: Move-WiberLeader'                           = { Use-OtherFolder { Start-Cluster; Invoke-Step } }
-    '^powershell: (New-WiberBundle|Update-WiberCertificate)'  = { Use-OtherFolder { Enable-Tls; Invoke-Step } }
+    '^powershell: Start-WiberCluster -N'                      = { Use-OtherFolder { Invoke-Step } }
     '^powershell: .*other\.toml'                              = { Copy-Item cluster.toml other.toml; Invoke-Step; Start-Cluster }
     '^queues: \$jobs \| (Stop|Restart)'                       = { $jobs = Add-DeadJob clips cut; Invoke-Step }
     '^queues: \$jobs \| Wait'                                 = { $jobs = Get-WiberJob render -State Done; Invoke-Step }

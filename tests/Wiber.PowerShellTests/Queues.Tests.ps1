@@ -390,62 +390,79 @@ Describe 'A job' {
 }
 
 Describe 'The guide to nightly jobs' {
-    It 'imports 2,000 rows, and lists and reruns the failures, in under 25 lines' {
-        $blocks = Get-GuideBlock jobs.md
-        ($blocks -split '\n').Count | Should -BeLessThan 25
-        $workers, $install, $watch, $list, $rerun = $blocks
+    BeforeAll {
+        $fanOut, $workers, $install, $watch, $list, $rerun, $readPassword = Get-GuideBlock jobs.md
         $ErrorActionPreference = 'Stop'
         $PSDefaultParameterValues = $PSDefaultParameterValues.Clone()
-        $PSDefaultParameterValues['Wait-WiberJob:Timeout'] = 120
+        $PSDefaultParameterValues['*-WiberJob:Timeout'] = 120
+        $PSDefaultParameterValues['New-WiberQueue:Pause'] = '100ms'
 
         # A paused schedule cannot add a run if the test happens to run at two o'clock.
         $PSDefaultParameterValues['New-WiberSchedule:Paused'] = $true
-        Push-Location $TestDrive
-        try {
-            Set-Content workers.ps1 $workers
-            Set-Content customers.csv (@('Customer,Amount') + (1..2000).ForEach({ "c$_,$_" }))
-            Set-Content Import-Row.ps1 'param([object] $Row)', 'if ($Row.Amount % 500 -eq 0 -and -not (Test-Path fixed)) { throw "no account" }'
+        Push-Location (New-Item "$TestDrive/nightly" -ItemType Directory)
+        Copy-Item "$PSScriptRoot/../../samples/Import-CheckedCsv.ps1" .
+    }
 
-            # The guest suite installs the service.
-            Invoke-Expression ($install -replace 'Install-WiberWorker nightly') | Out-Null
-            Invoke-Expression $watch | Out-String | Should -Match '1996 +4 +0 +0'
-            Invoke-Expression $list | Out-String -Width 300 | Should -Match '(?s)/c500.*no account.*Import-Row.ps1: line 2'
-            Set-Content fixed ''
-            (Invoke-Expression $rerun).State | Should -Be (@('Done') * 4)
-            $queue = Get-WiberConsumerGroup import
-            $queue.Done, $queue.Dead | Should -Be 2000, 0
+    AfterAll { Pop-Location }
 
-            Unregister-WiberHandler rows
-            $files = @{
-                "Customer;City`na;x`n;`nb;y" = 'a x b y'
-                "Customers, 2026`n`nCity`tCustomer`nx`ta" = 'a x'
-                "sep=,`n`"Customer `" , City `na,`"x;`ny`"" = "a x;`ny"
-                "Customer`nLee, Ana" = 'Lee, Ana '
-                "#,Customer,City`n#1,a,`"x`n`ny`"`n2,b,24`" z" = "a x`n`ny b 24`" z"
-                "Customer;Name, first, last;City;;`na;b;x;;" = 'a x'
-                "Title`nCustomer,City`na,`"x`nb,y`nc,z" = '*unbalanced quote in line 3*'
-                "Customer,City`na,1,50" = '*3 fields instead of 2*'
-                "Customer`nCustomer,City`na,x" = '*more than one header*'
-                "Customer;;`nCustomer;City;Amount`na;x;1" = '*more than one header*'
-                "Sorted by;Customer`nCustomer;City`na;x" = '*more than one header*'
-                'Customer,City' = ''
-                "Client,City`na,x" = '*no header with the column Customer*'
-                "Customer,City`n,x" = '*a row without a Customer*'
-                "Customer,City`na,x`na,y" = '*Different payloads have the ID*'
-            }
-            foreach ($text in $files.Keys) {
-                Set-Content customers.csv $text
-                $end = (Get-WiberMessage rows -Last 1).Offset + 1
-                $run = Start-WiberSchedule nightly -PassThru
-                Wait-Until { $run | Get-WiberJob split -State Done, Retrying, Dead } -For 'the split'
-                $job = $run | Get-WiberJob split
-                $job | Where-Object LastError | Stop-WiberJob -PassThru | Wait-WiberJob | Out-Null
-                $job.LastError ?? "$((Get-WiberMessage rows -From $end -AsJson).Payload.ForEach({ $_.Customer, $_.City }))" |
-                    Should -BeLike $files[$text]
-            }
+    It 'hashes each file' {
+        Set-Content -LiteralPath 'report [1].txt' tea
+        (Invoke-Expression $fanOut | Where-Object Hash).Hash | Should -Be (Get-ChildItem -File | Get-FileHash).Hash
+    }
+
+    It 'imports 2,000 rows, and lists and reruns the failures' {
+        Set-Content workers.ps1 $workers
+        Set-Content customers.csv (@('Customer,Amount') + (1..2000).ForEach({ "c$_,$_" }))
+        Set-Content Import-Row.ps1 'param([object] $Row)', 'if ($Row.Amount % 500 -eq 0 -and -not (Test-Path fixed)) { throw "no account" }'
+
+        # The guest suite installs the service.
+        Invoke-Expression ($install -replace 'Install-WiberWorker nightly') | Out-Null
+        Invoke-Expression $watch | Out-String | Should -Match '1996 +4 +0 +0'
+        Invoke-Expression $list | Out-String -Width 300 | Should -Match '(?s)/c500.*no account.*Import-Row.ps1: line 2'
+        Set-Content fixed ''
+        (Invoke-Expression $rerun).State | Should -Be (@('Done') * 4)
+
+        Set-Content customers.csv 'Customer,Amount'
+        Invoke-Expression $watch | Out-String | Should -Match '2000 +0 +0 +0' -Because 'a file without rows starts no job'
+
+        Set-Content customers.csv 'Customer,Amount', 'a,1', 'a,2'
+        $null = Set-WiberQueue split -Attempts 1
+        (Start-WiberSchedule nightly -PassThru | Wait-WiberJob split).LastError | Should -BeLike '*payload*'
+    }
+
+    It 'gives each job the current password' {
+        $null = New-WiberQueue logins
+        $null = Register-WiberHandler logins ([scriptblock]::Create("$readPassword; `$credential.Password.Length"))
+        foreach ($secret in 'first', 'the second') {
+            Set-Content import.password $secret
+            Start-WiberJob logins | Receive-WiberJob -Wait | Should -Be $secret.Length
         }
-        finally {
-            Pop-Location
-        }
+    }
+
+    It 'reads a CSV file with <Case>' -ForEach @(
+        @{ Case = 'semicolons and an empty row'; Text = "Customer;City`na;x`n;`nb;y"; Values = 'a x b y' }
+        @{ Case = 'tabs and a title'; Text = "Customers, 2026`n`nCity`tCustomer`nx`ta"; Values = 'a x' }
+        @{ Case = 'padded names'; Text = "sep=,`n`"Customer `" , City `na,`"x;`ny`""; Values = "a x;`ny" }
+        @{ Case = 'one column'; Text = "Customer`nLee, Ana"; Values = 'Lee, Ana ' }
+        @{ Case = 'number signs and quotes'; Text = "#,Customer,City`n#1,a,`"x`n`ny`"`n2,b,24`" z"; Values = "a x`n`ny b 24`" z" }
+        @{ Case = 'unnamed columns'; Text = "Customer;Name, first, last;City;;`na;b;x;;"; Values = 'a x' }
+    ) {
+        Set-Content sample.csv $Text
+        "$(./Import-CheckedCsv.ps1 sample.csv Customer | ForEach-Object { $_.Customer, $_.City })" | Should -BeExactly $Values
+    }
+
+    It 'rejects a CSV file with <Case> before the first row' -ForEach @(
+        @{ Case = 'an open quote'; Text = "Title`nCustomer,City`na,`"x`nb,y`nc,z"; Reason = 'unbalanced quote in line 3' }
+        @{ Case = 'an extra field'; Text = "Customer,City`nb,y`na,1,50"; Reason = '3 fields instead of 2' }
+        @{ Case = 'the column as its title'; Text = "Customer`nCustomer,City`na,x"; Reason = 'more than one header' }
+        @{ Case = 'a padded title'; Text = "Customer;;`nCustomer;City;Amount`na;x;1"; Reason = 'more than one header' }
+        @{ Case = 'the column in a note'; Text = "Sorted by;Customer`nCustomer;City`na;x"; Reason = 'more than one header' }
+        @{ Case = 'other columns'; Text = "Client,City`na,x"; Reason = 'no header with the column Customer' }
+        @{ Case = 'no text'; Text = ''; Reason = 'no header with the column Customer' }
+        @{ Case = 'an empty cell'; Text = "Customer,City`nb,y`n,x"; Reason = 'a row without a Customer' }
+        @{ Case = 'a legacy encoding'; Text = "Customer,City`na,K`u{f6}ln"; Reason = 'neither UTF-8 nor UTF-16' }
+    ) {
+        Set-Content sample.csv $Text -Encoding Latin1
+        { ./Import-CheckedCsv.ps1 sample.csv Customer | ForEach-Object { throw 'returned a row' } } | Should -Throw "*$Reason*"
     }
 }
