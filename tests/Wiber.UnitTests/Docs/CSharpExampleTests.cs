@@ -1,0 +1,106 @@
+using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+
+namespace Wiber.UnitTests.Docs;
+
+/// <summary>Compiles each C# block of the guides, the reference and the packages' READMEs as a program that uses the public API.</summary>
+public sealed partial class CSharpExampleTests
+{
+    private const string NoEntryPoint = "CS5001";
+
+    private static readonly string[] Folders = ["docs/guides", "docs/reference", "Wiber.Client", "extensions/Hosting", "extensions/Testing"];
+
+    /// <summary>The names that the examples leave to the reader. An example's own declarations hide them.</summary>
+    private static readonly SyntaxTree Context = CSharpSyntaxTree.ParseText("""
+        global using System;
+        global using System.Collections.Generic;
+        global using System.Linq;
+        global using System.Threading;
+        global using System.Threading.Tasks;
+        global using Confluent.Kafka;
+        global using Microsoft.AspNetCore.Builder;
+        global using Microsoft.Extensions.Configuration;
+        global using Microsoft.Extensions.DependencyInjection;
+        global using Wiber.Client;
+        global using Wiber.Client.Api;
+        global using Wiber.Client.Consuming;
+        global using Wiber.Client.Hosting;
+        global using Wiber.Client.Messages;
+        global using Wiber.Client.Testing;
+        global using Xunit;
+        global using static Reader;
+
+        static class Reader
+        {
+            public static WiberClient client;
+            public static GroupConsumer worker;
+            public static CancellationToken stopping;
+            public static WebApplicationBuilder builder;
+            public static WebApplication app;
+            public static IServiceCollection services;
+            public static IConfiguration configuration;
+            public static ITopic<Order> orders;
+            public static Order order;
+            public static Dictionary<string, string> headers;
+
+            public static Task RenderAsync(Message job, CancellationToken stop) => null;
+            public static Task ChargeAsync(Message message, CancellationToken stop) => null;
+            public static Task ChargeAsync(Order order, MessageContext context, CancellationToken stop) => null;
+            public static Task RunMyServiceAsync(object addresses) => null;
+            public static void Use(long offset, ReadOnlySpan<byte> payload) { }
+
+            public record Order(string Id);
+            public class Billing { public Task ChargeAsync(Order order, CancellationToken stop) => null; }
+            public class ShopJson { public static System.Text.Json.Serialization.JsonSerializerContext Default; }
+        }
+        """);
+
+    private static readonly CSharpCompilation Empty = CSharpCompilation.Create(
+        "Example",
+        [Context],
+        ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
+            .Where(path => Library().IsMatch(Path.GetFileName(path)))
+            .Select(path => MetadataReference.CreateFromFile(path)));
+
+    [Fact]
+    public void Every_example_compiles()
+    {
+        (string Page, string Code)[] examples =
+        [
+            .. from folder in Folders
+               from page in Directory.GetFiles(Path.Combine(Root(), folder), "*.md")
+               from block in Block().Matches(File.ReadAllText(page))
+               where !NeedsPackageOrGenerator().IsMatch(block.Value)
+               select (page, block.Groups[1].Value),
+        ];
+
+        Assert.NotEmpty(examples);
+        Assert.All(examples, example => Assert.Empty(FindErrors(example.Code)));
+    }
+
+    [Theory]
+    [InlineData("await client.PublishLaterAsync();")]
+    [InlineData("""await client.PublishAsync(7, "tea");""")]
+    public void A_wrong_example_is_reported(string code) => Assert.NotEmpty(FindErrors(code));
+
+    private static IEnumerable<Diagnostic> FindErrors(string code)
+    {
+        // A method without its class becomes a local function.
+        SyntaxTree example = CSharpSyntaxTree.ParseText(code.Replace("\npublic async ", "\nasync ", StringComparison.Ordinal));
+        return Empty.AddSyntaxTrees(example).GetDiagnostics().Where(each => each is { Severity: DiagnosticSeverity.Error, Id: not NoEntryPoint });
+    }
+
+    private static string Root([CallerFilePath] string source = "") =>
+        Path.GetFullPath(Path.Combine(Path.GetDirectoryName(source)!, "..", "..", ".."));
+
+    [GeneratedRegex("```csharp(.*?)```", RegexOptions.Singleline)]
+    private static partial Regex Block();
+
+    [GeneratedRegex(@"AddOpenTelemetry|\[JsonSerializable")]
+    private static partial Regex NeedsPackageOrGenerator();
+
+    [GeneratedRegex(@"^(System|netstandard|Microsoft\.(AspNetCore|Extensions)|Wiber\.Client|Confluent|xunit\.core)\.")]
+    private static partial Regex Library();
+}
