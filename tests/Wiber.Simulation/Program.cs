@@ -26,7 +26,8 @@ static int RunOne(SimulationCommandLine commandLine, int seed)
     };
     SimulationResult result = SimulationRun.Run(options, commandLine.IsTraced ? output : null);
     PrintCounts(result.Counts, output);
-    output.WriteLine($"seed {seed}: {result.Failure ?? "nothing found"}; trace hash {result.TraceHash:x16}");
+    string early = result.EarlyEnd is { } end ? $"; ended early at {end}" : "";
+    output.WriteLine($"seed {seed}: {result.Failure ?? "nothing found"}{early}; trace hash {result.TraceHash:x16}");
     return result.Failure is null ? 0 : 1;
 }
 
@@ -42,11 +43,11 @@ static int RunMany(SimulationCommandLine commandLine)
     runner.Run(Console.Out);
     PrintCounts(runner.Counts, Console.Out);
     Console.WriteLine(
-        $"{runner.Done} seeds in {runner.Elapsed.TotalSeconds:N1} s, "
+        $"{runner.Done} seeds in {runner.Elapsed.TotalSeconds:N1} s, {runner.EndedEarly} ended early, "
         + $"{runner.TicksPerSecond:N0} simulated ticks per second");
     if (runner.Failed is not { } failed)
     {
-        Console.WriteLine("nothing found");
+        Console.WriteLine($"nothing found in {runner.Done - runner.EndedEarly} complete runs and {runner.EndedEarly} that ended early");
         return 0;
     }
 

@@ -28,13 +28,13 @@ internal sealed class CopyCensus(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
     }
 
     /// <summary>Whether a node has lost a committed entry that no other disk has either.</summary>
-    public bool HasLostCommitted => FindLost(nodes.SelectMany(node => node.Record.Forgotten).Where(checker.IsCommitted)).Any();
-
-    /// <summary>Whether <see cref="CheckKept"/> has failed, which no fault excuses.</summary>
-    public bool WasViolated { get; private set; }
+    private bool HasLostCommitted => FindLost(nodes.SelectMany(node => node.Record.Forgotten).Where(checker.IsCommitted)).Any();
 
     /// <summary>The entries whose loss an operator has accepted, which every node may then drop.</summary>
     public HashSet<LogEnd> Accepted { get; } = [];
+
+    /// <summary>Whether no member has an intact copy of an entry.</summary>
+    public bool IsLost(LogEnd entry) => FindLost([entry]).Any();
 
     /// <summary>Checks that a start or a repair has left a copy of each committed entry that the node had.</summary>
     public void CheckKept(SimulatedNode node, IEnumerable<LogEnd> before)
@@ -43,7 +43,6 @@ internal sealed class CopyCensus(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
         IEnumerable<LogEnd> dropped = before.Where(checker.IsCommitted).Except(Accepted).Except(node.IntactEntries);
         foreach (LogEnd lost in checker.IsForked ? [] : FindLost(dropped))
         {
-            WasViolated = true;
             throw new SimulationException($"{node.Name} gave up the last copy of committed entry {lost.Index}");
         }
     }

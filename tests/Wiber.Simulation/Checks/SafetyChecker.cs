@@ -14,7 +14,7 @@ namespace Wiber.Simulation.Checks;
 internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
 {
     private readonly Dictionary<NodeId, DurableRecord> _media = [];
-    private readonly Dictionary<Term, NodeId> _leaders = [];
+    private readonly HashSet<(Term Term, NodeId Node)> _leaders = [];
     private readonly Dictionary<(NodeId Node, Term Term), NodeId> _votes = [];
     private readonly Dictionary<(LogIndex Index, Term Term), uint> _entries = [];
     private readonly HashSet<(LogIndex Index, Term Term)> _unknown = [];
@@ -22,11 +22,13 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
     private readonly List<ulong> _hashes = [];
     private readonly MembershipRecord _members = new();
     private readonly List<(long TimestampUs, long AppliedUs)> _times = [];
-    private readonly Dictionary<NodeId, (LogEnd End, Term Term)> _beforeRevert = [];
+    private readonly Dictionary<(NodeId Node, Term Term), LogEnd> _candidates = [];
+
+    /// <summary>The uncommitted entries with which leaders began their terms. An earlier term cannot commit other ones there.</summary>
+    private readonly List<(NodeId Leader, Term Term, LogLink Entry)> _inherited = [];
     private ulong _lastHybridTime;
 
-    /// <summary>When a reverted node last supported a leader against what it has forgotten; null if none has.</summary>
-    public long? BlindSupportUs { get; private set; }
+    public BlindSupport Blind { get; } = new(nowUs);
 
     /// <summary>There are two histories now, so the checks of a single one have ended.</summary>
     public bool IsForked { get; set; }
@@ -71,8 +73,7 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
         }
 
         copy.Replace(_media[node]);
-        Term[] terms = [_media[node].HardState.Term, _beforeRevert.GetValueOrDefault(node).Term];
-        _beforeRevert[node] = (copy.Forgotten.Max(), terms.Max());
+        Blind.Reverted(node, copy.Forgotten.Max(), _media[node].HardState.Term);
         _media[node] = copy;
     }
 
@@ -84,8 +85,13 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
             return;
         }
 
-        NoteBlindVotes(node, core);
         DurableRecord medium = _media[node];
+        if (IsUnknown(medium, core))
+        {
+            // A sole voter requests no votes.
+            Blind.Voted(node, core.CurrentTerm, node, new LogEnd(medium.LastTerm, medium.LastIndex));
+        }
+
         if (batch.Reset is { } reset)
         {
             Check.That(
@@ -93,11 +99,10 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
                 $"{node} begins its log anew behind {reset.Link}, which it has: what follows it may be committed");
         }
 
-        if (batch.TruncateFrom is { } from && from <= Committed)
+        if (batch.TruncateFrom is { } from && from <= Committed
+            && from <= medium.LastIndex && medium.Holds(from, _committed[(int)from.Value - 1].Term))
         {
-            Check.That(
-                from > medium.LastIndex || !medium.Holds(from, _committed[(int)from.Value - 1].Term),
-                $"{node} cuts off entry {from}, which is committed");
+            throw Contradiction(core, from, $"{node} cuts off entry {from}, which is committed");
         }
 
         foreach (LogEntry entry in batch.Entries)
@@ -123,14 +128,15 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
         Check.That(
             isPreVote || message.Term <= medium.HardState.Term,
             $"{node} sent {message}, but only term {medium.HardState.Term} is durable");
-        if (message is AppendEntriesReply or HeartbeatReply && message.Term < _beforeRevert.GetValueOrDefault(node).Term)
+        if (message is AppendEntriesReply or HeartbeatReply)
         {
-            BlindSupportUs = nowUs();
+            Blind.Acknowledged(node, message.Term);
         }
 
         switch (message)
         {
             case RequestVote { IsPreVote: false } request:
+                _candidates[(node, request.Term)] = new LogEnd(request.LastLogTerm, request.LastLogIndex);
                 Vote(node, medium, request.Term, node);
                 break;
             case RequestVoteReply { IsPreVote: false, IsGranted: true } reply:
@@ -256,6 +262,10 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
         Check.That(
             isNew || _votes[(node, term)] == candidate,
             $"{node} voted for {_votes[(node, term)]} and for {candidate} in term {term}");
+        if (isNew && _candidates.TryGetValue((candidate, term), out LogEnd end))
+        {
+            Blind.Voted(node, term, candidate, end);
+        }
     }
 
     /// <summary>
@@ -271,42 +281,68 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
         (LogIndex Index, Term Term) key = (entry.Index, entry.Term);
         bool isSame = !_entries.TryGetValue(key, out uint before) || before == entry.Header.Checksum;
         bool isGone = _unknown.Contains(key) && !_media.Keys.Any(each => Holds(each, key.Index, key.Term));
-        Check.That(
-            isSame || isUnknown || isGone,
-            $"{node} has another entry {entry.Index} of term {entry.Term} than a node before it (Log Matching)");
+        if (!isSame && !isUnknown && !isGone)
+        {
+            throw new ForkException(
+                $"{node} has another entry {entry.Index} of term {entry.Term} than a node before it (Log Matching)",
+                new LogLink(entry.Index, entry.Term, before), LogLink.To(entry.Header), []);
+        }
+
         _entries[key] = entry.Header.Checksum;
         _ = isUnknown ? _unknown.Add(key) : _unknown.Remove(key);
     }
 
-    private void NoteBlindVotes(NodeId node, RaftCore core)
-    {
-        Term term = core.CurrentTerm;
-        if (core.Role != Role.Leader || _leaders.GetValueOrDefault(term) == node && !_beforeRevert.ContainsKey(node))
-        {
-            return;
-        }
+    private LogLink? FindEntry(RaftCore core, LogIndex index) =>
+        core.TermAt(index) is { } term && _entries.TryGetValue((index, term), out uint checksum) ? new LogLink(index, term, checksum) : null;
 
-        var end = new LogEnd(_media[node].LastTerm, _media[node].LastIndex);
-        if (_beforeRevert.Any(voter => (voter.Key == node || _votes.GetValueOrDefault((voter.Key, term)) == node)
-            && (end < voter.Value.End || term <= voter.Value.Term)))
-        {
-            BlindSupportUs = nowUs();
-        }
+    private SimulationException Contradiction(RaftCore core, LogIndex index, string message) =>
+        FindEntry(core, index) is { } own && !IsCommitted(LogEnd.Of(own)) ? Fork(own, core.CurrentTerm, message) : new SimulationException(message);
+
+    private ForkException Fork(LogLink other, Term leaderTerm, string message)
+    {
+        (Term term, uint checksum, Term committedIn) = _committed[(int)other.Index.Value - 1];
+        return new ForkException(message, new LogLink(other.Index, term, checksum), other, [leaderTerm, committedIn]);
     }
 
     private void Lead(NodeId node, RaftCore core)
     {
         Term term = core.CurrentTerm;
-        bool isNew = _leaders.TryAdd(term, node);
-        Check.That(_leaders[term] == node, $"{_leaders[term]} and {node} lead term {term} (Election Safety)");
-        for (LogIndex index = core.PreviousIndex; isNew && index < Committed; index = index.Next)
+        if (!_leaders.Add((term, node)))
         {
-            // Who wins an earlier term late, after a pause, need not have what a later one committed; nobody will follow it.
-            (Term entryTerm, _, Term committedIn) = _committed[(int)index.Value];
-            Check.That(
-                committedIn >= term || core.TermAt(index.Next) == entryTerm,
-                $"{node} leads term {term} without entry {index.Next}, which was committed in term {committedIn} (Leader Completeness)");
+            return;
         }
+
+        // After a forgotten vote, the run continues until the two leaders write conflicting entries.
+        NodeId[] leaders = [.. _leaders.Where(each => each.Term == term).Select(each => each.Node)];
+        Check.That(leaders.Length == 1 || Blind.Find(term) is not null, $"{string.Join(" and ", leaders)} lead term {term} (Election Safety)");
+        for (LogIndex index = core.PreviousIndex.Next; index <= Committed; index = index.Next)
+        {
+            // A node that wins an earlier term late, after a pause, need not have what a later term has committed.
+            (Term entryTerm, _, Term committedIn) = _committed[(int)index.Value - 1];
+            if (committedIn <= term && core.TermAt(index) != entryTerm && (committedIn < term || index <= core.LastIndex))
+            {
+                throw Contradiction(
+                    core, index, $"{node} leads term {term} without entry {index}, which was committed in term {committedIn} (Leader Completeness)");
+            }
+        }
+
+        for (LogIndex index = Committed.Next; FindEntry(core, index) is { } entry; index = index.Next)
+        {
+            _inherited.Add((node, term, entry));
+        }
+    }
+
+    private void CheckLaterLeaders(Term committedIn)
+    {
+        foreach ((NodeId leader, Term term, LogLink entry) in _inherited)
+        {
+            if (entry.Index == Committed && term > committedIn && !IsCommitted(LogEnd.Of(entry)))
+            {
+                throw Fork(entry, term, $"term {committedIn} committed an entry that {leader} lacked as the leader of term {term} (Leader Completeness)");
+            }
+        }
+
+        _inherited.RemoveAll(each => each.Entry.Index <= Committed);
     }
 
     private void Commit(NodeId node, RaftCore core, LogIndex index)
@@ -323,10 +359,14 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
                 $"{node} took entry {index} of term {term} as committed, but it is on no majority of disks");
             _committed.Add((term, _entries[(index, term)], core.CurrentTerm));
             _members.Committed(index, term);
+            CheckLaterLeaders(core.CurrentTerm);
         }
 
         Term committed = _committed[(int)index.Value - 1].Term;
-        Check.That(committed == term, $"entry {index} was committed with term {committed}, {node} has it with term {term}");
+        if (committed != term)
+        {
+            throw Contradiction(core, index, $"entry {index} was committed with term {committed}, {node} has it with term {term}");
+        }
     }
 
     private bool IsOnMajority(Membership members, LogIndex index, Term term) =>

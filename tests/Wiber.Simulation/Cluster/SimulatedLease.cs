@@ -119,7 +119,8 @@ internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJo
 
     private void Propose(ExchangeJobs command, Action<QueueOutcome?> onEnd)
     {
-        var batch = ProposalBatch.Of(JobMutants.Change(world.Mutant, command));
+        Mutant mutant = world.Mutant == Mutant.ScanSkipsJobAfterBlindVote && node.SinceBlindVoteUs < 5_000_000 ? Mutant.ScanSkipsJob : world.Mutant;
+        var batch = ProposalBatch.Of(JobMutants.Change(mutant, command));
         batch.Submit(group => node.Offer(new Proposed(group)), () => After(world.Random.Next(world.Plan.ApplyDelayUsMax), () =>
         {
             ApplyOutcome? outcome = batch.Results[0].Outcome;

@@ -12,6 +12,9 @@ internal sealed partial class SimulatedNode
 
     public bool HasCopy => _copy?.Id == Id;
 
+    /// <summary>The time since the last blind vote of any node; null if there was none.</summary>
+    public long? SinceBlindVoteUs => _world.Events.NowUs - _checker.Blind.VotedUs;
+
     /// <summary>The next start takes a new copy.</summary>
     public void DropCopy() => _copy = null;
 

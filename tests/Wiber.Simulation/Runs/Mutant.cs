@@ -185,6 +185,9 @@ public enum Mutant
     /// <summary>The leader's scan for a queue omits a message.</summary>
     ScanSkipsJob,
 
+    /// <summary>The same, but only for five seconds after a reverted node's blind vote.</summary>
+    ScanSkipsJobAfterBlindVote,
+
     /// <summary>The leader's scan for a queue omits the keys.</summary>
     ScanOmitsKeys,
 

@@ -24,6 +24,9 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
     /// <summary>Seeds that ran to their end.</summary>
     public int Done { get; private set; }
 
+    /// <summary>The seeds with a <see cref="SimulationResult.EarlyEnd"/>.</summary>
+    public int EndedEarly { get; private set; }
+
     /// <summary>The lowest seed that failed, and what was found.</summary>
     public (int Seed, string Failure)? Failed { get; private set; }
 
@@ -70,6 +73,12 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
             if (result.Failure is { } failure && (Failed is null || seed < Failed.Value.Seed))
             {
                 Failed = (seed, failure);
+            }
+
+            if (result.EarlyEnd is { } end)
+            {
+                EndedEarly++;
+                progress?.WriteLine($"seed {seed} ended early: {end}");
             }
 
             if (KeepsGoing && result.Failure is not null)

@@ -6,4 +6,8 @@ namespace Wiber.Simulation.Runs;
 /// <param name="Ticks">Simulated ticks, the healed phase included.</param>
 /// <param name="Counts">What happened how often, in a fixed order: to see that it did something.</param>
 public sealed record SimulationResult(
-    string? Failure, ulong TraceHash, long Ticks, IReadOnlyList<KeyValuePair<string, long>> Counts);
+    string? Failure, ulong TraceHash, long Ticks, IReadOnlyList<KeyValuePair<string, long>> Counts)
+{
+    /// <summary>The proven fault that ended the run before its final checks; null if it was complete.</summary>
+    public string? EarlyEnd { get; init; }
+}

@@ -1,4 +1,3 @@
-using Wiber.Node;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Cluster;
@@ -12,17 +11,17 @@ public sealed partial class SimulationRun
     private const int OperatorTicks = 1_000;
     private const int ForkTicks = 2_000;
 
-    /// <summary>Longer than a fault can delay the effects of a vote.</summary>
-    private const long BlindSupportUsMax = 15_000_000;
-
     private readonly CopyCensus _census;
     private int _acceptances;
+    private string? _earlyEnd;
 
     /// <summary>From the drills on, no fault justifies a wait or a second history.</summary>
     private bool _isGuaranteed;
 
-    private bool MayHaveForked => !_isGuaranteed && !_census.WasViolated
-        && (_world.Events.NowUs - _checker.BlindSupportUs < BlindSupportUsMax || _census.HasLostCommitted);
+    /// <summary>Returns the fault that has caused a fork, or null if it is a bug.</summary>
+    private string? Explain(ForkException fork) => _isGuaranteed ? null
+        : fork.Terms.Select(_checker.Blind.Find).FirstOrDefault(cause => cause is not null)
+            ?? (_checker.IsCommitted(fork.First) && _census.IsLost(fork.First) ? "faults had destroyed every copy of the committed entry" : null);
 
     private void RunToAnyEnd()
     {
@@ -33,11 +32,13 @@ public sealed partial class SimulationRun
         catch (SalvageNeededException)
         {
             _world.Tally.Add("runs that end by waiting for a salvage");
+            _earlyEnd = $"tick {_tick}: the cluster waits for a salvage";
         }
-        catch (SimulationException exception) when (exception.InnerException is not InvariantException && MayHaveForked)
+        catch (ForkException fork) when (Explain(fork) is { } cause)
         {
             _world.Tally.Add("runs that end with two histories");
-            _world.Trace.Line("", $"forked: {exception.Message}");
+            _earlyEnd = $"tick {_tick}: {fork.Message}. Cause: {cause}";
+            _world.Trace.Line("", $"forked: {_earlyEnd}");
             CheckFork();
         }
     }

@@ -204,7 +204,10 @@ public sealed partial class SimulationRun
             failure = $"tick {run?._tick}: {exception}";
         }
 
-        return new SimulationResult(failure, run?._world.Trace.Hash ?? 0, run?._tick ?? 0, run?._world.Tally.Counts ?? []);
+        return new SimulationResult(failure, run?._world.Trace.Hash ?? 0, run?._tick ?? 0, run?._world.Tally.Counts ?? [])
+        {
+            EarlyEnd = run?._earlyEnd,
+        };
     }
 
     private void Run()

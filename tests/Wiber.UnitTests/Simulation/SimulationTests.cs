@@ -86,6 +86,14 @@ public sealed class SimulationTests
         i => SimulationRun.Run(new SimulationOptions(firstSeed + (5 * i), Ticks, Nodes: 3, mutant)).Failure?
             .Contains(failure, StringComparison.Ordinal) == true);
 
+    /// <summary>Every fifteenth seed has both reverts and a queue.</summary>
+    [FullSearchTheory]
+    [InlineData(15)]
+    public void A_queue_bug_is_reported_right_after_a_blind_vote(int firstSeed) => Assert.Contains(
+        Enumerable.Range(0, 100),
+        i => SimulationRun.Run(new SimulationOptions(firstSeed + (15 * i), Ticks, Nodes: 3, Mutant.ScanSkipsJobAfterBlindVote)).Failure?
+            .Contains("is lost", StringComparison.Ordinal) == true);
+
     /// <summary>Every fourth seed ends with a disk drill, which needs no long run before it.</summary>
     [FullSearchTheory]
     [InlineData(Mutant.LeaderIgnoresItsDisk, "still leads with a hanging disk")]
