@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using Wiber.Client.Configuration;
 using Wiber.Client.Measuring;
 using Wiber.Node.Api;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Jobs.Recovery;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -29,7 +28,9 @@ internal sealed class RecoveringPhase(NodeSession session, ClusterConfig current
         var addresses = new NodeAddresses(Cluster, () => current.Nodes);
         NodeAddress own = addresses.At(Node.Host, Node.Port, Node.PeerPort);
         using var client = new PeerClient(new NodeId(Node.Id), own, new PeerIsolation(), new PeerConnector(security.Tls), security.PeerSecret);
-        var recovery = new FolderRecovery(CreateParts(new LogPeers(addresses, client, stop)), ReadApplied(), lifecycle.Unusable);
+        RecoveryParts parts = CreateParts(new LogPeers(addresses, client, stop));
+        session.Disk.Verify();
+        var recovery = new FolderRecovery(parts, parts.LogOptions.ReadApplied(), lifecycle.Unusable);
         await using PeerServer peers = StartPeerServer(security, recovery);
 
         // Most repairs end before Kestrel would have started.
@@ -69,12 +70,6 @@ internal sealed class RecoveringPhase(NodeSession session, ClusterConfig current
         };
         return ports.CreateParts(
             Recovery.LogOptionsOf(Cluster, Node, newDisk: 0) with { Space = NodeServices.CreateLedger(Node, session.Settings, session.Disk) });
-    }
-
-    private LogIndex ReadApplied()
-    {
-        session.Disk.Verify();
-        return SqliteFileCheck.ReadApplied(Path.Combine(Node.DataDirectory, StorageLayout.Broker), new BrokerStoreIdentity(Cluster.Name, Node.Id));
     }
 
     private PeerServer StartPeerServer(NodeSecurity security, FolderRecovery recovery)

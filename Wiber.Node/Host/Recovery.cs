@@ -1,6 +1,7 @@
 using Wiber.Client.Configuration;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Clock;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -23,6 +24,8 @@ internal static class Recovery
         Group = PeerProtocol.Group,
         SegmentBytes = cluster.Log.SegmentBytes,
         StartsSegment = Reclaim.IsIn,
+        ReadApplied = () => SqliteFileCheck.ReadApplied(
+            Path.Combine(node.DataDirectory, StorageLayout.Broker), new BrokerStoreIdentity(cluster.Name, node.Id)),
     };
 
     /// <summary>

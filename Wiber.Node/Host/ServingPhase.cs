@@ -62,7 +62,8 @@ internal sealed class ServingPhase(NodeSession session, Action<string> stopProce
 
         if (await _end.Task is { } failure)
         {
-            throw new ServingFailedException(failure);
+            // A service manager must not restart a copy.
+            throw failure is DuplicateNodeException ? new StartException(failure.Message, failure) : new ServingFailedException(failure);
         }
     }
 

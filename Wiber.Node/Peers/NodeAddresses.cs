@@ -7,9 +7,8 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Peers;
 
 /// <summary>
-/// Where nodes are reached. Several say so, and each may be out of date when a node has moved, or mean a network that this node is
-/// not in: the node itself when it calls, this node's cluster.toml, the cluster's log. So they are tried in turn, and what counts
-/// is where the node answered, which proves by the number of its disk that it is there.
+/// The addresses of the nodes. A node's own announcement and cluster.toml can each be outdated, or name another network, so both are
+/// tried. The log's address counts only for a node that cluster.toml does not list: in a copied folder, it leads to the original cluster.
 /// </summary>
 /// <param name="config">The cluster as this node was started with it.</param>
 /// <param name="nodes">The nodes of cluster.toml as it was last read; null if it is not read again.</param>
@@ -39,8 +38,9 @@ internal sealed class NodeAddresses(ClusterConfig config, Func<IReadOnlyList<Nod
         [
             _found.GetValueOrDefault(name),
             _said.GetValueOrDefault(name),
-            configured is null ? null : At(configured.Host, configured.Port, configured.PeerPort),
-            member is null ? null : At(member.Host, member.Port, member.PeerPort),
+            configured is not null ? At(configured.Host, configured.Port, configured.PeerPort)
+                : member is not null ? At(member.Host, member.Port, member.PeerPort)
+                : null,
         ];
         return
         [

@@ -41,6 +41,11 @@ internal sealed class PeerEndpoint(
                 hello is null ? "the request does not have the headers of a peer stream" : Refusal(hello)!);
         }
 
+        if (_streams.GetValueOrDefault(hello.From) is { IsClosing: false } open && DuplicateWatch.IsDuplicate(hello, open.Hello, open.Silence, Liveness))
+        {
+            return RefuseAsync(context, StatusCodes.Status409Conflict, DuplicateWatch.Describe(hello.From, open.Hello.FromAddress));
+        }
+
         if (context.Request.Path.Value == PeerProtocol.ControlPath)
         {
             hello = hello with { IsControl = true };
@@ -264,8 +269,16 @@ internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeAd
     /// <summary>The claim that arrived with the request, if any.</summary>
     public MembershipClaim? Claim { get; init; }
 
+    /// <summary>A random id of the sender's process, because a cloned host announces the same address. Null up to release 0.5.0.</summary>
+    public string? Process { get; init; }
+
     public void WriteTo(HttpRequestMessage request)
     {
+        if (Process is not null)
+        {
+            Add(request, PeerProtocol.ProcessHeader, Process);
+        }
+
         if (AcceptsControl)
         {
             Add(request, PeerProtocol.ControlHeader, "1");
@@ -308,6 +321,7 @@ internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeAd
             Version = saysVersion ? Math.Max(version, MessageVersion.First) : MessageVersion.First,
             AcceptsControl = headers.ContainsKey(PeerProtocol.ControlHeader),
             Claim = MembershipClaim.Read(headers),
+            Process = headers[PeerProtocol.ProcessHeader],
             SendsPings = headers.ContainsKey(PeerProtocol.PingsHeader),
         };
         return true;

@@ -31,6 +31,7 @@ internal sealed class PeerLink : IAsyncDisposable
     private readonly HttpMessageInvoker _http;
     private readonly ILogger _logger;
     private readonly Action<Exception> _onFatal;
+    private readonly DuplicateWatch _duplicate;
 
     private Task _run = Task.CompletedTask;
     private volatile bool _isConnected;
@@ -55,6 +56,7 @@ internal sealed class PeerLink : IAsyncDisposable
         _http = http;
         _logger = logger;
         _onFatal = onFatal;
+        _duplicate = new DuplicateWatch(options.Liveness);
         _queue = Channel.CreateBounded<RaftMessage>(
             new BoundedChannelOptions(MessagesMax) { FullMode = BoundedChannelFullMode.DropWrite },
             dropped => traffic.NoteFailure(options.Hello.To, dropped));
@@ -310,7 +312,13 @@ internal sealed class PeerLink : IAsyncDisposable
             Volatile.Write(ref _fenced, 1);
         }
 
-        return $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync(cancellationToken)}";
+        string reason = await response.Content.ReadAsStringAsync(cancellationToken);
+        if (response.StatusCode == System.Net.HttpStatusCode.Conflict && _duplicate.NoteRejected())
+        {
+            _onFatal(new DuplicateNodeException(reason));
+        }
+
+        return $"{(int)response.StatusCode} {reason}";
     }
 
     /// <summary>

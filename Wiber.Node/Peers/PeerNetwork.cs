@@ -12,6 +12,8 @@ internal sealed class PeerNetwork : IAsyncDisposable
     /// <summary>Senders that are not members and have a link back.</summary>
     public const int StrangersMax = 16;
 
+    private static readonly string Process = Guid.NewGuid().ToString("N");
+
     private readonly Lock _sync = new();
     private readonly Dictionary<NodeId, PeerHello> _senders = [];
     private readonly HashSet<Task> _ending = [];
@@ -285,7 +287,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
     {
         NodeAddress own = _addresses.Own(_self);
         var options = new PeerLinkOptions(
-            new PeerHello(_cluster, _group, _self.Id, own, peer) { AcceptsControl = true },
+            new PeerHello(_cluster, _group, _self.Id, own, peer) { AcceptsControl = true, Process = Process },
             () => _addresses.Of(peer.Value, _members.Find(peer)),
             address => _addresses.NoteFound(peer.Value, address),
             _secret,

@@ -76,6 +76,9 @@ internal static class PeerProtocol
     /// <summary>The sender's <see cref="MembershipClaim"/>. Releases up to 0.3.0 do not send it.</summary>
     public const string MembershipHeader = "Wiber-From-Membership";
 
+    /// <summary>See <see cref="PeerHello.Process"/>.</summary>
+    public const string ProcessHeader = "Wiber-From-Process";
+
     /// <summary>In a request for the time: the sender's wall clock may have jumped. Older releases ignore it.</summary>
     public const string WallJumpHeader = "Wiber-Wall-Jump";
 

@@ -17,15 +17,15 @@ internal sealed class PeerStream(PeerHello hello, PeerInput input, PeerConnectio
     private readonly byte[] _header = new byte[PeerFrame.HeaderBytes];
     private byte[]? _payload;
     private int _payloadRead;
-    private long _receivedAtMs;
+    private long _receivedAtMs = time.NowMs();
     private volatile bool _isClosing;
 
     public PeerHello Hello => hello;
 
     public PeerConnection Connection => connection;
 
-    /// <summary>The time since data last arrived.</summary>
-    public TimeSpan Silence => TimeSpan.FromMilliseconds(time.NowMs() - _receivedAtMs);
+    /// <summary>The time since data last arrived, or since the stream was accepted. For any thread.</summary>
+    public TimeSpan Silence => TimeSpan.FromMilliseconds(time.NowMs() - Volatile.Read(ref _receivedAtMs));
 
     /// <summary>Whether this node has known the sender as a member while the stream was open.</summary>
     public bool WasMember { get; set; }

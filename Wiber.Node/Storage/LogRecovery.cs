@@ -155,10 +155,21 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, StoreFile
         }
     }
 
-    /// <summary>A write that looks torn may have been acknowledged and then corrupted, so the node remembers it.</summary>
     private void CutLastWrite(Segment segment, SegmentWalk walk)
     {
+        // The commit mark and the later records were checked before, so only the state store can still prove a sync.
         var window = new FileWindow(segment.File);
+        if (!TornWrite.HasUnwrittenSector(window, walk.Position) || options.ReadApplied() > Last.Index)
+        {
+            RecordUncertainEnd(segment, walk, window);
+        }
+
+        segment.Seal(walk.Position);
+    }
+
+    /// <summary>The write may have been acknowledged and then corrupted.</summary>
+    private void RecordUncertainEnd(Segment segment, SegmentWalk walk, FileWindow window)
+    {
         long usedEnd = walk.Position + TornBytes;
         ScannedRecord[] rest = [.. new RecordScan(window, options.Group) { End = usedEnd }.From(walk.Position, Last.Index.Next)];
         PlacedMembership? members = _memberships.Count > 0 ? _memberships[^1] : files.Members.At(View.PreviousIndex);
@@ -175,8 +186,6 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, StoreFile
                     ? LogEnd.Of(final.Link)
                     : LogEnd.OfTerm(files.Vote.State.Term));
         }
-
-        segment.Seal(walk.Position);
     }
 
     /// <summary>

@@ -554,8 +554,11 @@ internal sealed record LogStoreOptions
 
     public SpaceLedger Space { get; init; } = SpaceLedger.Unlimited;
 
-    /// <summary>Whether an incomplete last write with intact records is left to a repair, if the node has peers.</summary>
+    /// <summary>Whether a corrupt last write with intact records is left to a repair, if the node has peers.</summary>
     public bool RepairsFromPeers { get; init; }
+
+    /// <summary>Reads the last entry that the closed state store has applied. The log was synced at least up to there.</summary>
+    public Func<LogIndex> ReadApplied { get; init; } = () => LogIndex.Zero;
 
     /// <summary>Whether an entry must be the first one of its segment.</summary>
     public Func<LogEntry, bool> StartsSegment { get; init; } = _ => false;

@@ -75,6 +75,42 @@ public sealed class MovedMemberTests
         await cluster.WaitForRoleAsync(moved, "voter");
     }
 
+    [Fact]
+    public async Task A_copy_of_a_running_member_exits_and_leaves_it_connected()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        (string copied, string other) = await FindFollowersAsync(cluster);
+        await cluster.WaitForEqualHashesAsync();
+        await cluster.Node(copied).StopAsync();
+        ClusterConfig config = ConfigureElsewhere(cluster, copied, Path.Combine(cluster.Config.DataDirectory, "copy"));
+        (NodeConfig original, NodeConfig copy) = (cluster.Address(copied), config.FindNode(copied)!);
+        foreach (string file in Directory.GetFiles(original.DataDirectory, "*", SearchOption.AllDirectories))
+        {
+            string target = Path.Combine(copy.DataDirectory, Path.GetRelativePath(original.DataDirectory, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(target)!);
+            File.Copy(file, target);
+        }
+
+        await cluster.Node(copied).StartAsync();
+        await cluster.WaitForConnectionsAsync();
+
+        var process = new NodeProcess(config, copy);
+        try
+        {
+            await TestCluster.StartAsync(config, copy);
+            await cluster.WaitForLogAsync(other, "use wiber backup and wiber restore");
+            await TestCluster.WaitUntilAsync(() => Task.FromResult(process.GetState().Pid is null), "the copy to exit");
+        }
+        finally
+        {
+            await process.KillAsync();
+        }
+
+        Assert.Empty(cluster.LogLines(other, copy.PeerUri.Authority));
+        await cluster.Client.PublishAsync(Topic, OutgoingMessage.Text("after the copy"));
+        await cluster.WaitForEqualHashesAsync();
+    }
+
     private static async Task<(string Moved, string Other)> FindFollowersAsync(TestCluster cluster)
     {
         string leader = await cluster.WaitForLeaderAsync();
@@ -85,12 +121,20 @@ public sealed class MovedMemberTests
     /// <summary>Starts a node with its files on other ports.</summary>
     private static async Task<NodeConfig> MoveAsync(TestCluster cluster, string id)
     {
+        ClusterConfig own = ConfigureElsewhere(cluster, id, cluster.ConfigOf(id).DataDirectory);
+        NodeConfig place = own.FindNode(id)!;
+        await TestCluster.StartAsync(own, place);
+        return place;
+    }
+
+    private static ClusterConfig ConfigureElsewhere(TestCluster cluster, string id, string dataDirectory)
+    {
         int[] ports = FreePorts.Pick(2);
         ClusterConfig known = cluster.ConfigOf(id);
         var own = new ClusterConfig(
             known.Name,
             Path.Combine(Path.GetDirectoryName(known.FilePath)!, "elsewhere", ClusterConfig.DefaultFileName),
-            known.DataDirectory,
+            dataDirectory,
             known.Raft,
             known.Nodes.Select(node => node.Id == id ? node with { Port = ports[0], PeerPort = ports[1] } : node))
         {
@@ -98,9 +142,7 @@ public sealed class MovedMemberTests
             Security = known.Security,
         };
         own.Save();
-        NodeConfig place = own.FindNode(id)!;
-        await TestCluster.StartAsync(own, place);
-        return place;
+        return own;
     }
 
     /// <summary>Waits until every other node is connected to one, and says so.</summary>

@@ -32,33 +32,18 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
     public async Task AddAsync(HttpRequest request, NodeConfig address, bool isLearner, CancellationToken aborted)
     {
         node.Leadership.Require(request);
-        Uri peer = node.Addresses.At(address.Host, address.Port, address.PeerPort).Peers;
-        (ulong disk, _) = await IdentifyAsync(address.Id, peer, aborted);
+        NodeAddress found = node.Addresses.At(address.Host, address.Port, address.PeerPort);
+        (ulong disk, _) = await IdentifyAsync(address.Id, found.Peers, aborted);
         var member = new Member(
             new NodeId(address.Id, disk),
             isLearner ? MemberRole.Learner : MemberRole.Joiner,
             address.Host,
             address.Port,
             address.PeerPort);
-        if (IsRepetition(node.Loop.Status.Membership, member))
-        {
-            await WaitUntilCommittedAsync(member.Id.Value, aborted);
-            return;
-        }
+        await CommitAdditionAsync(request, member, aborted);
 
-        try
-        {
-            await ChangeAsync(request, new MembershipChange.Add(member), member.Id.Value, aborted);
-        }
-        catch (ProblemException refusal) when (refusal.Problem.Code == ProblemCode.AlreadyMember)
-        {
-            // By the same request, which came twice at once?
-            await WaitUntilCommittedAsync(member.Id.Value, aborted);
-            if (!IsRepetition(node.Loop.Status.Membership, member))
-            {
-                throw;
-            }
-        }
+        // This node's cluster.toml may still list the name with an earlier address.
+        node.Addresses.NoteFound(address.Id, found);
     }
 
     /// <summary>
@@ -145,6 +130,29 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
     private static bool IsRepetition(Membership members, Member wanted) => members.Find(wanted.Id) is { } known
         && known with { Role = wanted.Role } == wanted
         && known.Role == MemberRole.Learner == (wanted.Role == MemberRole.Learner);
+
+    private async Task CommitAdditionAsync(HttpRequest request, Member member, CancellationToken aborted)
+    {
+        if (IsRepetition(node.Loop.Status.Membership, member))
+        {
+            await WaitUntilCommittedAsync(member.Id.Value, aborted);
+            return;
+        }
+
+        try
+        {
+            await ChangeAsync(request, new MembershipChange.Add(member), member.Id.Value, aborted);
+        }
+        catch (ProblemException refusal) when (refusal.Problem.Code == ProblemCode.AlreadyMember)
+        {
+            // By the same request, which came twice at once?
+            await WaitUntilCommittedAsync(member.Id.Value, aborted);
+            if (!IsRepetition(node.Loop.Status.Membership, member))
+            {
+                throw;
+            }
+        }
+    }
 
     /// <summary>The link alone is not proof: it outlives a host that has lost power, and it is down during a reconnect.</summary>
     private async Task<bool> IsRunningAsync(Member member, CancellationToken aborted)

@@ -24,13 +24,20 @@ internal sealed partial class SimulatedNode
     /// <summary>The time that is added to each write of the log.</summary>
     public long WriteDelayUs { get; set; }
 
+    /// <summary>The power will fail before the next write to a segment is synced. Each of its sectors may reach the disk.</summary>
+    public bool TearsNextWrite
+    {
+        get => _disk.LosesPowerInLogWrite;
+        set => _disk.LosesPowerInLogWrite = value;
+    }
+
     public bool IsPaused => _world.Events.NowUs < _resumeUs;
 
     /// <summary>The machine loses its power, and with it what was not synced, in part or whole.</summary>
     public void LosePower()
     {
         Stop();
-        Survival survival = _world.Random.Next(4) switch
+        Survival survival = TearsNextWrite ? Survival.Sectors(_world.Random) : _world.Random.Next(4) switch
         {
             0 => Survival.Nothing,
             1 => Survival.Everything,
@@ -38,7 +45,7 @@ internal sealed partial class SimulatedNode
             _ => Survival.Sectors(_world.Random),
         };
         _disk.RestartMachine(survival);
-        _mayBeTorn = true;
+        (_mayBeTorn, TearsNextWrite) = (true, false);
         _brokerStore.LoseUnflushed();
         _world.Trace.Line(Name, $"power lost; of what was not synced stays: {survival}");
     }

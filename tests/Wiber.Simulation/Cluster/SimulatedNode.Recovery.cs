@@ -36,6 +36,10 @@ internal sealed partial class SimulatedNode
 
     public bool HasUncertainEnd => UncertainEnd.IsRecorded(_disk) || (_mayBeTorn && _recovery is not null);
 
+    public bool HasCutWrite => IsUp && _store!.TornBytes > 0;
+
+    public bool HasCountedRepair => _disk.Paths.Contains(RepairHistory.Path);
+
     public LogIndex StoredIndex => _brokerStore.Load().Applied.Index;
 
     private bool IsRefetching => _disk.Paths.Any(path => path.StartsWith(ReplacedFolder.Name, StringComparison.Ordinal));

@@ -249,6 +249,7 @@ internal sealed partial class SimulatedNode
         _commitBefore = _core.CommitIndex;
         IsUp = true;
         _world.Tally.Add("starts");
+        _world.Tally.Add("last writes cut at startup", _store.TornBytes > 0 ? 1 : 0);
         _world.Trace.Line(
             Name,
             $"starts on disk {Id.Disk:x}: {recovered.State.HardState}, log {recovered.State.Previous.Index} to {recovered.State.Last.Index}, "
@@ -269,6 +270,7 @@ internal sealed partial class SimulatedNode
         SegmentBytes = _profile.SegmentBytes,
         StartsSegment = Reclaim.IsIn,
         Space = _space,
+        ReadApplied = () => StoredIndex,
     };
 
     /// <summary>Like the real store, this one is rejected if it is ahead of the log.</summary>

@@ -82,8 +82,11 @@ internal sealed class FaultInjector(
     public void Hold(SimulatedNode node, bool losesPower = false)
     {
         Down(node, losesPower);
-        _startUs[node.Number] = long.MaxValue;
+        PreventRestart(node);
     }
+
+    /// <summary>If the node goes down, it stays down until <see cref="Release"/>.</summary>
+    public void PreventRestart(SimulatedNode node) => _startUs[node.Number] = long.MaxValue;
 
     public void Release(SimulatedNode node) => _startUs[node.Number] = 0;
 

@@ -293,6 +293,9 @@ public enum Mutant
     /// <summary>A leader that was outvoted keeps leading.</summary>
     DivergedLeaderStays,
 
+    /// <summary>A node accepts a stream from the copy of a connected member.</summary>
+    CopyDisplacesMember,
+
     /// <summary>A leader whose disk hangs or is slow keeps leading.</summary>
     LeaderIgnoresItsDisk,
 

@@ -15,6 +15,9 @@ public sealed record SimulationOptions(int Seed, int Ticks, int Nodes = 0, Mutan
         init;
     }
 
+    /// <summary>Replaces the other faults with power cuts of all nodes, until this many have torn a write of a returning node.</summary>
+    public int PowerCuts { get; init; }
+
     /// <summary>Whether to run the quota drill instead of a cluster.</summary>
     public bool IsQuotaDrill
     {

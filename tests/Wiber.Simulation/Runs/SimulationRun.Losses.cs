@@ -43,6 +43,21 @@ public sealed partial class SimulationRun
         }
     }
 
+    private void CutPowerUnderLoad()
+    {
+        _isGuaranteed = true;
+        _faults.Heal();
+        _network.LimitDelay(_electionTimeoutUs / 4);
+        var drill = new PowerCutDrill(_world, _nodes, _faults, WaitFor);
+        for (int torn = 0, cuts = 0; torn < _options.PowerCuts; cuts++)
+        {
+            Check.That(cuts < 100 * (torn + 1), $"only {torn} of {cuts} power cuts tore a write");
+            long sinceUs = _world.Events.NowUs;
+            WaitFor(() => _clients.Count == 0 || _clients.Exists(client => client.LastAcknowledgedBegunUs >= sinceUs), "a new message");
+            torn += drill.Run() ? 1 : 0;
+        }
+    }
+
     /// <summary>It is last, because the cluster may not survive it. Small disks have no space for a second copy.</summary>
     private void DrillLosses(List<SimulatedNode> stopped)
     {

@@ -78,7 +78,7 @@ public sealed partial class SimulationRun
             FillsDisks = options.Seed % 10 == 9 && !options.IsClockDrill,
             SynchronizesClocks = options.IsClockDrill,
         };
-        if (load.FillsDisks || load.SynchronizesClocks)
+        if (load.FillsDisks || load.SynchronizesClocks || options.PowerCuts > 0)
         {
             plan.KeepVoters();
         }
@@ -222,6 +222,11 @@ public sealed partial class SimulationRun
             return;
         }
 
+        if (_options.PowerCuts > 0)
+        {
+            CutPowerUnderLoad();
+        }
+
         while (_tick < _options.Ticks)
         {
             Tick();
@@ -286,6 +291,9 @@ public sealed partial class SimulationRun
             WaitFor(() => (members = FindMembersAtRest()) is not null, "all members at rest after the digest drill");
         }
 
+        new CopyDrill(_world, members!, _faults, _network).Run();
+        new PowerCutDrill(_world, members!, _faults, WaitFor).Run();
+        WaitFor(() => (members = FindMembersAtRest()) is not null, "all members at rest after the power cut");
         CheckEqual(members!);
         _conditional.ForEach(writer => writer.CheckConflicts());
         _world.Tally.Add("terms with a leader", _checker.Leaders);

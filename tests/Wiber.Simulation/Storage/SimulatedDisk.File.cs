@@ -54,6 +54,11 @@ internal sealed partial class SimulatedDisk
                 long room = allocated >= bytes.Length
                     ? bytes.Length
                     : allocated + Math.Clamp(disk.CapacityBytes - disk.UsedBytes, 0, bytes.Length);
+                if (disk.LosesPowerInLogWrite && position > 0 && path.Contains(".log", StringComparison.Ordinal))
+                {
+                    disk.PowerLossAt = disk.Operations + 1;
+                }
+
                 disk.Operate($"writing {path}", () => content.Write(position, bytes[..(int)Math.Min(room, bytes.Length)]));
                 if (room < bytes.Length)
                 {

@@ -26,6 +26,9 @@ internal sealed partial class SimulatedDisk : IDisk
     /// <summary>The power goes during the operation with this number, counted from 1; null for never.</summary>
     public int? PowerLossAt { get; set; }
 
+    /// <summary>The power goes during the next write to a segment.</summary>
+    public bool LosesPowerInLogWrite { get; set; }
+
     /// <summary>
     /// The operation with this number fails for lack of space if it creates, writes, syncs or renames a file; null for never. A
     /// write stores half of its bytes, and a sync loses what it was to store.

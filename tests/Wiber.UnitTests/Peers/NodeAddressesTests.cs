@@ -31,13 +31,13 @@ public sealed class NodeAddressesTests
     }
 
     [Fact]
-    public void What_the_node_says_itself_is_newer_than_the_file_and_the_log()
+    public void What_the_node_says_itself_precedes_the_file_which_replaces_the_log()
     {
-        Assert.Equal(["configured", "logged"], Hosts());
+        Assert.Equal(["configured"], Hosts());
 
         _addresses.NoteSaid("n2", At("said"));
 
-        Assert.Equal(["said", "configured", "logged"], Hosts());
+        Assert.Equal(["said", "configured"], Hosts());
         Assert.Equal("said", _addresses.ClientUri(Logged).Host);
     }
 
@@ -51,7 +51,7 @@ public sealed class NodeAddressesTests
         Assert.Equal("configured", _addresses.ClientUri(Logged).Host);
 
         Assert.True(_addresses.NoteSaid("n2", At("elsewhere")));
-        Assert.Equal(["elsewhere", "configured", "logged"], Hosts());
+        Assert.Equal(["elsewhere", "configured"], Hosts());
 
         // It was quicker to be found than to say so.
         _addresses.NoteFound("n2", At("last"));
@@ -61,9 +61,9 @@ public sealed class NodeAddressesTests
     [Fact]
     public void Of_a_node_that_does_not_say_where_clients_reach_it_others_may()
     {
-        var peersOnly = new NodeAddress(At("logged").Peers, null);
+        var peersOnly = new NodeAddress(At("configured").Peers, null);
         _addresses.NoteFound("n2", peersOnly);
-        Assert.Equal("logged", _addresses.ClientUri(Logged).Host);
+        Assert.Equal("configured", _addresses.ClientUri(Logged).Host);
 
         _addresses.NoteFound("n2", peersOnly with { Peers = new Uri("http://unheard-of:1/") });
         Assert.Equal("configured", _addresses.ClientUri(Logged).Host);
@@ -74,11 +74,12 @@ public sealed class NodeAddressesTests
     {
         _addresses.NoteSaid("n2", At("said"));
         _nodes = [_nodes[0] with { Host = "changed" }];
-        Assert.Equal(["said", "changed", "logged"], Hosts());
+        Assert.Equal(["said", "changed"], Hosts());
 
         _addresses.KeepOnly(new HashSet<string> { "n1" });
-        Assert.Equal(["changed", "logged"], Hosts());
+        Assert.Equal(["changed"], Hosts());
         _nodes = [];
+        Assert.Equal(["logged"], Hosts());
         Assert.Empty(_addresses.Of("n2", null));
     }
 

@@ -126,6 +126,7 @@ public sealed class SimulationTests
     [FullSearchTheory]
     [InlineData(Mutant.FolderSwapUnnoticed, 3, "has changed a folder that is not its own")]
     [InlineData(Mutant.CorruptTakenForAbsent, 7, "Leader Completeness")]
+    [InlineData(Mutant.CopyDisplacesMember, 1, "has disturbed its cluster")]
     [InlineData(Mutant.CutWriteForgotten, 11, "Leader Completeness")]
     [InlineData(Mutant.VotesBeforeAskingPeers, 15, "Leader Completeness")]
     [InlineData(Mutant.RebuildIgnoresArchives, 16, "no majority has all archived messages")]

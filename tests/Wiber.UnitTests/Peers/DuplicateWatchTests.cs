@@ -1,0 +1,37 @@
+using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+using Wiber.UnitTests.Client.Failover;
+
+namespace Wiber.UnitTests.Peers;
+
+public sealed class DuplicateWatchTests
+{
+    [Theory]
+    [InlineData("a", "a", "here", 0, false)]
+    [InlineData("a", "b", "here", 2, true)]
+    [InlineData(null, null, "there", 2, true)]
+    [InlineData("a", "b", "there", 3, false)]
+    public void Another_process_replaces_only_a_silent_one(string? open, string? next, string host, int silentSeconds, bool isDuplicate) =>
+        Assert.Equal(
+            isDuplicate,
+            DuplicateWatch.IsDuplicate(HelloOf(next, host), HelloOf(open, "here"), TimeSpan.FromSeconds(silentSeconds), new PeerLiveness()));
+
+    [Fact]
+    public void Only_continuous_rejections_end_the_process()
+    {
+        var clock = new ManualClock();
+        var watch = new DuplicateWatch(new PeerLiveness { Time = clock });
+        Assert.False(watch.NoteRejected());
+        clock.Advance(TimeSpan.FromMinutes(1));
+        for (int second = 0; second <= 6; second++)
+        {
+            Assert.False(watch.NoteRejected());
+            clock.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.True(watch.NoteRejected());
+    }
+
+    private static PeerHello HelloOf(string? process, string host) =>
+        new("c", 1, new NodeId("n2", 2), new NodeAddress(new Uri($"http://{host}/"), null), new NodeId("n1", 1)) { Process = process };
+}
