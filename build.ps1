@@ -15,7 +15,11 @@
 .EXAMPLE
     ./build.ps1 -Task Install; Import-Module Wiber
     Installs the module and the CLI, and imports the module.
+.EXAMPLE
+    ./build.ps1 -Task Install -Native
+    Installs native programs, which start faster and take several times as long to build.
 #>
+#Requires -Version 7
 [CmdletBinding()]
 param(
     # The tasks to run. They always run in the order Build, Test, Pack, Install.
@@ -27,7 +31,11 @@ param(
     [string] $Configuration = 'Release',
 
     # The names of the scenarios that Test runs. Wildcards are permitted. Default: all.
-    [string[]] $Scenario = '*'
+    [string[]] $Scenario = '*',
+
+    # Builds Native AOT programs, which needs Linux or macOS and a C compiler. Without it, Install keeps the kind of programs that is
+    # installed. -Native:$false returns to the default kind, ReadyToRun.
+    [switch] $Native
 )
 
 Set-StrictMode -Version Latest
@@ -35,9 +43,13 @@ $ErrorActionPreference = 'Stop'
 
 $out = Join-Path $PSScriptRoot 'out'
 $modules = Join-Path $out 'Wiber'
+$options = @(
+    '-nologo', '-verbosity:minimal', '-property:NextCommand=Start-WiberCluster -Ephemeral'
+    if ($PSBoundParameters.ContainsKey('Native')) { "-property:Native=$Native" }
+)
 
 function Invoke-Target([string] $Target, [string] $Configuration = 'Release') {
-    & dotnet msbuild (Join-Path $PSScriptRoot 'deploy' 'packages.proj') -nologo '-verbosity:minimal' "-target:$Target" "-property:Configuration=$Configuration"
+    & dotnet msbuild (Join-Path $PSScriptRoot 'deploy' 'packages.proj') @options "-target:$Target" "-property:Configuration=$Configuration"
     if ($LASTEXITCODE -ne 0) {
         throw "$Target failed with exit code $LASTEXITCODE"
     }
@@ -81,6 +93,20 @@ function New-Package {
     Get-ChildItem (Join-Path $out 'packages') | Write-Host
 }
 
+function Install-Wiber {
+    if (Get-Module Wiber) {
+        Write-Warning 'This session keeps the Wiber module that it has imported. Start a new PowerShell after the install.'
+    }
+
+    Invoke-Target Install
+
+    # The SDK changes the PATH only for later sessions, if at all.
+    $tools = Join-Path $(if ($env:DOTNET_CLI_HOME) { $env:DOTNET_CLI_HOME } else { $HOME }) '.dotnet' 'tools'
+    if ($tools -notin ($env:PATH -split [IO.Path]::PathSeparator)) {
+        $env:PATH += [IO.Path]::PathSeparator + $tools
+    }
+}
+
 # pwsh -File hands a list over as one text.
 $tasks = $Task -split ',' -ne ''
 $known = 'Build', 'Test', 'Pack', 'Install'
@@ -93,6 +119,6 @@ foreach ($each in $known | Where-Object { $_ -in $tasks }) {
         'Build' { Build-Module }
         'Test' { Test-Module }
         'Pack' { New-Package }
-        'Install' { Invoke-Target Install }
+        'Install' { Install-Wiber }
     }
 }

@@ -11,7 +11,7 @@ namespace Wiber.Client.Kafka;
 
 /// <summary>
 /// Connects a <see cref="WiberClient"/> to an Apache Kafka cluster through <c>wiber-kafka</c>, a bridge process that runs on
-/// this machine while it is in use. Install it separately with <c>dotnet tool install --global Wiber.Kafka</c>.
+/// this machine while it is in use. Install it separately with <c>dotnet tool install --global Wiber.Kafka --source out/packages</c>.
 /// <code>
 /// using var kafka = await KafkaBridge.StartAsync(new KafkaPlace("broker1:9092"));
 /// using WiberClient client = kafka.Connect();
@@ -134,7 +134,7 @@ public sealed class KafkaBridge : IDisposable
             ?? ConsoleExecutable.InstallDirectories.Select(each => Path.Combine(each, Program.FileName)).FirstOrDefault(File.Exists)
             ?? throw new FileNotFoundException(
                 "connecting to a Kafka cluster requires the wiber-kafka bridge, which was not found; install it with: dotnet "
-                    + "tool install --global Wiber.Kafka", Program.FileName);
+                    + "tool install --global Wiber.Kafka --source out/packages (see docs/guides/installation.md)", Program.FileName);
     }
 
     private static async Task WriteAsync(Process process, string request, CancellationToken cancellationToken)

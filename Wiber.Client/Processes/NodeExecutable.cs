@@ -79,7 +79,7 @@ public static class NodeExecutable
         return Daemon.Find(programDirectories) ?? Daemon.FindBeside(ConsoleExecutable.FindIn(installDirectories))
             ?? throw new FileNotFoundException(
                 $"the node executable {Daemon.FileName} was not found in or near {string.Join(" or ", programDirectories)}, or "
-                    + "next to a `wiber` CLI on the PATH; install the CLI (dotnet tool install --global Wiber), or set "
+                    + "next to a `wiber` CLI on the PATH; install the CLI (see docs/guides/installation.md), or set "
                     + $"{PathVariable} to the path of the executable",
                 Daemon.FileName);
     }
@@ -113,7 +113,6 @@ public static class ConsoleExecutable
         directories.Select(directory => Path.Combine(directory, Console.FileName)).FirstOrDefault(File.Exists);
 
     private static FileNotFoundException NotFound() => new(
-        $"the CLI {Console.FileName} was not found next to the module or on the PATH; install it with: "
-        + "dotnet tool install --global Wiber",
+        $"the CLI {Console.FileName} was not found next to the module or on the PATH; to install it, see docs/guides/installation.md",
         Console.FileName);
 }

@@ -86,7 +86,11 @@ internal sealed class ProgramCopy : IDisposable
     public void Dispose() => _hold?.Dispose();
 
     private static bool IsNeeded(string program) =>
-        OperatingSystem.IsWindows() || ProgramFile.IsPortable(program) || !ProgramFile.LetExecute(program);
+        OperatingSystem.IsWindows() || ProgramFile.IsPortable(program) || HasOwnRuntime(program) || !ProgramFile.LetExecute(program);
+
+    /// <summary>True for a ReadyToRun program, which loads assemblies from its folder for as long as it runs.</summary>
+    private static bool HasOwnRuntime(string program) =>
+        File.Exists(Path.Combine(Path.GetDirectoryName(program)!, "System.Private.CoreLib.dll"));
 
     /// <summary>One that differs for each build, also where an update has the same path.</summary>
     private static string NameOf(string program)

@@ -20,7 +20,7 @@ namespace Wiber.PowerShell.Cluster;
 /// The session keeps -Token for this cluster. If the cmdlet fails, subsequent cmdlets do not fall back to another cluster.
 ///
 /// With -Kafka, the cmdlets for messages, topics and consumer groups operate on a Kafka cluster. This requires the Wiber.Kafka tool: dotnet
-/// tool install --global Wiber.Kafka. Features that only Wiber supports report an error.
+/// tool install --global Wiber.Kafka --source out/packages. Features that only Wiber supports report an error.
 /// </remarks>
 /// <example>
 /// <code>Connect-WiberCluster -Config ./cluster.toml</code>

@@ -22,6 +22,7 @@ public sealed class CopyModuleForUser : Task
     {
         string root = Path.Combine(FindUserModules(), "Wiber");
         string target = Path.Combine(root, ModuleVersion);
+        Log.LogMessage(MessageImportance.High, "Installing the module in {0}", target);
 
         // PowerShell ignores a folder whose name is not a version. Only whole folders are renamed, so a failure leaves no partial module.
         string staging = Path.Combine(root, $"staging-{Guid.NewGuid():N}");
@@ -37,7 +38,6 @@ public sealed class CopyModuleForUser : Task
             }
 
             Directory.Move(Path.Combine(staging, "new"), target);
-            Log.LogMessage(MessageImportance.High, "Installed the PowerShell module in {0}", target);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

@@ -1,24 +1,33 @@
 using System;
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Threading;
 using Microsoft.Build.Framework;
 using Microsoft.Build.Utilities;
 
-/// <summary>Runs <c>dotnet</c>, and repeats the title of the step while it runs, because compilers print nothing for minutes.</summary>
+/// <summary>Prints the title of a step, and runs <c>dotnet</c>. Its output appears only if it fails, except for warnings.</summary>
 public sealed class RunStep : Task
 {
-    private const int IntervalMs = 10_000;
-
     // A build server that the command has started can keep the output open after the command has exited.
     private const int DrainMs = 2_000;
 
     private readonly CountdownEvent _openStreams = new CountdownEvent(2);
+    private readonly ConcurrentQueue<string> _output = new ConcurrentQueue<string>();
 
     [Required]
     public string Title { get; set; }
 
     [Required]
     public string Arguments { get; set; }
+
+    /// <summary>NAME=VALUE pairs for the command, as in the Exec task.</summary>
+    public string[] EnvironmentVariables { get; set; } = Array.Empty<string>();
+
+    /// <summary>The advice that follows the error if the command fails.</summary>
+    public string Remedy { get; set; }
+
+    /// <summary>True to print all output immediately.</summary>
+    public bool ShowsOutput { get; set; }
 
     public override bool Execute()
     {
@@ -29,23 +38,28 @@ public sealed class RunStep : Task
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        Stopwatch elapsed = Stopwatch.StartNew();
+        foreach (string variable in EnvironmentVariables)
+        {
+            string[] parts = variable.Split(new[] { '=' }, 2);
+            start.Environment[parts[0]] = parts[1];
+        }
+
         using Process process = Process.Start(start);
         process.OutputDataReceived += OnLine;
         process.ErrorDataReceived += OnLine;
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
-        while (!process.WaitForExit(IntervalMs))
-        {
-            Log.LogMessage(MessageImportance.High, "  {0} ({1:F0} s)", Title, elapsed.Elapsed.TotalSeconds);
-        }
 
+        // Without a timeout, this would also wait for the end of the output.
+        process.WaitForExit(int.MaxValue);
         _openStreams.Wait(DrainMs);
         process.CancelOutputRead();
         process.CancelErrorRead();
         if (process.ExitCode != 0)
         {
-            Log.LogError("{0} failed with exit code {1}: dotnet {2}", Title, process.ExitCode, Arguments);
+            Array.ForEach(_output.ToArray(), Print);
+            Print("The command was: dotnet " + Arguments);
+            Log.LogError("{0} failed with exit code {1}. {2}", Title, process.ExitCode, Remedy);
         }
 
         return process.ExitCode == 0;
@@ -57,9 +71,15 @@ public sealed class RunStep : Task
         {
             _openStreams.Signal();
         }
+        else if (ShowsOutput || line.Data.Contains(": warning "))
+        {
+            Print(line.Data);
+        }
         else if (line.Data.Length > 0)
         {
-            Log.LogMessage(MessageImportance.High, "  {0}", line.Data);
+            _output.Enqueue(line.Data);
         }
     }
+
+    private void Print(string line) => Log.LogMessage(MessageImportance.High, "  {0}", line);
 }

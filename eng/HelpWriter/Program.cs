@@ -2,9 +2,9 @@ using System.Xml.Linq;
 using Wiber.PowerShell;
 using Wiber.PowerShell.Help;
 
-if (args is not [var folder, var views])
+if (args is not [var folder, var views, var types])
 {
-    Console.Error.WriteLine("usage: Wiber.PowerShell.Help MODULE_FOLDER FORMAT_FILE");
+    Console.Error.WriteLine("usage: Wiber.PowerShell.Help MODULE_FOLDER FORMAT_FILE TYPES_FILE");
     return 2;
 }
 
@@ -17,4 +17,7 @@ foreach (string gap in gaps)
 
 MamlWriter.Write(cmdlets).Save(Path.Combine(folder, "en-US", "Wiber.PowerShell.dll-Help.xml"));
 SafeViews.Rewrite(XDocument.Load(views), typeof(ModuleCleanup).Assembly).Save(Path.Combine(folder, Path.GetFileName(views)));
+
+// On Windows, a copy would keep the Mark of the Web of a downloaded source archive, and PowerShell would reject the file.
+File.WriteAllBytes(Path.Combine(folder, Path.GetFileName(types)), File.ReadAllBytes(types));
 return gaps.Length == 0 ? 0 : 1;

@@ -26,7 +26,6 @@ public sealed class BuildTests : IAsyncLifetime
               <PropertyGroup>
                 <TargetFramework>net10.0</TargetFramework>
                 <OutputType>Exe</OutputType>
-                <IsProgram>true</IsProgram>
                 <RunAnalyzersDuringBuild>false</RunAnalyzersDuringBuild>
               </PropertyGroup>
             </Project>
@@ -87,17 +86,6 @@ public sealed class BuildTests : IAsyncLifetime
         Assert.Equal(WithoutHistory, await ReadVersionAsync(folder));
     }
 
-    /// <summary>The module is laid out by a publish without a build, which needs the portable assembly.</summary>
-    [Fact]
-    public async Task A_program_can_be_published_after_a_build_without_native_code_and_one_with_it()
-    {
-        await BuildAsync("build");
-        await BuildAsync("build", "-p:CompilesAheadOfTime=true");
-        await BuildAsync("publish", "--no-build", "-o", "published");
-
-        Assert.Equal("1.2.0", await _workspace.RunAsync("dotnet", _workspace.PathOf("published", "probe.dll")));
-    }
-
     [Fact]
     public async Task Publishing_for_a_system_takes_the_assembly_of_the_last_build_and_leaves_that_build_intact()
     {
@@ -110,6 +98,21 @@ public sealed class BuildTests : IAsyncLifetime
 
         Assert.Equal("1.2.0", await _workspace.RunAsync("dotnet", _workspace.PathOf("published", "probe.dll")));
         Assert.Equal(restored, await File.ReadAllTextAsync(assets));
+    }
+
+    [Fact]
+    public async Task A_package_build_works_in_a_folder_with_a_comma_and_an_apostrophe_and_does_not_record_its_path()
+    {
+        const string Folder = "O'Brien, a=b";
+        Directory.Move(_workspace.PathOf("repo"), _workspace.PathOf(Folder));
+        await File.WriteAllTextAsync(_workspace.PathOf(Folder, "Program.cs"), """
+            Print();
+            static void Print([System.Runtime.CompilerServices.CallerFilePath] string path = "") => Console.WriteLine(path);
+            """);
+
+        await _workspace.RunAsync("dotnet", "publish", Folder, "-p:UseSourceLink=true", "-p:PublishDir=../published/");
+
+        Assert.Equal("/_/Program.cs", await _workspace.RunAsync("dotnet", _workspace.PathOf("published", "probe.dll")));
     }
 
     private Task<string> BuildAsync(string command, params string[] options) =>

@@ -7,7 +7,7 @@ namespace Wiber.PackageTests;
 public sealed partial class InstallTests : IDisposable
 {
     private static readonly string Packages = Path.Combine(Workspace.RepoRoot, "out", "packages");
-    private static readonly string Project = Path.Combine(Workspace.RepoRoot, "deploy", "packages.proj");
+    private static readonly string Project = Workspace.PackagesProject;
 
     private readonly string _version = ReadPackageVersion();
     private readonly Workspace _home = new(isHome: true);
@@ -120,23 +120,29 @@ public sealed partial class InstallTests : IDisposable
         Assert.Equal(["build 1", "build 2", "build 3", "build 4"], output.Split('\n'));
     }
 
-    /// <summary>With portable programs from the last build, because precompiling them again would take minutes.</summary>
+    /// <summary>With the assemblies of the last build, and without precompiling them, which would take a minute.</summary>
     [UnixFact]
-    public async Task The_install_from_source_provides_the_CLI_and_a_module_that_starts_nodes()
+    public async Task The_install_from_source_provides_the_CLI_in_the_same_session_and_nodes_that_outlast_an_update()
     {
         string output = await _home.RunPowerShellAsync($$"""
-            $env:NUGET_PACKAGES = '{{Workspace.NuGetPackages}}'
-            $log = dotnet build '{{Project}}' '-p:Systems=any' '-p:SkipCompile=true'
-            if ($LASTEXITCODE) { throw ($log -join "`n") }
-            & '{{Path.Combine(Tools, "wiber")}}' --version
+            $env:NUGET_PACKAGES, $env:SkipCompile, $env:PublishReadyToRun = '{{Workspace.NuGetPackages}}', 'true', 'false'
+            & '{{Path.Combine(Workspace.RepoRoot, "build.ps1")}}' -Task Install
+
+            # Like a service, the programs cannot use the SDK's runtime: they would fail on this one.
+            $null = New-Item broken/host/fxr/99.0.0 -ItemType Directory
+            $env:DOTNET_ROOT = $env:DOTNET_ROOT_X64 = $env:DOTNET_ROOT_ARM64 = "$PWD/broken"
+            wiber --version
             Remove-Item '{{Tools}}' -Recurse -Force
             Start-WiberCluster -Ephemeral -Nodes 1 -Timeout 120
+            Remove-Item "$((Get-Module Wiber).ModuleBase)/node" -Recurse
             Send-WiberMessage chat installed
             (Receive-WiberMessage chat).Payload
+            Test-Path (Get-Process -Id (Get-WiberNode).ProcessId).Path
             Stop-WiberCluster -Force
             """);
 
-        Assert.Matches(@"^wiber [\d.]+\ninstalled$", output);
+        Assert.Contains("Creating the ReadyToRun node", output, StringComparison.Ordinal);
+        Assert.Matches(@"is installed\. Next: Start-WiberCluster -Ephemeral\nwiber [\d.]+\ninstalled\nTrue$", output);
     }
 
     private Task<string> InstallToolAsync() => _home.RunAsync(
@@ -154,11 +160,11 @@ public sealed partial class InstallTests : IDisposable
     private static partial Regex ToolPackageName();
 }
 
-/// <summary>A test that installs a PowerShell module. It is skipped on Windows.</summary>
+/// <summary>A test that installs a PowerShell module or needs sh. It is skipped on Windows.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class UnixFactAttribute : FactAttribute
 {
     /// <summary>Sets the reason for skipping.</summary>
     public UnixFactAttribute() =>
-        Skip = OperatingSystem.IsWindows() ? "on Windows, the module would be installed for the real user" : null;
+        Skip = OperatingSystem.IsWindows() ? "Windows has no sh, and would install the module for the real user" : null;
 }

@@ -16,6 +16,8 @@ internal sealed class Workspace : IDisposable
 
     public static string RepoRoot => ReadMetadata("RepoRoot");
 
+    public static string PackagesProject => Path.Combine(RepoRoot, "deploy", "packages.proj");
+
     /// <summary>The real user's package cache.</summary>
     public static string NuGetPackages => ReadMetadata("NuGetPackages");
 
@@ -28,6 +30,13 @@ internal sealed class Workspace : IDisposable
     {
         Directory.CreateDirectory(Path.GetDirectoryName(PathOf(target))!);
         File.Copy(source, PathOf(target));
+    }
+
+    /// <summary>Creates a file and its folders.</summary>
+    public void Write(string path, string content = "")
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(PathOf(path))!);
+        File.WriteAllText(PathOf(path), content);
     }
 
     /// <summary>Runs a script in a new PowerShell session and returns its output.</summary>
@@ -97,10 +106,10 @@ internal sealed class Workspace : IDisposable
         Directory.Delete(Folder, recursive: true);
     }
 
-    /// <summary>True for variables that would lead a program back to the checkout, to its build options or to the real home directory.</summary>
+    /// <summary>True for variables that would lead a program back to the checkout, to a package feed or to the real home directory.</summary>
     private bool IsRemoved(string name) =>
         name.StartsWith("WIBER_", StringComparison.Ordinal)
-        || name == "CompilesAheadOfTime"
+        || name.EndsWith("_API_KEY", StringComparison.Ordinal)
         || name.StartsWith("GIT_", StringComparison.Ordinal)
         || (_isHome && (name.StartsWith("XDG_", StringComparison.Ordinal) || name == "PSModulePath"));
 

@@ -47,6 +47,7 @@ $pages = @{
 # creates the situation which the page describes. Any other command runs as printed.
 $rules = [ordered]@{
     ': sudo '                                                 = 'changes the machine'
+    '^installation: (Unblock-File|.*ProgramFiles)'            = 'changes the machine'
     ': wiber (service|worker|install|backup schedule)'        = 'needs the service manager'
     '-Wiber(Service|Worker)|egister-WiberBackup'              = 'needs the service manager'
     ': (dotnet|git|\./build\.ps1|Expand-Archive) |PSResource' = 'builds or installs software'

@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # One job of the workers trial, for `wiber run`: bash job.sh FOLDER WORKER. Standard input is {"Number":N,"Ms":N,"Failures":N,"PostponeMs":N}.
 folder=$1 worker=$2
 began=${EPOCHREALTIME/[.,]/}
