@@ -53,7 +53,7 @@ internal sealed class PowerCutDrill(World world, List<SimulatedNode> members, Fa
         }
     }
 
-    /// <summary>Returns the leader once all these nodes have applied a new entry.</summary>
+    /// <summary>Returns the leader once these nodes are up, and have committed a new entry. The end of the run checks that all catch up.</summary>
     private SimulatedNode AwaitCommit(List<SimulatedNode> nodes)
     {
         LogIndex last = nodes.Max(node => node.Record.LastIndex);
@@ -67,7 +67,7 @@ internal sealed class PowerCutDrill(World world, List<SimulatedNode> members, Fa
                     Propose(leader, 1);
                 }
 
-                return leader is not null && nodes.All(node => node.IsUp && node.AppliedIndex > last);
+                return leader?.AppliedIndex > last && nodes.All(node => node.IsUp);
             },
             $"{nodes.Count} of {members.Count} nodes commit in the power cut drill");
         return leader!;
