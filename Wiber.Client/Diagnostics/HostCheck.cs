@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Client.Security;
 using Wiber.Client.Setup;
 
 namespace Wiber.Client.Diagnostics;
@@ -14,6 +15,8 @@ namespace Wiber.Client.Diagnostics;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HostCheck(ClusterConfig config, WiberClient client, IClusterAdvice advice)
 {
+    private const string ReplaceAuthority = "Replace the CA; see docs/guides/security.md.";
+
     /// <summary>Runs all checks. To measure the disks, it writes small temporary files to the data directories.</summary>
     public async Task<IReadOnlyList<ClusterFinding>> RunAsync(CancellationToken cancellationToken = default)
     {
@@ -34,8 +37,9 @@ public sealed class HostCheck(ClusterConfig config, WiberClient client, ICluster
         findings.AddRange(new MachineCheck(config, own, advice).Run());
         if (config.Tls is { } tls)
         {
-            findings.AddRange(CheckCertificateFile(
-                tls.Authority, config.Name, "the CA certificate", "Replace the CA; see docs/guides/security.md."));
+            findings.AddRange(FindFirstExpiringIssuer(tls.Authority, own) is { } issuer
+                ? [CertificateExpiry.Check(config.Name, $"the CA certificate {issuer.Subject}", issuer.ExpiresAt, ReplaceAuthority)]
+                : CheckCertificateFile(tls.Authority, config.Name, "the CA certificate", ReplaceAuthority));
         }
 
         foreach (NodeConfig node in own)
@@ -66,6 +70,26 @@ public sealed class HostCheck(ClusterConfig config, WiberClient client, ICluster
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or CryptographicException)
         {
             return [ClusterFinding.Warning("Certificate", target, $"cannot read {name}: {error.Message}", null)];
+        }
+    }
+
+    /// <summary>Follows the chains of the local nodes, because the CA file may also contain certificates that none of them uses.</summary>
+    private (string Subject, DateTimeOffset ExpiresAt)? FindFirstExpiringIssuer(string authorityPath, List<NodeConfig> nodes)
+    {
+        try
+        {
+            TrustedAuthority authority = TrustedAuthority.Load(authorityPath);
+            return nodes.Select(node => config.CertificateFilesOf(node).Certificate).Where(File.Exists).Select(path =>
+            {
+                var chain = new X509Certificate2Collection();
+                chain.ImportFromPemFile(path);
+                return chain.Count == 0 ? null : authority.FindFirstExpiringIssuer(chain[0], chain.Skip(1));
+            }).MinBy(issuer => issuer?.ExpiresAt);
+        }
+        catch (Exception error) when (error is SecurityFileException or IOException or UnauthorizedAccessException or CryptographicException)
+        {
+            // The checks of the files report this.
+            return null;
         }
     }
 

@@ -211,6 +211,18 @@ public sealed class TrustedAuthority
             : string.Join("; ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()).Distinct().DefaultIfEmpty("unknown CA"));
     }
 
+    /// <summary>Returns the issuer in a certificate's chain that expires first, or null if the chain has none.</summary>
+    internal (string Subject, DateTimeOffset ExpiresAt)? FindFirstExpiringIssuer(
+        X509Certificate2 certificate, IEnumerable<X509Certificate2> intermediates)
+    {
+        using var chain = new X509Chain { ChainPolicy = CreateClientPolicy() };
+        chain.ChainPolicy.ExtraStore.AddRange(intermediates.ToArray());
+        _ = chain.Build(certificate);
+        return chain.ChainElements.Skip(1).Select(element => element.Certificate).MinBy(each => each.NotAfter) is { } first
+            ? (first.Subject, first.NotAfter.ToUniversalTime())
+            : null;
+    }
+
     /// <summary>Creates the policy for client certificates, which downloads nothing.</summary>
     internal X509ChainPolicy CreateClientPolicy() => CreatePolicy(ClientPurpose);
 

@@ -39,7 +39,6 @@ internal sealed class NodeHost : IAsyncDisposable
             }
 
             await using var host = new NodeHost(commandLine, onUp);
-            SystemCertificates.HideIfUnused(host._setup.Cluster, host._setup.Node);
             using SignalWatch signals = SignalWatch.Start(host.Stop);
             using IDisposable? reloads = SignalWatch.StartReloads(commandLine.IsDetached, host.Reload);
             using CancellationTokenRegistration manager = stop.Register(() => host.Stop("service manager"));

@@ -82,7 +82,10 @@ internal sealed class CertificateWatch : IAsyncDisposable
 
         if (now < end)
         {
-            _logger.LogWarning("[{Node}] CERTIFICATE expires on {End:u}; renew it with `wiber cert renew`", _node, end);
+            string remedy = _tls.ExpiringIssuer is { } issuer
+                ? $"replace its CA {issuer}, which expires then"
+                : "renew it with `wiber cert renew`";
+            _logger.LogWarning("[{Node}] CERTIFICATE expires on {End:u}; {Remedy}", _node, end, remedy);
         }
         else
         {

@@ -41,8 +41,11 @@ internal sealed class NodeTls : IDisposable
     /// <summary>The files that <see cref="Reload"/> reads.</summary>
     public IReadOnlyList<WatchedFile> Files { get; }
 
-    /// <summary>When the certificate expires, or an intermediate certificate if that is earlier.</summary>
+    /// <summary>The earliest expiry in the certificate's chain.</summary>
     public DateTimeOffset ExpiresAt => _current.ExpiresAt;
+
+    /// <summary>The CA that expires at <see cref="ExpiresAt"/>, or null if the certificate itself expires first.</summary>
+    public string? ExpiringIssuer => _current.ExpiringIssuer;
 
     /// <summary>The certificate, without its key.</summary>
     public string Pem => _current.Own.Certificate.ExportCertificatePem();
@@ -182,11 +185,10 @@ internal sealed class NodeTls : IDisposable
             throw new SecurityFileException(_certificatePath, problem);
         }
 
-        return new Credentials(
-            own,
-            own.CreateContext(),
-            authority,
-            own.Between.Append(own.Certificate).Min(each => each.NotAfter.ToUniversalTime()));
+        DateTimeOffset ownExpiry = own.Certificate.NotAfter.ToUniversalTime();
+        return authority.FindFirstExpiringIssuer(own.Certificate, own.Between) is { } issuer && issuer.ExpiresAt <= ownExpiry
+            ? new Credentials(own, own.CreateContext(), authority, issuer.ExpiresAt, issuer.Subject)
+            : new Credentials(own, own.CreateContext(), authority, ownExpiry, ExpiringIssuer: null);
     }
 
     private string? FindProblem(TrustedAuthority authority, X509Certificate2 certificate, IEnumerable<X509Certificate2> between) =>
@@ -217,5 +219,5 @@ internal sealed class NodeTls : IDisposable
     }
 
     private sealed record Credentials(
-        ServerCertificate Own, SslStreamCertificateContext Context, TrustedAuthority Authority, DateTimeOffset ExpiresAt);
+        ServerCertificate Own, SslStreamCertificateContext Context, TrustedAuthority Authority, DateTimeOffset ExpiresAt, string? ExpiringIssuer);
 }

@@ -18,6 +18,7 @@ public sealed class CompanyCertificateTests : IDisposable
     private readonly DateTimeOffset _now = DateTimeOffset.UtcNow;
     private readonly TemporaryFolder _folder = new();
     private readonly TcpListener _issuerServer = new(IPAddress.Loopback, 0);
+    private string? _expiringName;
 
     public CompanyCertificateTests() => _issuerServer.Start();
 
@@ -78,6 +79,35 @@ public sealed class CompanyCertificateTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData("root")]
+    [InlineData("issuer")]
+    public async Task A_CA_that_expires_first_is_reported(string name)
+    {
+        _expiringName = name;
+        ClusterConfig config = Configure();
+        string file = config.CertificateFilesOf(config.Nodes[0]).Certificate;
+        var chain = new X509Certificate2Collection();
+        chain.ImportFromPemFile(file);
+        await File.WriteAllTextAsync(file, chain[0].ExportCertificatePem());
+        await File.AppendAllTextAsync(config.Tls!.Authority, "\n" + chain[1].ExportCertificatePem());
+        var node = new NodeProcess(config, config.Nodes[0]);
+        try
+        {
+            await node.StartAsync();
+
+            ProgramRun doctor = await ProgramRun.OfAsync(
+                ProgramRun.Locate("Wiber.Tui", "wiber"), ["doctor", "--config", config.FilePath], null, TimeSpan.FromMinutes(1));
+
+            Assert.Matches($"the CA certificate CN={name} \\w+ expires on", doctor.Output);
+            Assert.Contains("the certificate expires on", doctor.Output, StringComparison.Ordinal);
+        }
+        finally
+        {
+            await node.KillAsync();
+        }
+    }
+
     [Fact]
     public async Task A_certificate_only_for_clients_is_rejected()
     {
@@ -122,13 +152,15 @@ public sealed class CompanyCertificateTests : IDisposable
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest($"CN={name} {Guid.NewGuid():N}", key, HashAlgorithmName.SHA256);
         Array.ForEach(extensions, request.CertificateExtensions.Add);
+        DateTimeOffset expiry = _now.AddDays(name == _expiringName ? 2 : 90);
         if (issuer is null)
         {
-            return request.CreateSelfSigned(_now.AddDays(-1), _now.AddDays(90));
+            return request.CreateSelfSigned(_now.AddDays(-1), expiry);
         }
 
         request.CertificateExtensions.Add(new X509AuthorityInformationAccessExtension(null, [$"http://{_issuerServer.LocalEndpoint}/ca.crt"]));
-        using X509Certificate2 signed = request.Create(issuer, _now.AddDays(-1), _now.AddDays(90), RandomNumberGenerator.GetBytes(8));
+        using X509Certificate2 signed = request.Create(
+            issuer.SubjectName, X509SignatureGenerator.CreateForECDsa(issuer.GetECDsaPrivateKey()!), _now.AddDays(-1), expiry, RandomNumberGenerator.GetBytes(8));
         return signed.CopyWithPrivateKey(key);
     }
 }
