@@ -8,7 +8,9 @@ namespace Wiber.Client.Files;
 /// <summary>What the framework does not do with files: syncing a folder, syncing to the end on macOS, and owners.</summary>
 internal static class UnixFiles
 {
+    private const int NotPermitted = 1;
     private const int Interrupted = 4;
+    private const int AccessDenied = 13;
     private const int ReadOnly = 0;
     private const int CloseOnExecLinux = 0x80000;
     private const int CloseOnExecMac = 0x1000000;
@@ -21,6 +23,26 @@ internal static class UnixFiles
     private const int StatusBytes = 256;
     private const int UserOffset = 20;
     private const int GroupOffset = 24;
+
+    /// <summary>glibc has statx(2) from version 2.28, and musl from 1.2.5.</summary>
+    public static bool HasFileStatus { get; } = NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "statx", out _);
+
+    /// <summary>Opens a file for reading, without the shared flock(2) that the framework takes.</summary>
+    /// <exception cref="IOException">Its HResult is the error number, as in the framework.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller may not read the file.</exception>
+    [UnsupportedOSPlatform("windows")]
+    public static SafeFileHandle OpenUnlocked(string path)
+    {
+        int descriptor = open(path, ReadOnly | (OperatingSystem.IsLinux() ? CloseOnExecLinux : CloseOnExecMac));
+        if (descriptor >= 0)
+        {
+            return new SafeFileHandle(descriptor, ownsHandle: true);
+        }
+
+        int error = Marshal.GetLastPInvokeError();
+        string message = $"cannot open {path}: {Marshal.GetPInvokeErrorMessage(error)}";
+        throw error is NotPermitted or AccessDenied ? new UnauthorizedAccessException(message) : new IOException(message, error);
+    }
 
     /// <summary>fsync(2) of a folder, which the framework cannot open; returns 0 or the error number.</summary>
     [UnsupportedOSPlatform("windows")]
@@ -61,12 +83,12 @@ internal static class UnixFiles
         return 0;
     }
 
-    /// <summary>Returns the user ID of a file's owner, or null if the file is missing.</summary>
+    /// <summary>Returns the user ID of a file's owner, or null if the file is missing or the system lacks statx.</summary>
     [SupportedOSPlatform("linux")]
     public static uint? FindOwner(string path)
     {
         byte[] status = new byte[StatusBytes];
-        return statx(CurrentFolder, path, 0, OwnerMask, status) == 0
+        return HasFileStatus && statx(CurrentFolder, path, 0, OwnerMask, status) == 0
             ? BinaryPrimitives.ReadUInt32LittleEndian(status.AsSpan(UserOffset))
             : null;
     }
@@ -76,7 +98,7 @@ internal static class UnixFiles
     public static void CopyOwner(string from, string to)
     {
         byte[] status = new byte[StatusBytes];
-        if (OperatingSystem.IsLinux() && statx(CurrentFolder, from, 0, OwnerMask, status) == 0)
+        if (OperatingSystem.IsLinux() && HasFileStatus && statx(CurrentFolder, from, 0, OwnerMask, status) == 0)
         {
             // Whoever is not root keeps the file as his own.
             _ = chown(

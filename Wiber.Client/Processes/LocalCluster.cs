@@ -58,6 +58,12 @@ public static class LocalCluster
     /// </summary>
     internal static bool HasListener(NodeConfig node)
     {
+        if (OperatingSystem.IsMacOS())
+        {
+            // From version 27, it lists only the listeners of this process (dotnet/runtime#133960).
+            return FindOwnAddresses(node.Host).Any(address => PortState.AcceptsConnections(address, node.Port));
+        }
+
         try
         {
             return IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()

@@ -245,8 +245,30 @@ public static class PortState
         ? IsTaken(address, port)
         : LocalCluster.FindOwnAddresses(host).DefaultIfEmpty(IPAddress.Loopback).Any(each => IsTaken(each, port));
 
+    /// <summary>Whether a port of this machine has a listener. The system also accepts connections for a suspended process.</summary>
+    internal static bool AcceptsConnections(IPAddress address, int port)
+    {
+        try
+        {
+            using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1));
+            using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            socket.ConnectAsync(address, port, timeout.Token).AsTask().GetAwaiter().GetResult();
+            return true;
+        }
+        catch (Exception error) when (error is SocketException or OperationCanceledException)
+        {
+            return false;
+        }
+    }
+
     private static bool IsTaken(IPAddress address, int port)
     {
+        // macOS lets a socket bind to one address while another program listens on all.
+        if (OperatingSystem.IsMacOS() && AcceptsConnections(address, port))
+        {
+            return true;
+        }
+
         try
         {
             using var listener = new TcpListener(address, port);

@@ -93,6 +93,10 @@ internal sealed class PeerServer : IAsyncDisposable
                 // The node stops, who called has gone already, or there are no more files for now.
                 _stop.Token.WaitHandle.WaitOne(RetryDelay);
             }
+            catch (ArgumentException)
+            {
+                // macOS returns no address for an IPv6 connection that was already reset (dotnet/runtime#121848).
+            }
             catch (OutOfMemoryException exception)
             {
                 _logger.LogError("cannot start a thread for a peer connection: {Reason}", exception.Message);

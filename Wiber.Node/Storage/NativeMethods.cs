@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
+using Wiber.Client.Files;
 
 namespace Wiber.Node.Storage;
 
@@ -35,9 +36,6 @@ internal static partial class NativeMethods
 
     /// <summary>A file in more pieces is read as a whole.</summary>
     private const int PiecesMax = 1_000;
-
-    /// <summary>glibc has statx(2) from version 2.28, and musl from 1.2.5.</summary>
-    private static readonly bool HasFileStatus = NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "statx", out _);
 
     /// <summary>
     /// fallocate(2), which also makes the file as long as that; returns 0 or the error number. The framework's own way says nothing
@@ -110,7 +108,7 @@ internal static partial class NativeMethods
     public static bool IsUnlinked(SafeFileHandle file)
     {
         Span<uint> status = stackalloc uint[StatusWords];
-        return HasFileStatus && FileStatus(file, "", EmptyPath, LinkCountMask, status) == 0
+        return UnixFiles.HasFileStatus && FileStatus(file, "", EmptyPath, LinkCountMask, status) == 0
             && (status[0] & LinkCountMask) != 0 && status[LinkCountWord] == 0;
     }
 

@@ -54,7 +54,10 @@ internal sealed class ClientTransport(
             {
                 try
                 {
-                    Socket accepted = await socket.AcceptAsync(cancellationToken);
+                    // AcceptAsync would throw the ArgumentException below on a pool thread, which ends the process.
+                    Socket accepted = OperatingSystem.IsMacOS() && socket.AddressFamily == AddressFamily.InterNetworkV6
+                        ? await Task.Factory.StartNew(socket.Accept, cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+                        : await socket.AcceptAsync(cancellationToken);
                     if (transport.TryOpen(accepted, pool, fastPath) is { } connection)
                     {
                         return connection;
@@ -63,6 +66,10 @@ internal sealed class ClientTransport(
                 catch (Exception error) when (error is ObjectDisposedException or SocketException { SocketErrorCode: SocketError.OperationAborted })
                 {
                     return null;
+                }
+                catch (ArgumentException)
+                {
+                    // macOS returns no address for an IPv6 connection that was already reset (dotnet/runtime#121848).
                 }
                 catch (SocketException error)
                 {
@@ -89,15 +96,22 @@ internal sealed class ClientTransport(
 
     private ClientSocket? TryOpen(Socket accepted, MemoryPool<byte> pool, IFastPath? fastPath)
     {
-        if (!guard.MayStay(accepted, isOfNode: false))
+        try
         {
-            accepted.Close(timeout: 0);
-            return null;
+            if (guard.MayStay(accepted, isOfNode: false))
+            {
+                accepted.NoDelay = true;
+                var connection = new ClientSocket(accepted, pool, _threads, fastPath);
+                connection.Start();
+                return connection;
+            }
+        }
+        catch (SocketException)
+        {
+            // macOS rejects options for a connection that was already reset.
         }
 
-        accepted.NoDelay = true;
-        var connection = new ClientSocket(accepted, pool, _threads, fastPath);
-        connection.Start();
-        return connection;
+        accepted.Close(timeout: 0);
+        return null;
     }
 }

@@ -37,6 +37,14 @@ internal sealed class SqliteFiles(string path, Action? verifyFolder = null)
 
     private string SnapshotFolder => Path.Combine(_folder.Root, "snapshot");
 
+    /// <summary>
+    /// Opens a file that SQLite may also have open. The framework would take a flock, which conflicts with SQLite's fcntl lock on
+    /// macOS, NFS and SMB, even within one process.
+    /// </summary>
+    public static SafeFileHandle OpenRead(string file) => OperatingSystem.IsWindows()
+        ? File.OpenHandle(file, share: FileShare.ReadWrite | FileShare.Delete)
+        : UnixFiles.OpenUnlocked(file);
+
     /// <inheritdoc cref="OwnedDisk.Verify()"/>
     public void VerifyFolder() => verifyFolder?.Invoke();
 
@@ -346,7 +354,7 @@ internal sealed class SqliteBrokerSnapshot : ISqliteSnapshot
         _path = path;
 
         // FindProblem opens the file for writing, as a restore does: SQLite checks less of a read-only file.
-        _file = File.OpenHandle(path, share: FileShare.ReadWrite);
+        _file = SqliteFiles.OpenRead(path);
         Applied = applied;
         Length = RandomAccess.GetLength(_file);
     }

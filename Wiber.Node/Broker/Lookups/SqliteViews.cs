@@ -29,9 +29,9 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
     /// <exception cref="BrokerStoreFullException">The write-ahead log alone needs more.</exception>
     public ISqliteSnapshot Create(long memoryBytesMax, Action verify)
     {
-        _file ??= Open(_path);
+        _file ??= SqliteFiles.OpenRead(_path);
         var view = new View(this, SqliteStateLoader.LoadApplied(connection), connection.ReadPragma("page_count"), memoryBytesMax, verify);
-        using SafeFileHandle wal = Open(_path + "-wal");
+        using SafeFileHandle wal = SqliteFiles.OpenRead(_path + "-wal");
         if (!FindFrames(wal).All(frame => view.TryKeep(frame.Key, wal, frame.Value)))
         {
             throw Ended();
@@ -62,7 +62,7 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
                 return;
             }
 
-            using SafeFileHandle wal = Open(_path + "-wal");
+            using SafeFileHandle wal = SqliteFiles.OpenRead(_path + "-wal");
             List<long> pages = [.. FindFrames(wal).Keys];
             for (long page = connection.ReadPragma("page_count"), end = RandomAccess.GetLength(_file!) / _pageBytes; page < end; page++)
             {
@@ -82,8 +82,6 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
             _file?.Dispose();
         }
     }
-
-    private static SafeFileHandle Open(string file) => File.OpenHandle(file, share: FileShare.ReadWrite | FileShare.Delete);
 
     /// <summary>A free page can be past the end of the file.</summary>
     private static void Fill(SafeFileHandle file, Span<byte> buffer, long position)

@@ -60,7 +60,7 @@ internal static class ChecksumMigration
     private static bool HasReservedSpace(string path)
     {
         Span<byte> header = stackalloc byte[PageChecksum.FileHeaderBytes];
-        using FileStream file = File.Open(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+        using var file = new FileStream(SqliteFiles.OpenRead(path), FileAccess.Read);
         file.ReadExactly(header);
         return PageChecksum.IsEnabledIn(header);
     }

@@ -59,7 +59,9 @@ public sealed class ClientSocketTests : IAsyncLifetime
         await using ClientSocket served = await OpenAsync();
         byte[] sent = new byte[8 * 1024 * 1024];
         new Random(1).NextBytes(sent);
-        Task sending = Task.Run(() => _client.Send(sent));
+
+        // Windows accepts a single send of any size at once.
+        Task sending = Task.Run(() => sent.Chunk(64 * 1024).Sum(chunk => _client.Send(chunk)));
         await Task.WhenAny(sending, Task.Delay(200));
         Assert.False(sending.IsCompleted, "more was taken than anybody reads");
 
@@ -114,7 +116,7 @@ public sealed class ClientSocketTests : IAsyncLifetime
         await Assert.ThrowsAsync<SocketException>(() => ReceiveAsync(new byte[1]));
     }
 
-    [Fact]
+    [UnixFact("Windows accepts a single send of any size at once")]
     public async Task Closing_resets_a_client_that_does_not_read_the_remaining_output()
     {
         ClientSocket served = await OpenAsync();
