@@ -382,7 +382,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
                 + $"To replace it, run Unregister-WiberHandler -Id {earlier.Id}.");
         }
 
-        // The handler goes on, whatever the pipeline does with this.
+        // The handler keeps running even if this output stops the pipeline.
         run.Idle.WriteOnce(this);
         if (_foreground is null)
         {

@@ -249,7 +249,8 @@ Describe 'Three lines' {
             Remove-Job $worker -Force
         }
 
-        "$output" | Should -Be "$(1..2000 -ne 700 -replace '^', 'report c')"
+        # The retried jobs of the killed worker can lose their place in the order.
+        "$($output | Sort-Object)" | Should -Be "$(1..2000 -ne 700 -replace '^', 'report c' | Sort-Object)"
         $failed | Should -HaveCount 1
         "$failed" | Should -Match 'is dead: no such customer'
         "$warned" | Should -Match 'is retried: no such customer'
