@@ -180,18 +180,22 @@ internal sealed class AppliedState
             if (_horizon.RaisedAt <= command.RestoredTo)
             {
                 var history = ClusterHistory.Begin(_horizon, command, entry);
-                _horizon = new ProducerHorizon(entry.Index, ProducerIdBlock.Of(entry).First, _horizon.DeletionId, history);
+                _horizon = _horizon with { RaisedAt = entry.Index, RaisedId = ProducerIdBlock.Of(entry).First, History = history };
             }
         }
     }
 
     /// <summary>Producers that wrote to a topic may go on with their numbers when there is another of its name.</summary>
-    public void NoteTopicDeletion(LogEntry entry)
+    public void NoteTopicDeletion(string name, LogEntry entry)
     {
         lock (_gate)
         {
             // While nodes of release 0.1.0 may belong to the cluster there are no such producers.
             _horizon = _horizon.RaisedId > 0 ? _horizon with { DeletionId = ProducerIdBlock.Of(entry).First } : _horizon;
+            if (Has(ClusterFeature.DeletedTopics))
+            {
+                _horizon = _horizon with { Deleted = _horizon.Deleted.Add(name, _horizon.DeletionId) };
+            }
         }
     }
 

@@ -94,11 +94,18 @@ internal sealed partial class BatchApplier
         if (producer is not null)
         {
             bool isWhole = producer.LastUsed > state.Horizon.RaisedAt;
-            return producer.Judge(mayBeForgotten ? sent : sent with { SettledFrom = null }, numbers, isWhole, out original);
+            bool maySkip = mayBeForgotten && sent.SettledFrom is not null && HasPredecessor(partition, producer.Key.ProducerId);
+            return producer.Judge(maySkip ? sent : sent with { SettledFrom = null }, numbers, isWhole, out original);
         }
 
         return sent.First == 0 || mayBeForgotten ? SequenceVerdict.Next : SequenceVerdict.OutOfOrder;
     }
+
+    /// <summary>Whether a deleted topic of the same name, or the cluster before a restore, may have acknowledged a producer's batches.</summary>
+    private bool HasPredecessor(PartitionState partition, ulong producerId) =>
+        !state.Has(ClusterFeature.DeletedTopics)
+        || producerId <= state.Horizon.RaisedId
+        || state.Horizon.Deleted.WasDeletedAfter(partition.TopicName, producerId);
 
     private void Forget(PartitionState partition, RecordProducer producer)
     {

@@ -175,7 +175,7 @@ internal sealed partial class BatchApplier(AppliedState state)
         SkippedPositions? skipped = messages is null ? null : SkippedPositions.Of(messages);
         if (partition.TracksKeys)
         {
-            state.Keys.Add(partition, step.Entry, batch, skipped, state.Changes);
+            state.Keys.Add(partition, step.Entry, batch, skipped, state);
         }
 
         partition.NoteTimestampLead(summary.ClientTimestampUsMax - step.Entry.Header.TimestampUs, storedCount, state);

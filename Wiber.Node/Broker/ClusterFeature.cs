@@ -35,6 +35,12 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>Compaction can be disabled, and enabled for a topic with messages.</summary>
     public static ClusterFeature CompactionChanges => new(ClusterVersion.Schedules);
 
+    /// <summary>A tombstone counts with its key and headers.</summary>
+    public static ClusterFeature TombstoneSizes => new(ClusterVersion.JobRecords);
+
+    /// <summary>See <see cref="Duplicates.DeletedTopics"/>.</summary>
+    public static ClusterFeature DeletedTopics => new(ClusterVersion.JobRecords);
+
     /// <summary>A trim counts the messages that groups have not finished, and a topic can keep them.</summary>
     public static ClusterFeature GroupRetention => new(ClusterVersion.Schedules);
 

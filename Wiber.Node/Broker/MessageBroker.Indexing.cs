@@ -43,14 +43,15 @@ internal sealed partial class MessageBroker
         return to > range.Start && partition.IsNextChunk(chunk) ? chunk : null;
     }
 
-    private static (KeyHash Key, KeyPlace Place) DescribeKey(PartitionState partition, StoredMessage stored)
+    private (KeyHash Key, KeyPlace Place) DescribeKey(PartitionState partition, StoredMessage stored)
     {
         MessageView message = stored.Open();
         bool hasKey = message.Has(MessageFields.Key);
+        int bytes = hasKey && message.IsPayloadNull ? KeyPlace.EncodeTombstone(stored.Bytes, _state) : stored.Bytes;
         return (
             hasKey && SentBackMark.FindAddressee(message, partition.TopicName) is null
                 ? KeyHash.Of(partition.Topic, partition.Partition, message.Key)
                 : new KeyHash(partition.Topic, 0, hasKey ? IndexKeys.SupersededMark : IndexKeys.KeylessMark),
-            new KeyPlace(partition.Partition, stored.Offset, hasKey && message.IsPayloadNull ? 0 : stored.Bytes));
+            new KeyPlace(partition.Partition, stored.Offset, bytes));
     }
 }

@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Partitions;
@@ -41,7 +42,7 @@ internal sealed partial class MessageBroker
         return bytes;
     }
 
-    /// <summary>Whether at least half of the tombstones in a batch are for keys that have a value.</summary>
+    /// <summary>Whether the tombstones of a batch delete values of at least half their own size.</summary>
     public bool DeletesValues(MessageBatchReader batch)
     {
         lock (_applyGate)
@@ -52,16 +53,18 @@ internal sealed partial class MessageBroker
             }
 
             PartitionState[] partitions = [partition];
-            var deleted = new HashSet<long>();
+            var deleted = new HashSet<KeyPlace>();
+            long addedBytes = 0;
             while (batch.MoveNext())
             {
+                addedBytes += batch.CurrentBytes.Length;
                 if (_state.Keys.FindAll(partitions, batch.Current.Key) is [{ IsTombstone: false } latest])
                 {
-                    deleted.Add(latest.Offset);
+                    deleted.Add(latest);
                 }
             }
 
-            return 2 * deleted.Count >= batch.Count;
+            return 2 * deleted.Sum(value => (long)value.Bytes) >= addedBytes;
         }
     }
 

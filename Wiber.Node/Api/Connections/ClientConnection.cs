@@ -69,6 +69,11 @@ internal sealed class ClientConnection : IDisposable
     /// <inheritdoc cref="ClientSocket.MeasureInput"/>
     public (long Bytes, bool IsFull) MeasureInput() => Transport?.MeasureInput() ?? default;
 
+    /// <inheritdoc cref="ClientSocket.PauseInput"/>
+    public void PauseInput() => Transport?.PauseInput();
+
+    public void ResumeInput() => Transport?.ResumeInput();
+
     public int MeasureRoundTripMs()
     {
         Span<byte> info = stackalloc byte[RoundTripOffset + sizeof(uint)];
@@ -91,9 +96,11 @@ internal sealed class ClientConnection : IDisposable
     {
         try
         {
-            return _socket?.Poll(0, SelectMode.SelectError) ?? false;
+            // On macOS, the poll also reports a client that has only stopped sending.
+            return _socket?.Poll(0, SelectMode.SelectError) is true
+                && !(OperatingSystem.IsMacOS() && _socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error) is 0);
         }
-        catch (ObjectDisposedException)
+        catch (Exception error) when (error is SocketException or ObjectDisposedException)
         {
             return true;
         }

@@ -19,7 +19,7 @@ namespace Wiber.Node.Api.Connections;
 internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocketFeature, IMemoryPoolFeature
 {
     /// <summary>What the client may send that nobody has taken yet, and what may wait for it; as the web server has them.</summary>
-    private const int InputBytesMax = 1024 * 1024;
+    public const int InputBytesMax = 1024 * 1024;
     private const int OutputBytesMax = 64 * 1024;
 
     private const int ReceiveBytesMin = 2048;
@@ -49,6 +49,7 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
     private Task _sending = Task.CompletedTask;
     private long _sentBytes;
     private volatile TaskCompletionSource? _sent;
+    private TaskCompletionSource? _resumed;
 
     /// <summary>Passes on what came last; true if more may come. One object, as two threads may set it when the disk is slow.</summary>
     private Task<bool> _passing = Task.FromResult(true);
@@ -124,8 +125,19 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
         Volatile.Write(ref _lastInput, Environment.TickCount64);
         FastPath?.OnPassedToKestrel(_input.GetSpan()[..received]);
         _input.Advance(received);
-        return received > 0 && await _input.FlushAsync() is { IsCompleted: false, IsCanceled: false };
+        bool isOpen = received > 0 && await _input.FlushAsync() is { IsCompleted: false, IsCanceled: false };
+        if (isOpen && Volatile.Read(ref _resumed) is { } resumed)
+        {
+            await resumed.Task;
+        }
+
+        return isOpen;
     }
+
+    /// <summary>Leaves further input in the socket, after at most one more receive.</summary>
+    public void PauseInput() => Interlocked.CompareExchange(ref _resumed, new(TaskCreationOptions.RunContinuationsAsynchronously), null);
+
+    public void ResumeInput() => Interlocked.Exchange(ref _resumed, null)?.SetResult();
 
     /// <summary>The bytes that have arrived and are unread, and whether receiving has paused. No read may be pending.</summary>
     public (long Bytes, bool IsFull) MeasureInput()
@@ -163,6 +175,7 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
     public override async ValueTask DisposeAsync()
     {
         await Transport.Input.CompleteAsync();
+        ResumeInput();
         await Transport.Output.CompleteAsync();
 
         // A client that has stopped reading would otherwise keep the socket open for as long as it likes.

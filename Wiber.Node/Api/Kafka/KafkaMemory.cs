@@ -18,8 +18,6 @@ internal sealed class KafkaMemory(NodeLimits limits, string? owner = null) : IMe
     /// <summary>An estimate for one object of a response, such as a partition.</summary>
     private const int ResponseItemBytes = 128;
 
-    private const int SuspendedBytesMax = 2 * 1024 * 1024;
-
     private long _responseBytes;
 
     /// <summary>The bytes that are counted against <c>request_bytes_max</c>.</summary>
@@ -38,18 +36,6 @@ internal sealed class KafkaMemory(NodeLimits limits, string? owner = null) : IMe
         }
 
         Reserved += bytes;
-    }
-
-    /// <summary>
-    /// Stops counting a throttled request of the usual size, and returns the amount to reserve again. Like a connection's input buffer,
-    /// it is bounded by the number of connections, and must not use up the memory for other tokens' requests.
-    /// </summary>
-    public long Suspend()
-    {
-        long bytes = Math.Min(Reserved, SuspendedBytesMax);
-        limits.RequestBytes.Return(bytes);
-        Reserved -= bytes;
-        return bytes;
     }
 
     /// <summary>

@@ -58,6 +58,7 @@ internal sealed class KafkaSession : ClientSession
     private KafkaWriter _writer = NewWriter();
     private Task _answered = Task.CompletedTask;
     private Task? _evictionWatch;
+    private KafkaClient? _sender;
     private int _openBytes;
     private bool _hasSentProbe;
 
@@ -70,7 +71,7 @@ internal sealed class KafkaSession : ClientSession
         _eviction = eviction;
         _logger = logger;
         _close = Close;
-        _throttle = new ProduceThrottle(connection, SendProbeAsync);
+        _throttle = new ProduceThrottle(connection, node, SendProbeAsync);
         _client = connection.Client;
         _login = new SaslLogin(node.Tokens, Access, node.Admission.Audit);
         _host = (connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "";
@@ -97,6 +98,13 @@ internal sealed class KafkaSession : ClientSession
             }
 
             idle.CancelAfter(Node.Limits.KafkaIdleTimeout);
+            if (!Access.IsOpen)
+            {
+                // A login in flight decides which rate applies to the next request.
+                await _answered;
+            }
+
+            await _throttle.WaitToReadAsync(Access.Caller.Grant?.Name, _sender!, idle, Ended);
         }
 
         await _answered;
@@ -176,7 +184,8 @@ internal sealed class KafkaSession : ClientSession
             }
 
             _client?.Name = header.ClientId;
-            call = new KafkaCall(new KafkaClient(header.ClientId ?? "", _host), header.ApiVersion, Access, _runs, Ended)
+            _sender = new KafkaClient(header.ClientId ?? "", _host);
+            call = new KafkaCall(_sender, header.ApiVersion, Access, _runs, Ended)
             {
                 Admission = Node.Admission,
                 Login = _login,
@@ -186,6 +195,7 @@ internal sealed class KafkaSession : ClientSession
                 Memory = new KafkaMemory(Node.Limits, Access.Caller.Grant?.Name),
             };
             call.Memory.Reserve(request.Bytes.Length);
+            _throttle.NoteRead(sizeof(int) + request.Bytes.Length);
             while (_open.TryPeek(out (Task Response, int Bytes) oldest)
                 && (oldest.Response.IsCompleted || !api.IsPipelined || _open.Count >= OpenMax || _openBytes >= OpenBytesMax))
             {
@@ -194,7 +204,6 @@ internal sealed class KafkaSession : ClientSession
             }
 
             int bytes = request.Bytes.Length;
-            _throttle.NoteRead(sizeof(int) + bytes);
             Task<KafkaAnswer?> answer = await api.BeginAsync(body, call);
             call.Request = request;
             _answered = AnswerBehindAsync(_answered, answer, header, call, new Metered(api.Meter, started));

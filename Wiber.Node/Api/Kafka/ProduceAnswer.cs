@@ -32,7 +32,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
     /// <summary>Proposes what a request holds; what is awaited here keeps the requests behind it.</summary>
     private async ValueTask<Task<KafkaAnswer?>> BeginAsync(ProduceRequest request, KafkaCall call)
     {
-        await call.Throttle!.WaitAsync(request, call, cluster);
+        await call.Throttle!.WaitAsync(request, call);
         KafkaError requestError = await FindRefusalAsync(request, call);
         TransactionalProduce transaction = await TransactionalProduce.FindAsync(request, call, node.Broker, cluster);
         var parts = new List<ProducedPart>();

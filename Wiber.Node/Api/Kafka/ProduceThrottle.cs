@@ -1,7 +1,11 @@
+using System.Buffers;
+using System.IO.Pipelines;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
+using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Quotas;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -11,14 +15,20 @@ namespace Wiber.Node.Api.Kafka;
 /// Not thread-safe.
 /// </summary>
 /// <param name="connection">The connection.</param>
+/// <param name="node">The node.</param>
 /// <param name="sendProbe">Sends the earlier responses, and the first byte of the next one.</param>
-internal sealed class ProduceThrottle(ClientConnection connection, Func<Task> sendProbe)
+internal sealed class ProduceThrottle(ClientConnection connection, NodeContext node, Func<Task> sendProbe)
 {
     /// <summary>A raised quota, a producer that has finished, and a closed connection end a wait early.</summary>
     private const int PollMs = 250;
 
     private readonly RequestBacklog _backlog = new();
     private PublishMeter? _meter;
+    private MemoryUse? _memory;
+
+    // The next request has had its turn before it was read.
+    private bool _isAdmitted;
+    private bool _hasWaitedUnread;
 
     public RateKey Key { get; private set; }
 
@@ -27,31 +37,53 @@ internal sealed class ProduceThrottle(ClientConnection connection, Func<Task> se
     /// <summary>Returns <c>throttle_time_ms</c> for the request that was just charged.</summary>
     public int Promise() => _meter?.Promise(Key) ?? 0;
 
-    /// <summary>Returns when the request may be stored, or this node is not the leader.</summary>
-    /// <exception cref="IOException">The client has closed the connection, and will resend the request.</exception>
-    /// <exception cref="KafkaException">The connection must be closed before the client times out.</exception>
-    public async ValueTask WaitAsync(ProduceRequest request, KafkaCall call, KafkaCluster cluster)
+    /// <summary>
+    /// Returns when the next request may be read. A Produce request is read before its turn only if there is memory for it to wait in.
+    /// </summary>
+    public async ValueTask WaitToReadAsync(string? owner, KafkaClient client, CancellationTokenSource idle, CancellationToken ended)
     {
-        if (call.Access.Caller.Grant is not { } grant)
+        _memory?.Dispose();
+        (_memory, _isAdmitted, _hasWaitedUnread) = (null, false, false);
+        connection.ResumeInput();
+        if (owner is null || node.Admission.Quotas.Usage.MeterOf(owner).Quota is null
+            || await PeekProduceBytesAsync(idle.Token) is not { } bytes)
         {
             return;
         }
 
-        PublishMeter meter = call.Admission.Quotas.Usage.MeterOf(grant.Name);
-        if (meter != _meter)
+        Connect(owner, client);
+        FairMemory memory = node.Limits.ThrottledBytes;
+        while (!memory.HasRoom(owner))
         {
-            Disconnect();
-            (_meter, Key) = (meter, meter.Connect(call.Client));
+            int delayMs = FindDelayMs(bytes);
+            if (delayMs == 0)
+            {
+                _isAdmitted = true;
+                break;
+            }
+
+            connection.PauseInput();
+            _hasWaitedUnread = true;
+            idle.CancelAfter(node.Limits.KafkaIdleTimeout);
+            await Task.Delay(delayMs, ended);
         }
 
-        int bytes = meter.Quota is null
+        _memory = _isAdmitted ? null : memory.Hold(owner, bytes + ClientSocket.InputBytesMax);
+        connection.ResumeInput();
+    }
+
+    /// <summary>Returns when the request may be stored, or this node is not the leader.</summary>
+    /// <exception cref="IOException">The client has closed the connection, and will resend the request.</exception>
+    /// <exception cref="KafkaException">The connection must be closed before the client times out.</exception>
+    public async ValueTask WaitAsync(ProduceRequest request, KafkaCall call)
+    {
+        Connect(call.Access.Caller.Grant?.Name, call.Client);
+        int bytes = _meter?.Quota is null
             ? 0
             : request.TopicData.Sum(topic => topic.PartitionData.Sum(data => data.Records?.Length ?? 0));
-        if (meter.FindDelayMs(Key, bytes) > 0)
+        if (_hasWaitedUnread || FindDelayMs(bytes) > 0)
         {
-            long suspended = call.Memory.Suspend();
-            await HoldAsync(request, meter, bytes, cluster, call.Ended);
-            call.Memory.Reserve(suspended);
+            await HoldAsync(request, bytes, call.Ended);
         }
         else if (!_backlog.IsEmpty)
         {
@@ -60,20 +92,56 @@ internal sealed class ProduceThrottle(ClientConnection connection, Func<Task> se
     }
 
     /// <inheritdoc cref="RequestBacklog.NoteRead"/>
-    public void NoteRead(int bytes) => _backlog.NoteRead(bytes);
+    public void NoteRead(int bytes)
+    {
+        _backlog.NoteRead(bytes);
+        if (_isAdmitted)
+        {
+            // There is no memory for the requests after it.
+            connection.PauseInput();
+        }
+    }
 
-    public void Disconnect() => _meter?.Disconnect(Key);
+    public void Disconnect()
+    {
+        _meter?.Disconnect(Key);
+        _memory?.Dispose();
+        _memory = null;
+    }
 
     private static bool MayDuplicate(ProduceRequest request) => request.Acks != 0
         && request.TopicData.Any(topic => topic.PartitionData.Any(data => RecordBatch.FindNumbers(data.Records ?? default) is null));
 
-    private async Task HoldAsync(
-        ProduceRequest request, PublishMeter meter, int bytes, KafkaCluster cluster, CancellationToken ended)
+    private void Connect(string? owner, KafkaClient client)
     {
-        bool isInputFull = false;
-        while (cluster.Leader.IsHere && meter.FindDelayMs(Key, bytes) is > 0 and var delayMs)
+        if (owner is not null && node.Admission.Quotas.Usage.MeterOf(owner) is var meter && meter != _meter)
         {
-            await Task.Delay(Math.Min(delayMs, PollMs), ended);
+            Disconnect();
+            (_meter, Key) = (meter, meter.Connect(client));
+        }
+    }
+
+    private int FindDelayMs(int bytes) =>
+        !_isAdmitted && _meter?.FindDelayMs(Key, bytes) is > 0 and int delayMs && node.Loop.Status.Role == Role.Leader
+            ? Math.Min(delayMs, PollMs)
+            : 0;
+
+    /// <summary>The size of the next request, or null if it is not a Produce request.</summary>
+    private async ValueTask<int?> PeekProduceBytesAsync(CancellationToken idle)
+    {
+        ReadResult read = await connection.Input.ReadAtLeastAsync(sizeof(int) + sizeof(short), idle);
+        var header = new SequenceReader<byte>(read.Buffer);
+        bool isProduce = header.TryReadBigEndian(out int bytes) && header.TryReadBigEndian(out short key) && key == ProduceRequest.ApiKey;
+        connection.Input.AdvanceTo(read.Buffer.Start);
+        return isProduce && bytes is > 0 and <= KafkaRequestReader.BytesMax ? bytes : null;
+    }
+
+    private async Task HoldAsync(ProduceRequest request, int bytes, CancellationToken ended)
+    {
+        bool isInputFull = _hasWaitedUnread;
+        while (FindDelayMs(bytes) is > 0 and var delayMs)
+        {
+            await Task.Delay(delayMs, ended);
             RequireOpen(request);
             (long unread, isInputFull) = connection.MeasureInput();
             if (_backlog.IsOverdue(unread, isInputFull, request.TimeoutMs, Environment.TickCount64) && MayDuplicate(request))

@@ -20,6 +20,9 @@ internal sealed class NodeLimits(LimitOptions options, OpenFiles? files = null)
     /// <summary>Bytes of request bodies.</summary>
     public ResourceLimit RequestBytes { get; } = new(options.RequestBytesMax);
 
+    /// <summary>The Kafka requests that a publish rate may delay, with their input buffers. The other half is left to other clients.</summary>
+    public FairMemory ThrottledBytes { get; } = new(options.RequestBytesMax / 2);
+
     /// <summary>Bytes of messages in answers that are being taken.</summary>
     public FairMemory AnswerBytes { get; } = new(options.AnswerBytesMax);
 

@@ -189,7 +189,7 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
     };
 
     /// <summary>
-    /// Tombstones must pass at the quota. Those of keys without a value free nothing, so they end at twice the quota, which also spares
+    /// Tombstones must pass at the quota. Those that free little or nothing end at twice the quota, which also spares
     /// the usual deletion the lookups.
     /// </summary>
     private bool IsDeletion(string owner, MessageBatchReader batch)

@@ -31,7 +31,7 @@ internal sealed record IndexKeys(int Topic, int Partition, long From, long To, I
 
     public override bool IsValid => this is { Topic: >= 0, Partition: >= 0, From: >= 0, Messages.Count: <= MessagesMax }
         && From < To
-        && Messages.Index().All(each => each.Item.Place.Bytes >= 0
+        && Messages.Index().All(each => each.Item.Place.Bytes > int.MinValue
             && each.Item.Place.Offset < To
             && each.Item.Place.Offset > (each.Index == 0 ? From - 1 : Messages[each.Index - 1].Place.Offset));
 

@@ -35,8 +35,9 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<KeyHash, KeyPlace>
     /// open transaction, or while the index is being completed, their keys are held.
     /// </summary>
     public void Add(
-        PartitionState partition, LogEntry entry, MessageBatchReader batch, SkippedPositions? skipped, BrokerChanges changes)
+        PartitionState partition, LogEntry entry, MessageBatchReader batch, SkippedPositions? skipped, AppliedState state)
     {
+        BrokerChanges changes = state.Changes;
         long offset = partition.EndOffset;
         bool isComplete = partition.HasKeyIndex;
         int headerShare = LogRecordHeader.Bytes / batch.Count;
@@ -49,9 +50,9 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<KeyHash, KeyPlace>
             }
 
             KeyHash key = KeyHash.Of(partition.Topic, partition.Partition, batch.Current.Key);
-            int bytes =
-                batch.Current.IsPayloadNull ? 0 : headerShare + batch.CurrentRange.GetOffsetAndLength(entry.Body.Length).Length;
-            var message = new KeyPlace(partition.Partition, offset++, bytes);
+            int bytes = headerShare + batch.CurrentRange.GetOffsetAndLength(entry.Body.Length).Length;
+            var message = new KeyPlace(
+                partition.Partition, offset++, batch.Current.IsPayloadNull ? KeyPlace.EncodeTombstone(bytes, state) : bytes);
             held?.Add((key, message));
             if (isComplete)
             {
@@ -157,8 +158,11 @@ internal readonly record struct KeyHash(int Topic, ulong High, ulong Low)
 /// <summary>The latest message of a key.</summary>
 /// <param name="Partition">Its partition.</param>
 /// <param name="Offset">Its offset.</param>
-/// <param name="Bytes">Its share of the log record; 0 for a tombstone.</param>
+/// <param name="Bytes">Its share of the log record, or the result of <see cref="EncodeTombstone"/>.</param>
 internal readonly record struct KeyPlace(int Partition, long Offset, int Bytes)
 {
-    public bool IsTombstone => Bytes == 0;
+    public bool IsTombstone => Bytes <= 0;
+
+    /// <summary>The negated size of a tombstone, or 0 in a cluster that does not record it yet.</summary>
+    public static int EncodeTombstone(int bytes, AppliedState state) => state.Has(ClusterFeature.TombstoneSizes) ? -bytes : 0;
 }

@@ -9,12 +9,15 @@ namespace Wiber.Node.Broker.Compaction;
 /// <param name="Tombstones">The latest messages that are tombstones.</param>
 /// <param name="LatestBytes">The size of the latest messages.</param>
 /// <param name="SupersededBytes">The size of the superseded messages.</param>
+/// <param name="TombstoneExcess">
+/// The part of <paramref name="LatestBytes"/> by which tombstones exceed their minimum size. They expire without a lookup of their key.
+/// </param>
 internal readonly record struct LiveBlock(
-    long Number, ulong Visible, ulong Latest, ulong Tombstones, int LatestBytes, int SupersededBytes)
+    long Number, ulong Visible, ulong Latest, ulong Tombstones, int LatestBytes, int SupersededBytes, int TombstoneExcess)
 {
     public const int Offsets = 64;
 
-    /// <summary>Tombstones expire without a lookup of their key, so they all count with this size.</summary>
+    /// <summary>The minimum size of a tombstone, and the size of one that was stored without any.</summary>
     private const int TombstoneBytes = 32;
 
     public long FirstOffset => Number * Offsets;
@@ -24,6 +27,12 @@ internal readonly record struct LiveBlock(
     public int Count => BitOperations.PopCount(Visible);
 
     public int Bytes => LatestBytes + SupersededBytes;
+
+    /// <summary>Two sizes in one number, which leaves the rows and digests of earlier cluster versions unchanged.</summary>
+    public long PackedLatestBytes => ((long)TombstoneExcess << 32) + LatestBytes;
+
+    public static LiveBlock Unpack(long number, ulong visible, ulong latest, ulong tombstones, long packedLatestBytes, int supersededBytes) =>
+        new(number, visible, latest, tombstones, unchecked((int)packedLatestBytes), supersededBytes, (int)(packedLatestBytes >> 32));
 
     public static ulong BitOf(long offset) => 1UL << (int)(offset % Offsets);
 
@@ -36,35 +45,42 @@ internal readonly record struct LiveBlock(
         Latest = Latest | BitOf(message.Offset),
         Tombstones = message.IsTombstone ? Tombstones | BitOf(message.Offset) : Tombstones,
         LatestBytes = LatestBytes + SizeOf(message),
+        TombstoneExcess = TombstoneExcess + ExcessOf(message),
     };
 
     public LiveBlock Supersede(KeyPlace message)
     {
         ulong latest = Latest & ~BitOf(message.Offset);
-        int bytes = latest == 0 ? LatestBytes : Math.Min(SizeOf(message), LatestBytes);
+        int excess = (Tombstones & latest) == 0 ? TombstoneExcess : Math.Min(ExcessOf(message), TombstoneExcess);
+        int bytes = latest == 0 ? LatestBytes : Math.Min(message.IsTombstone ? TombstoneBytes + excess : message.Bytes, LatestBytes);
         return this with
         {
             Latest = latest,
             Tombstones = Tombstones & latest,
             LatestBytes = LatestBytes - bytes,
             SupersededBytes = SupersededBytes + bytes,
+            TombstoneExcess = TombstoneExcess - excess,
         };
     }
 
-    /// <summary>Keeps only some offsets. If that splits the latest or the superseded values, their size is an average.</summary>
+    /// <summary>Keeps only some offsets. If that splits the values, the tombstones or the superseded messages, their size is an average.</summary>
     public LiveBlock Keep(ulong mask)
     {
-        int valueBytes = Math.Max(0, LatestBytes - (TombstoneBytes * BitOperations.PopCount(Tombstones)));
+        int valueBytes = Math.Max(0, LatestBytes - (TombstoneBytes * BitOperations.PopCount(Tombstones)) - TombstoneExcess);
+        int excess = Share(TombstoneExcess, Tombstones, mask);
         return new LiveBlock(
             Number,
             Visible & mask,
             Latest & mask,
             Tombstones & mask,
-            Share(valueBytes, Latest & ~Tombstones, mask) + (TombstoneBytes * BitOperations.PopCount(Tombstones & mask)),
-            Share(SupersededBytes, Superseded, mask));
+            Share(valueBytes, Latest & ~Tombstones, mask) + (TombstoneBytes * BitOperations.PopCount(Tombstones & mask)) + excess,
+            Share(SupersededBytes, Superseded, mask),
+            excess);
     }
 
-    private static int SizeOf(KeyPlace message) => message.IsTombstone ? TombstoneBytes : message.Bytes;
+    private static int SizeOf(KeyPlace message) => message.IsTombstone ? TombstoneBytes + ExcessOf(message) : message.Bytes;
+
+    private static int ExcessOf(KeyPlace message) => message.IsTombstone ? Math.Max(0, -message.Bytes - TombstoneBytes) : 0;
 
     private static int Share(int bytes, ulong bits, ulong mask) =>
         bits == 0 ? 0 : (int)((long)bytes * BitOperations.PopCount(bits & mask) / BitOperations.PopCount(bits));

@@ -102,7 +102,8 @@ internal sealed record StateDigest(LogIndex Index, uint Turn, DigestSlice Slice,
     {
         ProducerHorizon horizon = state.Horizon;
         ClusterHistory history = horizon.History;
-        return DigestHash.Of((long)state.Applied.Hash, state.ClusterVersion, state.LogBytes, state.Topics.NextNumber, state.Owners.Hash)
+        DigestHash deleted = horizon.Deleted == default ? default : DigestHash.Of().AddBytes(horizon.Deleted.Bytes.Span);
+        return deleted.Add((long)state.Applied.Hash, state.ClusterVersion, state.LogBytes, state.Topics.NextNumber, state.Owners.Hash)
             .Add((long)state.Trim.LastRemoved.Value, (long)horizon.RaisedAt.Value, (long)horizon.RaisedId, (long)horizon.DeletionId)
             .Add(history.FirstEpoch, history.EpochShift, (long)history.RestoredTo.Value, (long)history.ParentId, history.ParentFirstEpoch);
     }

@@ -195,7 +195,10 @@ internal sealed class RecordProducer(ProducerKey key)
 /// numbers.
 /// </param>
 /// <param name="History">The history that began at <paramref name="RaisedAt"/>.</param>
-internal readonly record struct ProducerHorizon(LogIndex RaisedAt, ulong RaisedId, ulong DeletionId, ClusterHistory History);
+internal readonly record struct ProducerHorizon(LogIndex RaisedAt, ulong RaisedId, ulong DeletionId, ClusterHistory History)
+{
+    public DeletedTopics Deleted { get; init; }
+}
 
 /// <summary>The numbers of the messages of a batch, one behind the other. After <see cref="int.MaxValue"/> comes 0.</summary>
 internal readonly record struct NumberRange(int First, int Last)

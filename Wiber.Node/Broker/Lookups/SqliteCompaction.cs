@@ -44,8 +44,8 @@ internal static class SqliteCompactionTables
         row => new LiveBlockRow(
             row.GetInt32(0),
             row.GetInt32(1),
-            new LiveBlock(
-                row.GetInt64(2), ReadBits(row, 3), ReadBits(row, 4), ReadBits(row, 5), row.GetInt32(6), row.GetInt32(7))));
+            LiveBlock.Unpack(
+                row.GetInt64(2), ReadBits(row, 3), ReadBits(row, 4), ReadBits(row, 5), row.GetInt64(6), row.GetInt32(7))));
 
     private static ulong ReadBits(SqliteDataReader row, int column) => unchecked((ulong)row.GetInt64(column));
 }
@@ -154,7 +154,7 @@ internal sealed class SqliteCompactionWriter(SqliteConnection connection) : IDis
             else
             {
                 _block.Bind(topic).Bind(partition).Bind(block.Number).Bind(block.Visible).Bind(block.Latest)
-                    .Bind(block.Tombstones).Bind(block.LatestBytes).Bind(block.SupersededBytes).Run();
+                    .Bind(block.Tombstones).Bind(block.PackedLatestBytes).Bind(block.SupersededBytes).Run();
             }
         }
 

@@ -15,6 +15,7 @@ internal static class SqliteRecordProducerTables
         CREATE TABLE IF NOT EXISTS producer_horizon (
             only_row INTEGER PRIMARY KEY CHECK (only_row = 1),
             raised_at INTEGER NOT NULL, raised_id INTEGER NOT NULL, deletion_id INTEGER NOT NULL);
+        CREATE TABLE IF NOT EXISTS deleted_topics (only_row INTEGER PRIMARY KEY CHECK (only_row = 1), items BLOB NOT NULL);
         CREATE TABLE IF NOT EXISTS cluster_history (
             only_row INTEGER PRIMARY KEY CHECK (only_row = 1),
             first_epoch INTEGER NOT NULL, epoch_shift INTEGER NOT NULL, restored_to INTEGER NOT NULL,
@@ -32,8 +33,11 @@ internal static class SqliteRecordProducerTables
     private const int BatchBytes = 16;
 
     public static ProducerHorizon LoadHorizon(SqliteConnection connection) => connection.ReadAll(
-        "SELECT raised_at, raised_id, deletion_id FROM producer_horizon",
-        row => new ProducerHorizon(ReadIndex(row, 0), ReadId(row, 1), ReadId(row, 2), LoadHistory(connection))).SingleOrDefault();
+        "SELECT raised_at, raised_id, deletion_id, items FROM producer_horizon LEFT JOIN deleted_topics USING (only_row)",
+        row => new ProducerHorizon(ReadIndex(row, 0), ReadId(row, 1), ReadId(row, 2), LoadHistory(connection))
+        {
+            Deleted = new DeletedTopics(row.IsDBNull(3) ? [] : row.GetFieldValue<byte[]>(3)),
+        }).SingleOrDefault();
 
     /// <param name="connection">The file.</param>
     /// <param name="ofTopics">Leaves out what belongs to deleted topics.</param>
@@ -97,6 +101,9 @@ internal sealed class SqliteRecordProducerWriter(SqliteConnection connection) : 
     private readonly SqliteStatement _horizon =
         new(connection, "INSERT OR REPLACE INTO producer_horizon VALUES (1, ?, ?, ?)");
 
+    private readonly SqliteStatement _deleted =
+        new(connection, "INSERT INTO deleted_topics VALUES (1, ?1) ON CONFLICT DO UPDATE SET items = ?1 WHERE items != ?1");
+
     private readonly SqliteStatement _history =
         new(connection, "INSERT OR REPLACE INTO cluster_history VALUES (1, ?, ?, ?, ?, ?)");
 
@@ -114,6 +121,11 @@ internal sealed class SqliteRecordProducerWriter(SqliteConnection connection) : 
         if (delta.Horizon != default)
         {
             _horizon.Bind(delta.Horizon.RaisedAt.Value).Bind(delta.Horizon.RaisedId).Bind(delta.Horizon.DeletionId).Run();
+        }
+
+        if (delta.Horizon.Deleted != default)
+        {
+            _deleted.Bind(delta.Horizon.Deleted.Bytes.Span).Run();
         }
 
         ClusterHistory history = delta.Horizon.History;
@@ -147,6 +159,7 @@ internal sealed class SqliteRecordProducerWriter(SqliteConnection connection) : 
     public void Dispose()
     {
         _horizon.Dispose();
+        _deleted.Dispose();
         _history.Dispose();
         _forgottenTo.Dispose();
         _forget.Dispose();

@@ -38,7 +38,7 @@ internal sealed partial class PartitionState
     private static DigestHash Hash(SkippedPositions positions) => DigestHash.Of().AddBytes(positions.ToBytes());
 
     private static DigestHash Hash(LiveBlock block) => DigestHash.Of(
-        block.Number, (long)block.Visible, (long)block.Latest, (long)block.Tombstones, block.LatestBytes, block.SupersededBytes);
+        block.Number, (long)block.Visible, (long)block.Latest, (long)block.Tombstones, block.PackedLatestBytes, block.SupersededBytes);
 
     /// <summary>A partition can remember millions of batches, so this covers only the newest one of each producer.</summary>
     private static DigestHash Hash(ProducerState producer)

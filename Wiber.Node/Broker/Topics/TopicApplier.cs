@@ -74,7 +74,7 @@ internal sealed class TopicApplier(AppliedState state)
         new TransactionApplier(state, entry).RemoveTopic(topic);
         state.Owners.Forget(OwnedResource.Topics, topic.Name);
         state.Topics.Delete(topic);
-        state.NoteTopicDeletion(entry);
+        state.NoteTopicDeletion(topic.Name, entry);
         state.Schedules.Pause(schedule => schedule.Topic == topic.Name, ScheduleState.TopicDeleted, entry.Index);
         state.Changes.Delete(topic);
         ulong groupDigest =

@@ -33,7 +33,7 @@ internal static class MemoryCompactionCodec
             writer.Write(block.Visible);
             writer.Write(block.Latest);
             writer.Write(block.Tombstones);
-            writer.Write(block.LatestBytes);
+            writer.Write(block.PackedLatestBytes);
             writer.Write(block.SupersededBytes);
         }
 
@@ -88,9 +88,9 @@ internal static class MemoryCompactionCodec
         (long blocks, long keys) = (reader.ReadInt64(), reader.ReadInt64());
         for (; blocks > 0; blocks--)
         {
-            var row = new LiveBlockRow(reader.ReadInt32(), reader.ReadInt32(), new LiveBlock(
+            var row = new LiveBlockRow(reader.ReadInt32(), reader.ReadInt32(), LiveBlock.Unpack(
                 reader.ReadInt64(), reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(),
-                reader.ReadInt32(), reader.ReadInt32()));
+                reader.ReadInt64(), reader.ReadInt32()));
             contents.LiveBlocks.Add((row.Topic, row.Partition, row.Block.Number), row);
         }
 

@@ -20,6 +20,8 @@ internal static class MemoryRecordProducerCodec
         writer.Write(contents.Horizon.History.RestoredTo.Value);
         writer.Write(contents.Horizon.History.ParentId);
         writer.Write(contents.Horizon.History.ParentFirstEpoch);
+        writer.Write(contents.Horizon.Deleted.Bytes.Length);
+        writer.Write(contents.Horizon.Deleted.Bytes.Span);
         writer.WriteAll(contents.RecordProducers.Values, row =>
         {
             writer.Write(row.Key.Topic);
@@ -49,7 +51,10 @@ internal static class MemoryRecordProducerCodec
                 reader.ReadInt32(),
                 new LogIndex(reader.ReadUInt64()),
                 reader.ReadUInt64(),
-                reader.ReadInt32()));
+                reader.ReadInt32()))
+        {
+            Deleted = new DeletedTopics(reader.ReadBytes(reader.ReadInt32())),
+        };
         foreach (RecordProducerRow row in reader.ReadAll(() => ReadProducer(reader)))
         {
             contents.RecordProducers.Add((row.Key.Topic, row.Key.Partition, row.Key.ProducerId), row);

@@ -177,20 +177,62 @@ public sealed partial class QuotaTests
 
     [Theory]
     [InlineData("live unknown", true)]
-    [InlineData("live live live", false)]
+    [InlineData("live live live", false, 200)]
+    [InlineData("live", false, 1_000)]
     [InlineData("deleted", false)]
-    public void Tombstones_are_a_deletion_if_half_of_them_remove_a_value(string keys, bool isDeletion)
+    public void Tombstones_are_a_deletion_if_they_remove_half_their_size(string keys, bool isDeletion, int headerBytes = 0)
     {
         var log = new TestLog();
         MessageBroker broker = TestBroker.Open(new MemoryBrokerStore(), log);
         broker.Apply(log.AppendTopic("t", TopicConfig.Default with { Compaction = CompactionConfig.Default }));
-        broker.Apply(log.AppendMessages("t", new TestMessage("x", Key: "live"), Tombstone("deleted")));
+        broker.Apply(log.AppendMessages("t", new TestMessage(new string('x', 200), Key: "live"), Tombstone("deleted")));
         TestMessage[] tombstones = [.. keys.Split(' ').Select(Tombstone)];
 
         Assert.True(MessageBatchReader.TryOpen(log.AppendMessages("t", tombstones).Body.Span, out MessageBatchReader batch, out _));
         Assert.Equal(isDeletion, broker.DeletesValues(batch));
 
-        static TestMessage Tombstone(string key) => new("", Key: key) { IsTombstone = true };
+        TestMessage Tombstone(string key) => new("", Key: key) { IsTombstone = true, Headers = [new("h", new string('x', headerBytes))] };
+    }
+
+    [Fact]
+    public void A_tombstone_counts_with_its_headers_until_it_is_superseded()
+    {
+        var log = new TestLog();
+        MessageBroker broker = TestBroker.Open(new MemoryBrokerStore(), log);
+        var tombstone = new TestMessage("", Key: "a") { IsTombstone = true, Headers = [new("h", new string('x', 1_000))] };
+        broker.Apply(log.AppendTopic("t", TopicConfig.Default with { Compaction = CompactionConfig.Default with { LagMs = 0 } }));
+        long visited = 0;
+
+        broker.Apply(log.AppendMessages("t", tombstone, tombstone with { Key = "b" }));
+        Assert.Equal(2, broker.MeasureTopic("t", () => default, ref visited) / 1_000);
+        broker.Apply(log.AppendMessages("t", new TestMessage("small", Key: "a")));
+        Assert.Equal(1, broker.MeasureTopic("t", () => default, ref visited) / 1_000);
+    }
+
+    [Fact]
+    public void Expired_tombstones_of_a_stored_block_leave_the_size_of_its_values()
+    {
+        LiveBlock block = default(LiveBlock).Add(new(0, 0, -5_000)).Add(new(0, 1, 70)).Add(new(0, 2, 0));
+        block = LiveBlock.Unpack(0, block.Visible, block.Latest, block.Tombstones, block.PackedLatestBytes, 0);
+
+        Assert.Equal((5_102, 70), (block.Bytes, block.Keep(~block.Tombstones).Bytes));
+    }
+
+    [Fact]
+    public async Task A_throttled_request_without_memory_stays_unread_until_its_turn()
+    {
+        using Team shop = await node.AddTeamAsync(("publish_rate", 1));
+        NodeLimits limits = node.Context.Limits;
+        using MemoryUse held = limits.ThrottledBytes.Hold(shop.Name, limits.ThrottledBytes.Total.Max);
+        KafkaWire wire = await ThrottleAsync(shop);
+        long polls = limits.ThrottledBytes.Total.Refused;
+
+        Task<ProduceResponse> call = wire.CallAsync<ProduceResponse>(ProduceRequest.ApiKey, 9, Produce(shop.Name, 900_000).Write);
+        await WaitAsync(() => limits.ThrottledBytes.Total.Refused > polls + 2);
+
+        Assert.InRange(limits.RequestBytes.Used, 0, 100_000);
+        await shop.Admin.SetQuotasAsync(shop.Name, [], ["publish_rate"], [], default);
+        Assert.Equal(1, (await call).Responses[0].PartitionResponses[0].BaseOffset);
     }
 
     [Fact]

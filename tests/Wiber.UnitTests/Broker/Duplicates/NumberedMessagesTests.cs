@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
@@ -212,6 +213,33 @@ public sealed class NumberedMessagesTests : IDisposable
         // Of a producer that began in this topic nothing can be elsewhere.
         AssertStored(15, Send(young, 0));
         Assert.Equal(ApplyStatus.OutOfOrder, Send(new RecordNumbers(young, 0, 10) { SettledFrom = 5 }).Status);
+    }
+
+    [Theory]
+    [InlineData("t", DeletedTopics.CountMax - 1, true)]
+    [InlineData("t", DeletedTopics.CountMax, false)]
+    [InlineData("other", 0, false)]
+    public void A_gap_is_accepted_only_in_a_recently_recreated_topic(string topic, int laterDeletions, bool isAccepted)
+    {
+        long id = NewId();
+        _log.AppendCommand(new DeleteTopic("t"));
+        for (int i = 0; i < laterDeletions; i++)
+        {
+            _log.AppendTopic("scratch", TopicConfig.Default);
+            _log.AppendCommand(new DeleteTopic("scratch"));
+        }
+
+        using SqliteBrokerStore store = Open("n1");
+        _broker = new MessageBroker(store, _log);
+        _broker.ApplyAll(_log);
+        _broker.Checkpoint(store);
+        _broker = new MessageBroker(store, _log);
+        _broker.CreateTopics(_log, topic);
+        AssertStored(0, Send(id, 0, topic: topic));
+
+        ApplyOutcome outcome = Send(new RecordNumbers(id, 0, 10) { SettledFrom = 5 }, topic: topic);
+
+        Assert.Equal(isAccepted ? ApplyStatus.Stored : ApplyStatus.OutOfOrder, outcome.Status);
     }
 
     [Fact]
