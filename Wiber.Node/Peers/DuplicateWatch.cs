@@ -14,6 +14,14 @@ internal sealed class DuplicateWatch(PeerLiveness liveness)
     public static bool IsDuplicate(PeerHello next, PeerHello open, TimeSpan silence, PeerLiveness liveness) =>
         silence < liveness.SilenceTimeout && (next.Process != open.Process || next.FromAddress.Peers != open.FromAddress.Peers);
 
+    /// <summary>
+    /// Whether the original has lost the race to a restarted peer. It has the configured address and the older process. The address
+    /// alone would let a retired host displace a node that has moved, and the age alone a copy that was isolated.
+    /// </summary>
+    public static bool IsOriginal(PeerHello next, PeerHello open, Uri? configured) =>
+        next.FromAddress.Peers == configured && open.FromAddress.Peers != configured
+        && next.Process is not null && string.CompareOrdinal(next.Process, open.Process) < 0;
+
     public static string Describe(NodeId node, NodeAddress address) =>
         $"node {node} is already running at {address.Peers.Authority}, and a second process uses a copy of its data folder. "
         + "To clone a cluster, use wiber backup and wiber restore. To move a node, stop it before you copy its folder";

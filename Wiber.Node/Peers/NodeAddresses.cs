@@ -33,15 +33,7 @@ internal sealed class NodeAddresses(ClusterConfig config, Func<IReadOnlyList<Nod
     /// <param name="member">What the cluster's log says of it, if that is known.</param>
     public IReadOnlyList<NodeAddress> Of(string name, Member? member)
     {
-        NodeConfig? configured = FindConfigured(name);
-        NodeAddress?[] claims =
-        [
-            _found.GetValueOrDefault(name),
-            _said.GetValueOrDefault(name),
-            configured is not null ? At(configured.Host, configured.Port, configured.PeerPort)
-                : member is not null ? At(member.Host, member.Port, member.PeerPort)
-                : null,
-        ];
+        NodeAddress?[] claims = [_found.GetValueOrDefault(name), _said.GetValueOrDefault(name), FindConfigured(name, member)];
         return
         [
             .. claims.OfType<NodeAddress>()
@@ -68,6 +60,12 @@ internal sealed class NodeAddresses(ClusterConfig config, Func<IReadOnlyList<Nod
             ? (announced with { Advertised = configured.KafkaAdvertised }).AddressOn(configured.Host)
             : announced.AddressOn(current.IdnHost);
     }
+
+    /// <summary>The address in cluster.toml, or else the one in the log.</summary>
+    public NodeAddress? FindConfigured(string name, Member? member) =>
+        FindConfigured(name) is { } configured ? At(configured.Host, configured.Port, configured.PeerPort)
+        : member is not null ? At(member.Host, member.Port, member.PeerPort)
+        : null;
 
     /// <summary>The address that this node announces to its peers.</summary>
     public NodeAddress Own(Member self) =>

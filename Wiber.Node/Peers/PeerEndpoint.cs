@@ -41,7 +41,9 @@ internal sealed class PeerEndpoint(
                 hello is null ? "the request does not have the headers of a peer stream" : Refusal(hello)!);
         }
 
-        if (_streams.GetValueOrDefault(hello.From) is { IsClosing: false } open && DuplicateWatch.IsDuplicate(hello, open.Hello, open.Silence, Liveness))
+        if (_streams.GetValueOrDefault(hello.From) is { IsClosing: false } open
+            && DuplicateWatch.IsDuplicate(hello, open.Hello, open.Silence, Liveness)
+            && !DuplicateWatch.IsOriginal(hello, open.Hello, network.FindConfiguredUri(hello.From)))
         {
             return RefuseAsync(context, StatusCodes.Status409Conflict, DuplicateWatch.Describe(hello.From, open.Hello.FromAddress));
         }
@@ -269,7 +271,7 @@ internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeAd
     /// <summary>The claim that arrived with the request, if any.</summary>
     public MembershipClaim? Claim { get; init; }
 
-    /// <summary>A random id of the sender's process, because a cloned host announces the same address. Null up to release 0.5.0.</summary>
+    /// <summary>Identifies the sender's process, even on a cloned host. Ids sort by start time. Null up to release 0.5.0.</summary>
     public string? Process { get; init; }
 
     public void WriteTo(HttpRequestMessage request)

@@ -12,7 +12,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
     /// <summary>Senders that are not members and have a link back.</summary>
     public const int StrangersMax = 16;
 
-    private static readonly string Process = Guid.NewGuid().ToString("N");
+    private static readonly string Process = Guid.CreateVersion7().ToString("N");
 
     private readonly Lock _sync = new();
     private readonly Dictionary<NodeId, PeerHello> _senders = [];
@@ -104,6 +104,8 @@ internal sealed class PeerNetwork : IAsyncDisposable
             }
         }
     }
+
+    public Uri? FindConfiguredUri(NodeId node) => _addresses.FindConfigured(node.Value, _members.Find(node))?.Peers;
 
     public void Start()
     {

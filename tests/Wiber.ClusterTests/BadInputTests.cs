@@ -196,13 +196,13 @@ public sealed class BadInputTests(ThreeLocalNodes nodes) : IClassFixture<ThreeLo
         using var nameless = new HttpRequestMessage(HttpMethod.Post, stream) { Content = new ByteArrayContent(new byte[4_096]) };
         Assert.Equal(HttpStatusCode.Forbidden, (await _http.SendAsync(nameless)).StatusCode);
 
-        // Right names, wrong bytes: the connection is closed, and the node goes on.
+        // Valid headers and invalid frames close only this connection. A live member's name would be rejected before the frames.
         using var forged = new HttpRequestMessage(HttpMethod.Post, stream) { Content = new ByteArrayContent(new byte[4_096]) };
         IReadOnlyList<ClusterMember> members = (await Cluster.Client.GetMembersAsync()).Nodes;
         ClusterMember from = members.First(member => member.Id != leader);
         forged.Headers.Add("Wiber-Cluster", "test");
         forged.Headers.Add("Wiber-Group", "1");
-        forged.Headers.Add("Wiber-From", from.Id);
+        forged.Headers.Add("Wiber-From", "stranger");
         forged.Headers.Add("Wiber-From-Disk", from.Disk);
         forged.Headers.Add("Wiber-From-Address", $"{from.Host}:{from.PeerPort}");
         forged.Headers.Add("Wiber-To", leader);

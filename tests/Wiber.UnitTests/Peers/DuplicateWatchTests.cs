@@ -16,6 +16,13 @@ public sealed class DuplicateWatchTests
             isDuplicate,
             DuplicateWatch.IsDuplicate(HelloOf(next, host), HelloOf(open, "here"), TimeSpan.FromSeconds(silentSeconds), new PeerLiveness()));
 
+    [Theory]
+    [InlineData("1", "here", true)]
+    [InlineData("3", "here", false)]
+    [InlineData("1", "elsewhere", false)]
+    public void The_older_process_at_the_configured_address_is_the_original(string process, string host, bool isOriginal) =>
+        Assert.Equal(isOriginal, DuplicateWatch.IsOriginal(HelloOf(process, host), HelloOf("2", "there"), new Uri("http://here/")));
+
     [Fact]
     public void Only_continuous_rejections_end_the_process()
     {
