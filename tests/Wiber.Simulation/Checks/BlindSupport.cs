@@ -6,13 +6,13 @@ namespace Wiber.Simulation.Checks;
 internal sealed class BlindSupport(Func<long> nowUs)
 {
     private readonly Dictionary<NodeId, (LogEnd End, Term Term)> _beforeRevert = [];
-    private readonly Dictionary<Term, string> _causes = [];
+    private readonly Dictionary<(Term Term, NodeId Leader), string> _causes = [];
 
     /// <summary>The time of the last blind vote; null if there was none.</summary>
     public long? VotedUs { get; private set; }
 
-    /// <summary>Describes the blind support in a term; null if it had none.</summary>
-    public string? Find(Term term) => _causes.GetValueOrDefault(term);
+    /// <summary>Describes the blind support for a term's leader; null if it had none.</summary>
+    public string? Find(Term term, NodeId leader) => _causes.GetValueOrDefault((term, leader));
 
     public void Reverted(NodeId node, LogEnd end, Term term)
     {
@@ -25,16 +25,16 @@ internal sealed class BlindSupport(Func<long> nowUs)
         if (_beforeRevert.TryGetValue(node, out (LogEnd End, Term Term) before) && (end < before.End || term <= before.Term))
         {
             VotedUs = nowUs();
-            _causes[term] = $"{node} voted in term {term} for {candidate}, whose log ended at {end.Index} of term {end.Term}, "
+            _causes[(term, candidate)] = $"{node} voted in term {term} for {candidate}, whose log ended at {end.Index} of term {end.Term}, "
                 + $"but had reached entry {before.End.Index} of term {before.End.Term}, and term {before.Term}, before its revert";
         }
     }
 
-    public void Acknowledged(NodeId node, Term term)
+    public void Acknowledged(NodeId node, Term term, NodeId leader)
     {
         if (_beforeRevert.GetValueOrDefault(node).Term is var before && term < before)
         {
-            _causes.TryAdd(term, $"{node} followed the leader of term {term}, but had reached term {before} before its revert");
+            _causes.TryAdd((term, leader), $"{node} followed the leader of term {term}, but had reached term {before} before its revert");
         }
     }
 }

@@ -42,6 +42,10 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
     /// <summary>How many terms had a leader.</summary>
     public int Leaders => _leaders.Count;
 
+    /// <summary>A blind vote for a candidate that lost explains nothing.</summary>
+    public string? FindBlindSupport(Term term) =>
+        _leaders.Where(each => each.Term == term).Select(each => Blind.Find(term, each.Node)).FirstOrDefault(cause => cause is not null);
+
     /// <summary>How many changes of members are committed.</summary>
     public int MembershipChanges => _members.Changes;
 
@@ -130,7 +134,7 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
             $"{node} sent {message}, but only term {medium.HardState.Term} is durable");
         if (message is AppendEntriesReply or HeartbeatReply)
         {
-            Blind.Acknowledged(node, message.Term);
+            Blind.Acknowledged(node, message.Term, to);
         }
 
         switch (message)
@@ -314,7 +318,7 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
 
         // After a forgotten vote, the run continues until the two leaders write conflicting entries.
         NodeId[] leaders = [.. _leaders.Where(each => each.Term == term).Select(each => each.Node)];
-        Check.That(leaders.Length == 1 || Blind.Find(term) is not null, $"{string.Join(" and ", leaders)} lead term {term} (Election Safety)");
+        Check.That(leaders.Length == 1 || FindBlindSupport(term) is not null, $"{string.Join(" and ", leaders)} lead term {term} (Election Safety)");
         for (LogIndex index = core.PreviousIndex.Next; index <= Committed; index = index.Next)
         {
             // A node that wins an earlier term late, after a pause, need not have what a later term has committed.

@@ -20,7 +20,7 @@ public sealed partial class SimulationRun
 
     /// <summary>Returns the fault that has caused a fork, or null if it is a bug.</summary>
     private string? Explain(ForkException fork) => _isGuaranteed ? null
-        : fork.Terms.Select(_checker.Blind.Find).FirstOrDefault(cause => cause is not null)
+        : fork.Terms.Select(_checker.FindBlindSupport).FirstOrDefault(cause => cause is not null)
             ?? (_checker.IsCommitted(fork.First) && _census.IsLost(fork.First) ? "faults had destroyed every copy of the committed entry" : null);
 
     private void RunToAnyEnd()
