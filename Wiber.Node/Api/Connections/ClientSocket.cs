@@ -50,6 +50,7 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
     private long _sentBytes;
     private volatile TaskCompletionSource? _sent;
     private TaskCompletionSource? _resumed;
+    private long _pausedBytes;
 
     /// <summary>Passes on what came last; true if more may come. One object, as two threads may set it when the disk is slow.</summary>
     private Task<bool> _passing = Task.FromResult(true);
@@ -126,15 +127,17 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
         FastPath?.OnPassedToKestrel(_input.GetSpan()[..received]);
         _input.Advance(received);
         bool isOpen = received > 0 && await _input.FlushAsync() is { IsCompleted: false, IsCanceled: false };
-        if (isOpen && Volatile.Read(ref _resumed) is { } resumed)
+        TaskCompletionSource? resumed = Volatile.Read(ref _resumed);
+        _pausedBytes = resumed is null ? 0 : _pausedBytes + received;
+        if (isOpen && _pausedBytes >= ReceiveBytesMax)
         {
-            await resumed.Task;
+            await resumed!.Task;
         }
 
         return isOpen;
     }
 
-    /// <summary>Leaves further input in the socket, after at most one more receive.</summary>
+    /// <summary>Leaves further input in the socket. About 64 KiB more are received, so that a close after small requests is seen.</summary>
     public void PauseInput() => Interlocked.CompareExchange(ref _resumed, new(TaskCreationOptions.RunContinuationsAsynchronously), null);
 
     public void ResumeInput() => Interlocked.Exchange(ref _resumed, null)?.SetResult();

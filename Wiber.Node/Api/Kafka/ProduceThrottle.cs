@@ -34,6 +34,8 @@ internal sealed class ProduceThrottle(ClientConnection connection, NodeContext n
 
     public bool HasTimedOut { get; private set; }
 
+    private bool IsClosed => connection.IsInputClosed || connection.IsGone();
+
     /// <summary>Returns <c>throttle_time_ms</c> for the request that was just charged.</summary>
     public int Promise() => _meter?.Promise(Key) ?? 0;
 
@@ -45,17 +47,18 @@ internal sealed class ProduceThrottle(ClientConnection connection, NodeContext n
         _memory?.Dispose();
         (_memory, _isAdmitted, _hasWaitedUnread) = (null, false, false);
         connection.ResumeInput();
-        if (owner is null || node.Admission.Quotas.Usage.MeterOf(owner).Quota is null
-            || await PeekProduceBytesAsync(idle.Token) is not { } bytes)
+        if (owner is null || await PeekProduceBytesAsync(idle.Token) is not { } bytes
+            || node.Admission.Quotas.Usage.MeterOf(owner).Quota is null)
         {
             return;
         }
 
         Connect(owner, client);
         FairMemory memory = node.Limits.ThrottledBytes;
-        while (!memory.HasRoom(owner))
+        while (!memory.HasRoom(owner) && !IsClosed)
         {
-            int delayMs = FindDelayMs(bytes);
+            // Equal debts end together, and reading all those requests at once would reach the memory limit.
+            int delayMs = node.Limits.RequestBytes.Used > node.Limits.RequestBytes.Max / 4 * 3 ? PollMs : FindDelayMs(bytes);
             if (delayMs == 0)
             {
                 _isAdmitted = true;
@@ -168,7 +171,7 @@ internal sealed class ProduceThrottle(ClientConnection connection, NodeContext n
     /// <summary>With acks=0, a client closes when it has sent everything, and never resends.</summary>
     private void RequireOpen(ProduceRequest request)
     {
-        if (request.Acks != 0 && (connection.IsInputClosed || connection.IsGone()))
+        if (request.Acks != 0 && IsClosed)
         {
             throw new IOException("the client closed the connection");
         }
