@@ -44,13 +44,14 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
     public override async Task InstallAsync(NodeConfig node, CancellationToken cancellationToken)
     {
         RequireInstallable(node);
-        NodeExecutable.CopyTo(Program, ProgramsOf(node));
+        var program = StagedProgram.Create(Program, ProgramsOf(node));
         if (!place.IsForUser)
         {
             await FindOrCreateAccountAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        if (await FindStateAsync(node, cancellationToken).ConfigureAwait(false) == "activating")
+        string? state = await FindStateAsync(node, cancellationToken).ConfigureAwait(false);
+        if (state == "activating")
         {
             // The processes of a crash loop would keep the owner of the data from being corrected.
             await StopAsync(node, cancellationToken).ConfigureAwait(false);
@@ -60,6 +61,13 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
         await StopDetachedAsync(node, cancellationToken).ConfigureAwait(false);
         await AssignDataAsync(node, [], cancellationToken).ConfigureAwait(false);
         await place.EnableAsync(NameOf(node), cancellationToken).ConfigureAwait(false);
+        if (state == "active")
+        {
+            // A node that is not native loads its assemblies on demand, even while it stops.
+            await StopAsync(node, cancellationToken).ConfigureAwait(false);
+        }
+
+        program.Commit();
         await WaitForStartAsync(node, token => LaunchAsync("restart", node, token), InstallTimeout, cancellationToken)
             .ConfigureAwait(false);
     }
