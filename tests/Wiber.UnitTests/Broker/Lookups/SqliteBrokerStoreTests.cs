@@ -164,7 +164,7 @@ public sealed class SqliteBrokerStoreTests : IDisposable
 
         // Copied while open: as the files are at the moment of a kill.
         string copy = Path.Combine(_folder.FullName, "copy.db");
-        File.Copy(DatabasePath, copy);
+        LiveFile.Copy(DatabasePath, copy);
         File.Copy(DatabasePath + "-wal", copy + "-wal");
         using (SqliteBrokerStore store = Open(copy))
         {

@@ -344,7 +344,7 @@ public sealed class SqliteSnapshotTests : IDisposable
         Directory.CreateDirectory(Path.Combine(_folder.FullName, to));
         foreach (string file in Directory.GetFiles(Path.Combine(_folder.FullName, from)))
         {
-            File.Copy(file, Path.Combine(_folder.FullName, to, Path.GetFileName(file)));
+            LiveFile.Copy(file, Path.Combine(_folder.FullName, to, Path.GetFileName(file)));
         }
     }
 

@@ -124,7 +124,7 @@ public sealed class StateChecksumTests : IDisposable
             () => File.Delete(FilePath),
             () => File.Delete(FilePath + "-wal"),
             () => File.WriteAllBytes(FilePath + "-wal", []),
-            () => File.WriteAllBytes(FilePath, older),
+            () => LiveFile.Write(FilePath, older),
         ];
         Assert.All(changes, change =>
         {
@@ -156,7 +156,7 @@ public sealed class StateChecksumTests : IDisposable
         for (int run = 0; run < 3; run++)
         {
             using SqliteBrokerStore store = AddTopic();
-            crashes.Add((File.ReadAllBytes(FilePath), File.ReadAllBytes(FilePath + "-wal")));
+            crashes.Add((LiveFile.Read(FilePath), File.ReadAllBytes(FilePath + "-wal")));
         }
 
         bool IsKept(int file, int wal)
@@ -216,7 +216,7 @@ public sealed class StateChecksumTests : IDisposable
         }
 
         Assert.All([FilePath, snapshot], path => Assert.All(
-            File.ReadAllBytes(path).Chunk(Page), (page, index) => Assert.True(PageChecksum.Matches(page, index * Page))));
+            LiveFile.Read(path).Chunk(Page), (page, index) => Assert.True(PageChecksum.Matches(page, index * Page))));
     }
 
     [Fact]
@@ -296,7 +296,7 @@ public sealed class StateChecksumTests : IDisposable
 
     private void Flip(ReadOnlySpan<byte> text, string? path = null)
     {
-        using FileStream file = File.Open(path ?? FilePath, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
+        using FileStream file = LiveFile.Open(path ?? FilePath, FileAccess.ReadWrite);
         byte[] content = new byte[file.Length];
         file.ReadExactly(content);
         file.Position = content.AsSpan().IndexOf(text);

@@ -76,10 +76,10 @@ public sealed class StateReadErrorTests : IDisposable
 
     private void Reopen(FileAccess access)
     {
-        using SafeFileHandle file = File.OpenHandle(FilePath, FileMode.Open, access, FileShare.ReadWrite);
+        using FileStream file = LiveFile.Open(FilePath, access);
         foreach (string link in Directory.GetFiles("/proc/self/fd").Where(link => new FileInfo(link).LinkTarget == FilePath))
         {
-            Assert.NotEqual(-1, Duplicate(file, int.Parse(Path.GetFileName(link), CultureInfo.InvariantCulture)));
+            Assert.NotEqual(-1, Duplicate(file.SafeFileHandle, int.Parse(Path.GetFileName(link), CultureInfo.InvariantCulture)));
         }
     }
 }

@@ -50,7 +50,7 @@ public sealed class StateStoreSpaceTests : IDisposable
         Publish(broker, store, "t", 5_000);
         store.Flush();
         using IBrokerSnapshot snapshot = store.CreateSnapshot();
-        using (FileStream file = File.Open(PathOf("n1"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete))
+        using (FileStream file = LiveFile.Open(PathOf("n1"), FileAccess.Write))
         {
             file.Position = file.Length - 100;
             file.Write("corrupt"u8);
