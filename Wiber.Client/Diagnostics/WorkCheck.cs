@@ -33,8 +33,9 @@ internal sealed class WorkCheck(ClusterSurvey cluster, IClusterAdvice advice)
             "Retention",
             topic,
             "this topic keeps its finished messages, because no group is known to have received an earlier message",
-            "Consume it from the earliest offset in a new group or queue; Kafka clients do not report where they started. To release the "
-                + $"messages instead, stop a group's consumers and reset it to its current offsets: `{advice.ResetGroup(topic)}`.")),
+            "Consume it from the earliest offset in a new group or queue; Kafka clients do not report where they started. To delete the "
+                + "earlier messages, even if no consumer has processed them, "
+                + $"stop a group's consumers and reset it to its current offsets: `{advice.ResetGroup(topic)}`.")),
     ];
 
     private IEnumerable<ClusterFinding> CheckSchedules() =>

@@ -100,6 +100,8 @@ internal sealed record NodeContext(
     /// <inheritdoc cref="ConsumerWatch"/>
     public required ConsumerWatch Consumers { get; init; }
 
+    public required ExpiryClock ExpiryClock { get; init; }
+
     /// <inheritdoc cref="GapRiskWatch"/>
     public required GapRiskWatch GapRisks { get; init; }
 

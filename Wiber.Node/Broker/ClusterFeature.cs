@@ -41,6 +41,9 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>See <see cref="Duplicates.DeletedTopics"/>.</summary>
     public static ClusterFeature DeletedTopics => new(ClusterVersion.JobRecords);
 
+    /// <summary>Cluster time follows steps of calendar time, so a reclaim does not measure a compaction lag by its own timestamp.</summary>
+    public static ClusterFeature TimeGaps => new(ClusterVersion.JobRecords);
+
     /// <summary>A trim counts the messages that groups have not finished, and a topic can keep them.</summary>
     public static ClusterFeature GroupRetention => new(ClusterVersion.Schedules);
 

@@ -16,6 +16,10 @@ internal sealed partial class MessageBroker
     public IReadOnlyList<CompactPartitions> PlanCompaction(Func<long, Timestamp> findExpired, LogIndex sealedThrough) =>
         CompactPartitions.Plan(_state.Topics, findExpired, sealedThrough);
 
+    /// <inheritdoc cref="CompactPartitions.PlanReclaim"/>
+    public IReadOnlyList<CompactPartitions> PlanReclaim(Func<long, Timestamp> findExpired) =>
+        CompactPartitions.PlanReclaim(_state.Topics, findExpired);
+
     /// <summary>The offset of a key's latest message, or null if there is none or the partition has no key index.</summary>
     public long? FindLatestOffset(string topic, int partition, byte[] key)
     {

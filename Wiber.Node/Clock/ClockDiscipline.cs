@@ -175,8 +175,12 @@ internal sealed class ClockDiscipline
         if (_clock.Setting is { } setting
             && _calendar.Decide(nowUs, view, setting.Line, _clock.SteppedUs, _peers.Values, _reference?.At(nowUs, _clock.Drift)) is { } stepUs)
         {
-            long? leaderUs = _verdict.State == ClockState.Following ? FindBestPeer()?.SteppedUs : null;
-            _clock.SteppedUs = _steps.Decide(_clock.SteppedUs, stepUs, leaderUs, view.Latest.Us - nowUs - setting.Line.OffsetUs(nowUs));
+            if (_clock.MayStep())
+            {
+                long? leaderUs = _verdict.State == ClockState.Following ? FindBestPeer()?.SteppedUs : null;
+                _clock.SteppedUs = _steps.Decide(_clock.SteppedUs, stepUs, leaderUs, view.Latest.Us - nowUs - setting.Line.OffsetUs(nowUs));
+            }
+
             _clock.SetCalendarStep(stepUs);
         }
     }

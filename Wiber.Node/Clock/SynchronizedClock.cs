@@ -42,6 +42,9 @@ internal sealed class SynchronizedClock(IClockSource source, DriftLimit drift)
 
     public DriftLimit Drift => drift;
 
+    /// <summary>False while an older release can lead. Its timestamps would look expired to a node that has stepped.</summary>
+    public Func<bool> MayStep { get; init; } = () => true;
+
     /// <summary>Calendar time minus this clock; null until <see cref="CalendarRule"/> has decided.</summary>
     public long? CalendarStepUs => LineToCalendarUs - SteppedUs;
 

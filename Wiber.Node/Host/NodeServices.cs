@@ -123,10 +123,16 @@ internal sealed class NodeServices : IAsyncDisposable
         }
 
         var output = new NodeOutput(log, _snapshots, Applier, Peers, _roles, _logger, onFatal);
-        var synchronized = new SynchronizedClock(clockSource, new DriftLimit(cluster.Clock.DriftPpmMax));
+        var synchronized = new SynchronizedClock(clockSource, new DriftLimit(cluster.Clock.DriftPpmMax))
+        {
+            MayStep = () => broker.Supports(ClusterFeature.TimeGaps),
+        };
         HybridClock clock = Recovery.CreateClock(log, synchronized.Read, () => ElapsedTime.Of(clockSource), () => synchronized.IsConfirmed);
         Clocks = CreateClocks(cluster, self, synchronized, clock, addresses);
-        ExpiryClock = new ExpiryClock(disk, synchronized, synchronized.Read, () => Clocks.Elapsed, () => clock.LatestUs);
+        ExpiryClock = new ExpiryClock(disk, synchronized, synchronized.Read, () => Clocks.Elapsed, () => clock.LatestUs)
+        {
+            HasLeader = () => Loop?.Status.Leader is not null,
+        };
         var delaySignal = new JobSignal();
         var delays = new DelayedDelivery(() => synchronized.ReadCalendar(broker.Supports(ClusterFeature.CalendarSteps)), delaySignal.Set)
         {
@@ -221,6 +227,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Repairs = recovery.Repairs,
             FailingWorkers = new FailingWorkers(broker.Groups, () => Loop.Status.Role == Role.Leader),
             Consumers = new ConsumerWatch(broker.Groups),
+            ExpiryClock = ExpiryClock,
             GapRisks = new GapRiskWatch(broker, ExpiryClock, () => settings.Log.RetentionMs, () => log.Segments[^1].First.Previous),
             Skips = new SkipWatch(broker),
             BackupReports = new BackupReports(node.DataDirectory),

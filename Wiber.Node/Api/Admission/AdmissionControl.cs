@@ -13,6 +13,7 @@ using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
@@ -145,6 +146,7 @@ internal sealed class AdmissionControl(
 
         // A revocation or the end of a transaction must not depend on free space either.
         bool freesSpace = command is RevokeToken or RotateToken or OwnerCommand or EndTransaction or AbortTransaction or Reclaim or AlterTopic
+                or CompactPartitions
             || operation.Action is ClientAction.ManageTopic or ClientAction.DeleteMessage or ClientAction.ManageGroup;
         if (disk.IsDepleted && !freesSpace && disk.FullDisk is { } full)
         {

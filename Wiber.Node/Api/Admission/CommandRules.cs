@@ -6,6 +6,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Groups.KafkaMembers;
@@ -49,7 +50,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         ScheduleCommand change when change is not PutSchedule { IsNew: true } && broker.Schedules.Find(change.Name) is { } known =>
             OperationOn(caller, known),
         ScheduleCommand => new(caller, ClientAction.Publish, (command as PutSchedule)?.Definition.Topic),
-        Reclaim or TokenCommand or OwnerCommand => new(caller, ClientAction.ManageCluster),
+        Reclaim or CompactPartitions or TokenCommand or OwnerCommand => new(caller, ClientAction.ManageCluster),
         ReserveProducerIds => new(caller, ClientAction.Publish),
         _ => new(caller, ClientAction.None),
     };

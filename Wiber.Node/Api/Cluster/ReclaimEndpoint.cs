@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Clock;
 
 namespace Wiber.Node.Api.Cluster;
 
@@ -13,10 +14,17 @@ internal sealed class ReclaimEndpoint(NodeContext node)
     public async Task HandleAsync(HttpContext context)
     {
         node.Leadership.Require(context.Request);
+        foreach (BrokerCommand compaction in node.Broker.PlanReclaim(FindExpired))
+        {
+            await node.Proposer.ProposeAsync(compaction, context.Request);
+        }
+
         ApplyOutcome outcome = await node.Proposer.ProposeAsync(new Reclaim(), context.Request);
         await context.Response.WriteAsJsonAsync(
             new ReclaimResponse((long)outcome.Entry.Index.Value),
             WiberJsonContext.Default.ReclaimResponse,
             cancellationToken: context.RequestAborted);
     }
+
+    private Timestamp FindExpired(long ageMs) => new((node.ExpiryClock.Read(ageMs).TimeUs ?? 0) - (ageMs * 1_000));
 }

@@ -42,11 +42,23 @@ internal sealed record CompactPartitions(IReadOnlyList<CompactionStep> Steps) : 
             .Select(steps => new CompactPartitions(steps)),
     ];
 
-    /// <summary>Removes every superseded message that is older than its topic's compaction lag.</summary>
+    /// <summary>The commands that a reclaim needs for the topics with a compaction lag, which only the leader can measure.</summary>
+    public static List<CompactPartitions> PlanReclaim(TopicTable topics, Func<long, Timestamp> findExpired) =>
+    [
+        .. FindCompacted(topics)
+            .Where(each => each.Config.LagMs > 0)
+            .Select(each => new CompactionStep(
+                each.Partition.Topic, each.Partition.Partition, each.Partition.FindCompactable(each.Config, findExpired), 0))
+            .Chunk(BrokerLimits.PartitionsPerTrim)
+            .Select(steps => new CompactPartitions(steps)),
+    ];
+
+    /// <summary>Removes every superseded message of the topics that <see cref="PlanReclaim"/> does not cover.</summary>
     public static void ApplyToAll(LogEntry entry, AppliedState state)
     {
         long nowUs = entry.Header.TimestampUs;
-        foreach ((PartitionState partition, CompactionConfig config) in FindCompacted(state.Topics))
+        foreach ((PartitionState partition, CompactionConfig config) in FindCompacted(state.Topics)
+            .Where(each => each.Config.LagMs == 0 || !state.Has(ClusterFeature.TimeGaps)))
         {
             partition.Compact(partition.FindCompactable(config, ageMs => new Timestamp(nowUs - (ageMs * 1000))), 0, nowUs, state.Changes);
         }

@@ -40,11 +40,13 @@ internal sealed class ExpiryClock : IJob
     /// <param name="clock">Exchanges the settled time with the peers.</param>
     /// <param name="clusterTime">Reads cluster time.</param>
     /// <param name="elapsed">Reads the monotonic clock.</param>
-    /// <param name="latestUs">Reads the timestamp of the last log entry. Without a file, the first gap starts there.</param>
+    /// <param name="latestUs">Reads the timestamp of the last log entry.</param>
     public ExpiryClock(IDisk disk, SynchronizedClock clock, Func<ClockReading> clusterTime, Func<ElapsedTime> elapsed, Func<long> latestUs)
     {
         (_clock, _clusterTime, _elapsed, _latestUs) = (clock, clusterTime, elapsed, latestUs);
-        (_elapsedUs, _offsetUs) = (elapsed().Us, latestUs());
+        _elapsedUs = elapsed().Us;
+
+        // Without the file, all earlier time is a gap: the last log entry may have been written right after one.
         _file = new NumbersFile(disk, StorageLayout.TimeGaps);
         if (_file.Read() is [var timeUs, .. var pairs])
         {
@@ -54,6 +56,9 @@ internal sealed class ExpiryClock : IJob
     }
 
     public string Name => "time_gaps";
+
+    /// <summary>Time without a leader is a gap too, because no consumer can finish its work then.</summary>
+    public Func<bool> HasLeader { get; init; } = () => true;
 
     public ExpiryReading Read(long ageMs = WaitMsMax)
     {
@@ -112,6 +117,12 @@ internal sealed class ExpiryClock : IJob
     private long? Advance()
     {
         long elapsedUs = _elapsed().Us;
+        if (!HasLeader())
+        {
+            _elapsedUs = elapsedUs;
+            return null;
+        }
+
         _runningUs += elapsedUs - _elapsedUs <= PauseUsMax ? elapsedUs - _elapsedUs : GapUsMin;
         _elapsedUs = elapsedUs;
         if (_clusterTime() is not { BoundUs: not null, TimeUs: var nowUs })
@@ -167,7 +178,7 @@ internal sealed class ExpiryClock : IJob
 }
 
 /// <summary>A reading of the <see cref="ExpiryClock"/> for one age.</summary>
-/// <param name="TimeUs">Cluster time without the gaps that do not count yet; null while cluster time is unknown.</param>
+/// <param name="TimeUs">Cluster time without the gaps that do not count yet; null without cluster time or a leader.</param>
 /// <param name="GapsUs">The length of those gaps.</param>
 /// <param name="RunningUs">The running time of this process.</param>
 internal readonly record struct ExpiryReading(long? TimeUs, long GapsUs, long RunningUs);

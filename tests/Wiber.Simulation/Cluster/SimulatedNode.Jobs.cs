@@ -56,7 +56,10 @@ internal sealed partial class SimulatedNode
     private void StartRetention(HybridClock times)
     {
         SynchronizedClock clock = _synchronizer?.Clock ?? new SynchronizedClock(Clock, new DriftLimit(DriftPpmMax));
-        var expiry = new ExpiryClock(_owned!, clock, ReadRetentionClock, () => new ElapsedTime(_world.Events.NowUs), () => times.LatestUs);
+        var expiry = new ExpiryClock(_owned!, clock, ReadRetentionClock, () => new ElapsedTime(_world.Events.NowUs), () => times.LatestUs)
+        {
+            HasLeader = () => ReadStatus().Leader is not null,
+        };
         var ages = new EntryAgeWatch(_owned!, Broker, _store!, times, expiry, ReadRetentionClock);
         var parts = new RetentionParts(Broker, _store!, _snapshots!, new BackupHold(), ages, NullLogger.Instance)
         {

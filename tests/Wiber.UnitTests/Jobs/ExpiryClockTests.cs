@@ -11,16 +11,19 @@ public sealed class ExpiryClockTests
     private const long GapUs = 10 * TimeSpan.MicrosecondsPerDay;
     private const long WeekMs = 7 * TimeSpan.MillisecondsPerDay;
 
-    private readonly SimulatedDisk _disk = new();
     private readonly ManualClock _source = new();
     private readonly SynchronizedClock _synchronized;
+    private SimulatedDisk _disk = new();
     private ExpiryClock _clock;
+    private bool _hasLeader = true;
     private long _latestUs = ManualClock.StartUs;
 
     public ExpiryClockTests()
     {
         _synchronized = new SynchronizedClock(_source, new DriftLimit(50));
         _clock = Start();
+        Run(3_600);
+        _clock.Save();
     }
 
     private long GapsUs => _clock.Read(WeekMs).GapsUs;
@@ -88,9 +91,19 @@ public sealed class ExpiryClockTests
     }
 
     [Fact]
-    public void A_new_node_waits_unless_a_peer_kept_running()
+    public void Time_without_a_leader_is_a_gap()
     {
-        _latestUs = 0;
+        _hasLeader = false;
+        Run(7_200);
+        _hasLeader = true;
+
+        Assert.Equal(2 * TimeSpan.MicrosecondsPerHour, GapsUs);
+    }
+
+    [Fact]
+    public void A_node_without_the_file_waits_unless_a_peer_kept_running()
+    {
+        _disk = new SimulatedDisk();
         _clock = Start();
         Assert.Equal(0, _clock.Read(WeekMs).TimeUs);
 
@@ -99,7 +112,10 @@ public sealed class ExpiryClockTests
     }
 
     private ExpiryClock Start() =>
-        new(_disk, _synchronized, () => new ClockReading(_source.WallUs, 0), () => ElapsedTime.Of(_source), () => _latestUs);
+        new(_disk, _synchronized, () => new ClockReading(_source.WallUs, 0), () => ElapsedTime.Of(_source), () => _latestUs)
+        {
+            HasLeader = () => _hasLeader,
+        };
 
     private void Run(int seconds)
     {

@@ -212,6 +212,19 @@ public sealed class CompactionModelTests : IDisposable
     }
 
     [Fact]
+    public void A_reclaim_leaves_the_compaction_lag_to_the_leaders_clock()
+    {
+        Apply(_log.AppendCommand(new AlterTopic("t", Config with { Compaction = CompactionConfig.Default with { LagMs = 60_000 } })));
+        Publish(0, new TestMessage("old", Key: "a"), new TestMessage("new", Key: "a"));
+        _log.TimestampUs += TimeSpan.MicrosecondsPerDay;
+
+        Apply(_log.AppendCommand(new Reclaim()));
+        Assert.Equal(2, _broker.FindTopic("t")!.Partitions[0].MessageCount);
+        Apply(_log.AppendCommand(Assert.Single(_broker.PlanReclaim(FindExpired))));
+        Assert.Equal(1, _broker.FindTopic("t")!.Partitions[0].MessageCount);
+    }
+
+    [Fact]
     public void Retention_and_the_compaction_lag_spare_messages()
     {
         TopicConfig spared = Config with { RetentionMessages = 3, Compaction = CompactionConfig.Default with { LagMs = 60_000 } };
