@@ -105,7 +105,7 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 "Member",
                 Name(node),
                 $"the node is at {node.Url}, but the local configuration file lists {node.ConfiguredUrl}",
-                "Update its address in the file.");
+                "If the node has moved, update its address in the file.");
         }
 
         foreach (ClusterMember retired in FindRetired())

@@ -38,7 +38,7 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, ICluster
                         "Ports",
                         node.Id,
                         $"{name} {known} on {node.Host} is in use by another program",
-                        $"Stop that program, or choose another {name} in {config.FilePath}."));
+                        $"Choose another {name} in {config.FilePath}, or stop that program. If this folder is a copy, it may be the original node."));
             }
         }
 

@@ -120,11 +120,25 @@ public sealed class NodeControl(
         SignalAsync("resume", _process.ResumeAsync, cancellationToken);
 
     /// <inheritdoc cref="ReadinessWait"/>
+    /// <exception cref="NodeStartException">The local process has exited meanwhile.</exception>
     internal async Task WaitUntilReadyAsync(Action<string> warn, CancellationToken cancellationToken)
     {
         try
         {
-            await new ReadinessWait(config, connect(), warn).RunAsync([node], cancellationToken).ConfigureAwait(false);
+            bool IsDown() => _process.GetVisibleState().State == NodeRunState.Down;
+
+            bool wasRunning = !IsDown();
+            List<string> warnings = [];
+            await new ReadinessWait(config, connect(), warnings.Add).RunAsync([node], cancellationToken).ConfigureAwait(false);
+
+            // A failing node closes its ports before it exits.
+            if (warnings.Count > 0 && wasRunning && !LocalCluster.HasListener(node)
+                && await Poll.UntilAsync(IsDown, TimeSpan.FromSeconds(5), cancellationToken).ConfigureAwait(false))
+            {
+                throw new NodeStartException(node.Id, null, LastWords.Of(node.DataDirectory), "exited after starting");
+            }
+
+            warnings.ForEach(warn);
         }
         catch (SecurityFileException error)
         {

@@ -16,7 +16,7 @@ internal static class QuotaProblems
             OwnedResource.Connections => ("connections per node", "close unused connections and streams"),
             OwnedResource.TransactionalIds => ("transactional ids", "reuse an existing id"),
             OwnedResource.DelayedMessages => ("delayed messages", "cancel some, wait for their delivery"),
-            OwnedResource.StoredBytes => ("stored bytes", "delete messages, lower the retention"),
+            OwnedResource.StoredBytes => ("stored bytes", "delete messages, lower the retention of messages or tombstones"),
             OwnedResource.PublishRate => ("published bytes per second", "publish more slowly"),
             OwnedResource.GroupMembers => ("group members", "stop unused consumers"),
             OwnedResource.Partitions => ("partitions", "use fewer partitions, delete unused topics"),
