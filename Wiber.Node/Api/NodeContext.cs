@@ -5,15 +5,20 @@ using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Tokens;
+using Wiber.Node.Background;
+using Wiber.Node.Background.Archiving;
+using Wiber.Node.Background.Backups;
+using Wiber.Node.Background.Bootstrap;
+using Wiber.Node.Background.ClockSync;
+using Wiber.Node.Background.Consumers;
+using Wiber.Node.Background.Delays;
+using Wiber.Node.Background.Digests;
+using Wiber.Node.Background.DiskSpace;
+using Wiber.Node.Background.Leases;
+using Wiber.Node.Background.Retention;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Lookups;
-using Wiber.Node.Jobs;
-using Wiber.Node.Jobs.Archiving;
-using Wiber.Node.Jobs.Delays;
-using Wiber.Node.Jobs.Digests;
-using Wiber.Node.Jobs.Leases;
-using Wiber.Node.Jobs.Retention;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -64,7 +69,7 @@ internal sealed record NodeContext(
     /// <summary>Signals that the node receives no new messages.</summary>
     public required StallWatch Stall { get; init; }
 
-    /// <inheritdoc cref="Wiber.Node.Jobs.Retirement"/>
+    /// <inheritdoc cref="Wiber.Node.Background.Bootstrap.Retirement"/>
     public required Retirement Retirement { get; init; }
 
     /// <inheritdoc cref="Wiber.Node.Peers.RetiredPeers"/>
@@ -91,7 +96,7 @@ internal sealed record NodeContext(
     /// <inheritdoc cref="RepairHistory"/>
     public required RepairHistory Repairs { get; init; }
 
-    /// <inheritdoc cref="Jobs.Leases.FailingWorkers"/>
+    /// <inheritdoc cref="Background.Leases.FailingWorkers"/>
     public required FailingWorkers FailingWorkers { get; init; }
 
     /// <inheritdoc cref="ProgressTable"/>
@@ -141,7 +146,7 @@ internal sealed record NodeContext(
     public TokenChanges TokenChanges => field ??= new TokenChanges(this);
 
     /// <summary>Repairs the log, and supplies entries to other nodes.</summary>
-    public required Jobs.Recovery.RecoveryJob Recovery { get; init; }
+    public required Background.Recovery.RecoveryJob Recovery { get; init; }
 
     /// <summary>Proposes admitted entries to the log.</summary>
     public required LogProposer Proposer { get; init; }

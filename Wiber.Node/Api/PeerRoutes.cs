@@ -3,7 +3,7 @@ using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Tokens;
-using Wiber.Node.Jobs;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Peers;
 
 namespace Wiber.Node.Api;

@@ -1,11 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Clock;

@@ -1,7 +1,7 @@
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Storage;
 
 namespace Wiber.Node.Host;

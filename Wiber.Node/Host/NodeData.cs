@@ -1,7 +1,7 @@
+using Wiber.Node.Background.Recovery;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Lookups;
-using Wiber.Node.Jobs.Recovery;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;

@@ -1,7 +1,7 @@
 using Wiber.Client.Files;
-using Wiber.Node.Broker.Lookups;
-using Wiber.Node.Jobs.Digests;
-using Wiber.Node.Jobs.Recovery;
+using Wiber.Node.Background.Digests;
+using Wiber.Node.Background.Recovery;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Storage;
 
 namespace Wiber.Node.Host;

@@ -1,8 +1,8 @@
 using System.Threading.Channels;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;

@@ -1,7 +1,7 @@
 using System.Net;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
-using Wiber.Node.Jobs;
+using Wiber.Node.Background;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Space;
 

@@ -1,7 +1,7 @@
 using Wiber.Client.Backups;
 using Wiber.Client.Processes;
-using Wiber.Node.Jobs;
-using Wiber.Node.Jobs.Salvaging;
+using Wiber.Node.Background.Backups;
+using Wiber.Node.Background.Salvaging;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Space;
 

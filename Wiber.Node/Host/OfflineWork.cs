@@ -1,10 +1,10 @@
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Node.Background.Backups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Lookups;
-using Wiber.Node.Jobs;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using Wiber.Client.Configuration;
 using Wiber.Client.Measuring;
 using Wiber.Node.Api;
-using Wiber.Node.Jobs.Recovery;
+using Wiber.Node.Background.Recovery;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;

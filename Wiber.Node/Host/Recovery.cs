@@ -1,7 +1,7 @@
 using Wiber.Client.Configuration;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Clock;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;

@@ -1,10 +1,11 @@
 using Wiber.Client.Configuration;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Background;
+using Wiber.Node.Background.Archiving;
+using Wiber.Node.Background.Bootstrap;
+using Wiber.Node.Background.Digests;
+using Wiber.Node.Background.Recovery;
 using Wiber.Node.Broker.Snapshots;
-using Wiber.Node.Jobs;
-using Wiber.Node.Jobs.Archiving;
-using Wiber.Node.Jobs.Digests;
-using Wiber.Node.Jobs.Recovery;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;

@@ -25,9 +25,9 @@ public sealed partial class RoomTests
         ["Broker"] = ["Storage", "Clock", "Raft", "Metrics"],
         ["Replica"] = ["Broker", "Storage", "Clock", "Raft", "Metrics"],
         ["Peers"] = ["Replica", "Broker", "Storage", "Clock", "Raft", "Metrics"],
-        ["Jobs"] = ["Peers", "Replica", "Broker", "Storage", "Clock", "Raft", "Metrics"],
-        ["Api"] = ["Jobs", "Peers", "Replica", "Broker", "Storage", "Clock", "Raft", "Metrics"],
-        ["Host"] = ["Api", "Jobs", "Peers", "Replica", "Broker", "Storage", "Clock", "Raft", "Metrics"],
+        ["Background"] = ["Peers", "Replica", "Broker", "Storage", "Clock", "Raft", "Metrics"],
+        ["Api"] = ["Background", "Peers", "Replica", "Broker", "Storage", "Clock", "Raft", "Metrics"],
+        ["Host"] = ["Api", "Background", "Peers", "Replica", "Broker", "Storage", "Clock", "Raft", "Metrics"],
     };
 
     public static TheoryData<string> Rooms => [.. Below.Keys];

@@ -11,6 +11,9 @@ using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Background;
+using Wiber.Node.Background.Delays;
+using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Compaction;
@@ -18,8 +21,6 @@ using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
-using Wiber.Node.Jobs;
-using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Raft;
 using Problem = Wiber.Node.Api.Problems.Problem;
 

@@ -1,5 +1,5 @@
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Jobs;
+using Wiber.Node.Background.Backups;
 
 namespace Wiber.Node.Api.Cluster;
 

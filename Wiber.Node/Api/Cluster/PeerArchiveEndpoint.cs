@@ -1,5 +1,5 @@
 using System.Globalization;
-using Wiber.Node.Jobs.Archiving;
+using Wiber.Node.Background.Archiving;
 using Wiber.Node.Peers;
 
 namespace Wiber.Node.Api.Cluster;

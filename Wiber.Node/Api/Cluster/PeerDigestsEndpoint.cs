@@ -1,6 +1,6 @@
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Jobs.Digests;
+using Wiber.Node.Background.Digests;
 using Wiber.Node.Peers;
 
 namespace Wiber.Node.Api.Cluster;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Wiber.Node.Api.Json;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Clock;
-using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Cluster;

@@ -1,7 +1,8 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Security;
+using Wiber.Node.Background;
+using Wiber.Node.Background.Bootstrap;
 using Wiber.Node.Broker;
-using Wiber.Node.Jobs;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;

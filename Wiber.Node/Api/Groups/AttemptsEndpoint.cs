@@ -4,9 +4,9 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Jobs.Leases;
 using Wiber.Node.Raft;
 using Problem = Wiber.Node.Api.Problems.Problem;
 

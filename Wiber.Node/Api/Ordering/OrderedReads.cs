@@ -1,9 +1,9 @@
 using Wiber.Client.Measuring;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using Wiber.Client.Api;
 using Wiber.Node.Api.Connections;
+using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Owners;
-using Wiber.Node.Jobs.Delays;
 
 namespace Wiber.Node.Api.Quotas;
 

@@ -7,6 +7,7 @@ using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
+using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.KafkaMembers;
@@ -15,7 +16,6 @@ using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Clock;
-using Wiber.Node.Jobs.Delays;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Quotas;

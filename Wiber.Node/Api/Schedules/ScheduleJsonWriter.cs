@@ -4,10 +4,10 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Clock;
-using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Schedules;

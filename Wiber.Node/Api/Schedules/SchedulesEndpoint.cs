@@ -3,11 +3,11 @@ using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Clock;
-using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Schedules;

@@ -2,7 +2,7 @@ using System.Net;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Jobs;
+using Wiber.Node.Background;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Security;

@@ -1,7 +1,7 @@
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Background;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Tokens;
-using Wiber.Node.Jobs;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;

@@ -1,5 +1,5 @@
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Jobs;
+using Wiber.Node.Background.Bootstrap;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 

@@ -1,5 +1,5 @@
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Space;

@@ -2,8 +2,8 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 

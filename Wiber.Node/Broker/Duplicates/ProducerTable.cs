@@ -1,6 +1,6 @@
 using System.Numerics;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Duplicates;

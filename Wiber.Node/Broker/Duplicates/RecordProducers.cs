@@ -1,5 +1,5 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Duplicates;

@@ -1,6 +1,6 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.StateStore;
 
 namespace Wiber.Node.Broker.Filters;
 

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using Wiber.Client.Configuration;
 using Wiber.Node.Broker.Digests;
 using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups;

@@ -1,6 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Partitions;

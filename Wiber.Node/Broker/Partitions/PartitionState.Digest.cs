@@ -1,7 +1,7 @@
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Digests;
 using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 
 namespace Wiber.Node.Broker.Partitions;
 

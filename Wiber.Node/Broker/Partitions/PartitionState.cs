@@ -1,8 +1,8 @@
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention.Legacy;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 

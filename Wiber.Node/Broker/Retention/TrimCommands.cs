@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Retention.Legacy;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 

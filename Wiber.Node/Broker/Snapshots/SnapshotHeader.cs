@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using Wiber.Client;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Snapshots;

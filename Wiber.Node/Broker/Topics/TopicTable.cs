@@ -1,7 +1,7 @@
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Topics;

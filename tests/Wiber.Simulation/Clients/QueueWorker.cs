@@ -1,9 +1,9 @@
 using Wiber.Client.Transport;
+using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Jobs.Leases;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Checks;

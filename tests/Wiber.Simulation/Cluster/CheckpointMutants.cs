@@ -1,5 +1,5 @@
 using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Simulation.Runs;
 

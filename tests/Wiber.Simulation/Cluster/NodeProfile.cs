@@ -1,5 +1,5 @@
+using Wiber.Node.Background.Archiving;
 using Wiber.Node.Broker.Retention;
-using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Runs;

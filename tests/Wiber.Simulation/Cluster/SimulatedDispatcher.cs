@@ -1,6 +1,6 @@
+using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Jobs.Leases;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Runs;
 

@@ -1,4 +1,4 @@
-using Wiber.Node.Jobs;
+using Wiber.Node.Background;
 using Wiber.Node.Replica;
 
 namespace Wiber.Simulation.Cluster;

@@ -1,9 +1,9 @@
 using Wiber.Client.Api.Groups;
+using Wiber.Node.Background;
+using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Clock;
-using Wiber.Node.Jobs;
-using Wiber.Node.Jobs.Leases;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Runs;
 

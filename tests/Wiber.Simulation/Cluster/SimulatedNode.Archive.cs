@@ -1,5 +1,5 @@
+using Wiber.Node.Background.Archiving;
 using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;

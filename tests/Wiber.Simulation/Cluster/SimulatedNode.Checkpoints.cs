@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 
 namespace Wiber.Simulation.Cluster;
 

@@ -1,6 +1,6 @@
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 using Wiber.Simulation.Storage;
 
 namespace Wiber.Simulation.Cluster;

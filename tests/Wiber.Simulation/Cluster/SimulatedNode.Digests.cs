@@ -1,11 +1,11 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node.Background;
+using Wiber.Node.Background.Digests;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Digests;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
-using Wiber.Node.Jobs;
-using Wiber.Node.Jobs.Digests;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;

@@ -1,7 +1,7 @@
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;
-using Wiber.Simulation.Lookups;
 using Wiber.Simulation.Runs;
+using Wiber.Simulation.StateStore;
 using Wiber.Simulation.Storage;
 
 namespace Wiber.Simulation.Cluster;

@@ -1,4 +1,4 @@
-using Wiber.Node.Jobs;
+using Wiber.Node.Background.Bootstrap;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;

@@ -1,16 +1,16 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Processes;
+using Wiber.Node.Background;
+using Wiber.Node.Background.Recovery;
 using Wiber.Node.Host;
-using Wiber.Node.Jobs;
-using Wiber.Node.Jobs.Recovery;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Repair;
 using Wiber.Simulation.Checks;
-using Wiber.Simulation.Lookups;
 using Wiber.Simulation.Runs;
+using Wiber.Simulation.StateStore;
 using Wiber.Simulation.Storage;
 
 namespace Wiber.Simulation.Cluster;

@@ -11,7 +11,7 @@ using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Simulation.Checks;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 using Wiber.Simulation.Storage;
 
 namespace Wiber.Simulation.Cluster;

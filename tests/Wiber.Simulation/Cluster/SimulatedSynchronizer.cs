@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node.Background;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Clock;
-using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Members;
 

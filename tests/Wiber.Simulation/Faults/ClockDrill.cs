@@ -1,9 +1,9 @@
+using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Topics;
-using Wiber.Node.Jobs.Leases;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Checks;

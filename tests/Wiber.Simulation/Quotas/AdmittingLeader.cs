@@ -3,14 +3,15 @@ using Wiber.Client.Configuration;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Quotas;
+using Wiber.Node.Background;
+using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Clock;
-using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 
 namespace Wiber.Simulation.Quotas;
 

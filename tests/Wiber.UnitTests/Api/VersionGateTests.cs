@@ -1,5 +1,5 @@
 using Wiber.Node.Api.Cluster;
-using Wiber.Node.Jobs;
+using Wiber.Node.Background;
 
 namespace Wiber.UnitTests.Api;
 

@@ -2,9 +2,9 @@ using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 

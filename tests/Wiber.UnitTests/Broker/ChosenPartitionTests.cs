@@ -1,6 +1,6 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Topics;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker;
 

@@ -1,11 +1,11 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Digests;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker;
 

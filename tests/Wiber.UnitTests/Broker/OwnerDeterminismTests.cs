@@ -1,10 +1,10 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Owners;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Transactions;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker.Groups;
 
 namespace Wiber.UnitTests.Broker;

@@ -1,6 +1,6 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Lookups;
-using Wiber.Simulation.Lookups;
+using Wiber.Node.Broker.StateStore;
+using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker;
 

@@ -1,6 +1,6 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker;

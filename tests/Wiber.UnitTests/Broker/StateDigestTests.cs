@@ -4,11 +4,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Digests;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker;
 

@@ -3,8 +3,8 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker;

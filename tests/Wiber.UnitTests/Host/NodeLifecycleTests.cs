@@ -1,6 +1,6 @@
+using Wiber.Node.Background.Digests;
+using Wiber.Node.Background.Recovery;
 using Wiber.Node.Host;
-using Wiber.Node.Jobs.Digests;
-using Wiber.Node.Jobs.Recovery;
 using Wiber.Node.Storage;
 
 namespace Wiber.UnitTests.Host;

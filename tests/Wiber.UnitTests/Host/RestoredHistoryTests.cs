@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker;
 using Wiber.Node.Host;
 using Wiber.Node.Raft;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 using Wiber.Simulation.Storage;
 using Wiber.UnitTests.Broker;
 using Wiber.UnitTests.Storage;

@@ -1,7 +1,7 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks.Models;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker;
 
 namespace Wiber.UnitTests.Simulation;

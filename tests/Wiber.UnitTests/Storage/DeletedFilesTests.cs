@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Wiber.Node.Jobs.Retention;
+using Wiber.Node.Background.Retention;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Space;
 using Wiber.UnitTests.Client.Processes;

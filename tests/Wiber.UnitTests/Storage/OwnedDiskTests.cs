@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Simulation.Storage;

@@ -2,10 +2,10 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Schedules;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Clock;
-using Wiber.Node.Jobs;
 
 namespace Wiber.Node.Api.Groups.Queues;
 

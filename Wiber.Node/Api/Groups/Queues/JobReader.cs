@@ -5,13 +5,13 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background.ClockSync;
+using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Clock;
-using Wiber.Node.Jobs;
-using Wiber.Node.Jobs.Leases;
 
 namespace Wiber.Node.Api.Groups.Queues;
 

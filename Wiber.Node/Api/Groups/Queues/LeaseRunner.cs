@@ -2,9 +2,9 @@ using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Jobs.Leases;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Groups.Queues;

@@ -5,8 +5,8 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Jobs.Leases;
 
 namespace Wiber.Node.Api.Groups.Queues;
 

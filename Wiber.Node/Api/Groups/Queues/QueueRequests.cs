@@ -1,5 +1,5 @@
+using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
-using Wiber.Node.Jobs.Leases;
 
 namespace Wiber.Node.Api.Groups.Queues;
 

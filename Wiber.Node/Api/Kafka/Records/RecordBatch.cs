@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Api.Kafka.Records.Packing;
+using Wiber.Node.Api.Kafka.Records.Codecs;
 
 namespace Wiber.Node.Api.Kafka.Records;
 

@@ -2,7 +2,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Clock;
 

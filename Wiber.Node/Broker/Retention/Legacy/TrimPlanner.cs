@@ -1,7 +1,7 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 

@@ -3,7 +3,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Checks.Models;

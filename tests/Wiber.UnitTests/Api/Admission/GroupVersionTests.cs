@@ -7,12 +7,12 @@ using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Broker;
 

@@ -6,8 +6,8 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Raft;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Background;
 using Wiber.UnitTests.Client.Consuming;
-using Wiber.UnitTests.Jobs;
 
 namespace Wiber.UnitTests.Api.Admission;
 

@@ -3,7 +3,7 @@ using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Raft;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker;
 
 namespace Wiber.UnitTests.Api.Groups;

@@ -1,11 +1,11 @@
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Node.Jobs;
-using Wiber.Node.Jobs.Delays;
-using Wiber.Node.Jobs.Legacy;
+using Wiber.Node.Background;
+using Wiber.Node.Background.Delays;
+using Wiber.Node.Background.Legacy;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Jobs;
+using Wiber.UnitTests.Background;
 using DeleteTopic = Wiber.Node.Broker.Topics.DeleteTopic;
 
 namespace Wiber.UnitTests.Api.Publishing;

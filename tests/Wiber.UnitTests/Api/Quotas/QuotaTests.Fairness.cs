@@ -14,8 +14,8 @@ using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Clock;
-using Wiber.Simulation.Lookups;
 using Wiber.Simulation.Quotas;
+using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Broker;
 

@@ -1,13 +1,13 @@
 using System.Text;
+using Wiber.Node.Background.Archiving;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
-using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Storage;
 
 namespace Wiber.UnitTests.Broker.Archiving;

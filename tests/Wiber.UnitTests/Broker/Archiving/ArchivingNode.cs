@@ -1,14 +1,14 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node.Background.Archiving;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Host;
-using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Repair;
 using Wiber.Node.Storage.Space;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 using Wiber.Simulation.Storage;
 using Wiber.UnitTests.Storage;
 

@@ -1,6 +1,6 @@
+using Wiber.Node.Background.Archiving;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Topics;
-using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;

@@ -1,8 +1,8 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Reading;
-using Wiber.Simulation.Lookups;
+using Wiber.Node.Broker.StateStore;
+using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Duplicates;
 

@@ -2,11 +2,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Duplicates;
 

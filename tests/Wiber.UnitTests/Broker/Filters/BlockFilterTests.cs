@@ -2,9 +2,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Filters;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Reading;
-using Wiber.Simulation.Lookups;
+using Wiber.Node.Broker.StateStore;
+using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker.Reading;
 
 namespace Wiber.UnitTests.Broker.Filters;

@@ -1,6 +1,6 @@
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 
 namespace Wiber.UnitTests.Broker.Groups;
 

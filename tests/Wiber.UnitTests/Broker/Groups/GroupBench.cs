@@ -1,5 +1,5 @@
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker.Groups;

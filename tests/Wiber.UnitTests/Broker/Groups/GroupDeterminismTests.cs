@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Lookups;
-using Wiber.Simulation.Lookups;
+using Wiber.Node.Broker.StateStore;
+using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Groups;
 

@@ -1,7 +1,7 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker.Groups;

@@ -8,7 +8,7 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker.Topics;
 
 namespace Wiber.UnitTests.Broker.Reading;

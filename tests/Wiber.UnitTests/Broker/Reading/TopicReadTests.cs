@@ -6,7 +6,7 @@ using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Reading;
 

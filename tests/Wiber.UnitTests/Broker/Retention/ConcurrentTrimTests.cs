@@ -1,9 +1,9 @@
 using System.Globalization;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Retention;
 

@@ -1,10 +1,10 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Retention;
 

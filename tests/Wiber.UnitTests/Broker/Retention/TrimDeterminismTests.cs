@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Lookups;
-using Wiber.Simulation.Lookups;
+using Wiber.Node.Broker.StateStore;
+using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Retention;
 

@@ -1,5 +1,5 @@
 using Wiber.Node.Broker;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Retention;
 

@@ -5,7 +5,7 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
-using Wiber.Simulation.Lookups;
+using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Topics;
 

@@ -1,0 +1,239 @@
+using Wiber.Client.Api;
+using Wiber.Node.Background.DiskSpace;
+using Wiber.Node.Background.Legacy;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Clock;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+
+namespace Wiber.Node.Background.Delays;
+
+/// <summary>
+/// On the leader, delivers messages when their time has come. A message is first stored in its topic and then removed from those that
+/// wait. Whoever leads next begins with those that are left: what was stored already is a duplicate then.
+/// It also publishes the occurrences of schedules.
+/// </summary>
+internal sealed class DelayedDeliveryJob(
+    MessageBroker broker,
+    Func<ReplicaStatus> status,
+    DelayedDelivery delays,
+    DiskBudget disk,
+    ILogger logger,
+    Func<ScheduleDefinition, bool>? mustWait = null) : IJob
+{
+    private const int IdleIntervalMs = 1_000;
+    private const int RetryIntervalMs = 5;
+
+    /// <summary>When a message that its topic does not take is tried again, microseconds.</summary>
+    private const long RefusedPauseUs = 60_000_000;
+
+    /// <summary>When a message that was delivered, and perhaps not removed, is looked at again, microseconds.</summary>
+    private const long RemovalPauseUs = 1_000_000;
+
+    private readonly DelaySchedule _schedule = new(broker, delays.Tally);
+    private readonly WaitingMessages _waiting = new(broker);
+    private readonly DelayRenewal _renewal = new(broker);
+    private readonly ScheduleRewind _rewind = new(broker, delays, logger);
+    private readonly DueSchedules _recurring = new(broker, disk, mustWait ?? (_ => false), logger);
+    private ElapsedTime _elapsed;
+    private Term _ledTerm;
+    private LogIndex _inDoubtThrough;
+    private bool _needsRetry;
+    private int _droppedCount;
+
+    public string Name => "delayed_delivery";
+
+    public int IntervalMs { get; private set; }
+
+    /// <summary>When there is work next. Removing orphans frees space, so it continues while a disk is full.</summary>
+    private long NextDueUs => _schedule.HasOrphans && !disk.IsDepleted
+        ? 0
+        : Math.Min((disk.HasReserve ? _schedule.NextDueUs : null) ?? long.MaxValue, _recurring.NextDueUs ?? long.MaxValue);
+
+    public IEnumerable<ProposalBatch> Run(long nowMs)
+    {
+        CalendarTime started = delays.Now;
+        _elapsed = new ElapsedTime(nowMs * 1_000);
+        IntervalMs = IdleIntervalMs;
+
+        bool isReady;
+        try
+        {
+            // Checked first, so that the schedule includes every entry that the check waits for.
+            isReady = status().Role == Role.Leader
+                && (broker.FindTopic(PlannedDelivery.WaitingTopic) is not null || _recurring.NextDueUs is not null)
+                && IsReady();
+
+            // This can take long after a restart, so it runs outside the hold.
+            _schedule.TakeIn();
+            _schedule.ReleaseRetries(_elapsed);
+            delays.Tally.Prune(broker, nowMs);
+            if (delays.IsTimeAgreed)
+            {
+                delays.Late.Update(broker, delays.Now, _elapsed);
+            }
+        }
+        catch
+        {
+            // A request may have handed the hold to this job.
+            delays.TryHold()?.Dispose();
+            throw;
+        }
+
+        using IDisposable? turn = delays.TryHold();
+        if (turn is null || NextDueUs == long.MaxValue || status().Role != Role.Leader)
+        {
+            yield break;
+        }
+
+        _needsRetry = !isReady || status().Term != _ledTerm;
+        foreach (ProposalBatch batch in _needsRetry ? [] : Plan(nowMs))
+        {
+            yield return batch;
+            if (!batch.IsApplied)
+            {
+                (_inDoubtThrough, _needsRetry) = (status().LastIndex, true);
+            }
+        }
+
+        // Timers count whole milliseconds, and must not fire early.
+        double dueMs = Math.Ceiling((NextDueUs - started.Us) / 1_000.0);
+        IntervalMs = _needsRetry ? RetryIntervalMs : (int)Math.Clamp(dueMs, 0, IdleIntervalMs);
+    }
+
+    /// <summary>
+    /// Whether this node knows the time, and what the leaders before it did: it has applied an entry of its own term. Before that it
+    /// could deliver what was cancelled. Its own proposals must be settled too, because they decide the id of a repeated delivery.
+    /// </summary>
+    private bool IsReady()
+    {
+        Term term = status().Term;
+        if (_ledTerm != term && broker.FindEntry(broker.AppliedIndex)?.Term == term)
+        {
+            _ledTerm = term;
+        }
+
+        return _ledTerm == term
+            && broker.AppliedIndex >= LogIndex.Min(_inDoubtThrough, status().LastIndex)
+            && delays.IsTimeAgreed;
+    }
+
+    private IEnumerable<ProposalBatch> Plan(long nowMs)
+    {
+        IEnumerable<ProposalBatch> deliveries =
+            _schedule.NextDueUs is not null && disk.HasReserve ? _renewal.Run(nowMs).Concat(Deliver()) : [];
+        return deliveries.Concat(disk.HasReserve ? _rewind.Run(_ledTerm) : []).Concat(_recurring.Run(delays.Now)).Concat(DropOrphans());
+    }
+
+    private IEnumerable<ProposalBatch> DropOrphans()
+    {
+        List<DuePlace> orphans = _schedule.HasOrphans && !disk.IsDepleted ? _schedule.TakeOrphans() : [];
+        LogDropped(orphans);
+        foreach (ProposalBatch removal in Remove(orphans))
+        {
+            yield return removal;
+        }
+    }
+
+    /// <summary>Logs one line for a deleted topic, however many rounds it takes.</summary>
+    private void LogDropped(List<DuePlace> places)
+    {
+        _droppedCount += places.Count;
+        if (_droppedCount > 0 && !_schedule.HasOrphans)
+        {
+            logger.LogWarning("DELAY -> dropped {Count} delayed messages because their target topics were deleted", _droppedCount);
+            _droppedCount = 0;
+        }
+    }
+
+    private DeliveryRound TakeDue(CalendarTime now)
+    {
+        var round = new DeliveryRound(broker, _schedule);
+        while (!round.IsFull && _schedule.TryTakeDue(now, out DuePlace place))
+        {
+            try
+            {
+                round.Add(place);
+            }
+            catch (Exception exception) when (FailurePolicy.IsTransient(exception))
+            {
+                // The archiver reports and repairs a corrupt block. Other messages are delivered in the meantime.
+                Retry(place, RemovalPauseUs);
+            }
+        }
+
+        return round;
+    }
+
+    private IEnumerable<ProposalBatch> Deliver()
+    {
+        CalendarTime now = delays.Now;
+        if (_schedule.NextDueUs > now.Us)
+        {
+            yield break;
+        }
+
+        DeliveryRound round = TakeDue(now);
+        DeliveryPart[] parts = [.. round.Parts.Where(part => part.Places.Count > 0)];
+        Proposal[] proposals = [.. parts.Select(part => part.ToProposal())];
+        disk.Charge(proposals.Sum(proposal => (long)proposal.Record.Length));
+        var delivery = new ProposalBatch(proposals) { IsAtomic = true };
+        yield return delivery;
+        List<DuePlace> done = round.Homeless;
+        LogDropped(done);
+        Postpone(round.TooLarge, ApplyStatus.MessageTooLarge);
+        Postpone(round.Keyless, ApplyStatus.MissingKey);
+        foreach ((DeliveryPart part, ProposalResult result) in parts.Zip(delivery.Results))
+        {
+            if (result.Outcome is { IsStored: true })
+            {
+                done.AddRange(part.Places);
+            }
+            else if (result.Outcome is null or { Status: ApplyStatus.PartitionsChanged or ApplyStatus.UnknownTopic })
+            {
+                // Another leader may do it, or this one, who looks again what there is.
+                part.Places.ForEach(_schedule.Put);
+                _needsRetry = true;
+            }
+            else
+            {
+                Postpone(part.Places, result.Outcome.Status);
+            }
+        }
+
+        foreach (ProposalBatch removal in Remove(done))
+        {
+            yield return removal;
+        }
+    }
+
+    private IEnumerable<ProposalBatch> Remove(List<DuePlace> done)
+    {
+        if (done.Count == 0)
+        {
+            yield break;
+        }
+
+        ProposalBatch removal = _waiting.PlanRemoval(done);
+        yield return removal;
+        if (!WaitingMessages.IsRemoved(removal))
+        {
+            // They are duplicates when they are delivered again.
+            done.ForEach(place => Retry(place, RemovalPauseUs));
+            _needsRetry = true;
+        }
+    }
+
+    private void Retry(DuePlace place, long pauseUs) => _schedule.RetryAt(place, new ElapsedTime(_elapsed.Us + pauseUs));
+
+    private void Postpone(List<DuePlace> places, ApplyStatus status)
+    {
+        if (places.Count > 0)
+        {
+            logger.LogWarning(
+                "DELAY -> {Count} delayed messages cannot be delivered ({Status}); retrying in a minute", places.Count, status);
+            places.ForEach(place => Retry(place, RefusedPauseUs));
+        }
+    }
+}

@@ -1,0 +1,134 @@
+using Wiber.Client.Api;
+using Wiber.Client.Messages;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Reading;
+using Wiber.Node.Raft;
+using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+
+namespace Wiber.Node.Background.Delays;
+
+/// <summary>
+/// Messages that are due, encoded for the partitions that they go to. Each has an id there, its sender's or one that no other message has:
+/// delivered a second time, it is a duplicate.
+/// </summary>
+internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule)
+{
+    private const int MessagesMax = 1_000;
+    private const int BytesMax = 4 * 1024 * 1024;
+
+    /// <summary>To find one message costs about as much as to read so many around it, and the next one is often near.</summary>
+    private const int PageMessagesMax = 256;
+    private const int PageBytesMax = 64 * 1024;
+
+    private readonly Dictionary<(string Topic, int Partition), DeliveryPart> _parts = [];
+    private readonly Dictionary<string, TopicDescription?> _topics = [];
+    private ReadResult? _page;
+    private long _pageFrom;
+    private int _count;
+    private int _bytes;
+
+    /// <summary>Whether it has as much as goes together.</summary>
+    public bool IsFull => _count >= MessagesMax || _bytes >= BytesMax;
+
+    /// <summary>The messages, by partition.</summary>
+    public IReadOnlyCollection<DeliveryPart> Parts => _parts.Values;
+
+    /// <summary>Messages whose topic was deleted: it would have taken them along.</summary>
+    public List<DuePlace> Homeless { get; } = [];
+
+    /// <summary>Messages that are larger than their topic takes by now.</summary>
+    public List<DuePlace> TooLarge { get; } = [];
+
+    /// <summary>Messages without a key whose topic has become compacted. In a batch they would get the others rejected too.</summary>
+    public List<DuePlace> Keyless { get; } = [];
+
+    /// <summary>Adds a message, unless it was delivered or cancelled before.</summary>
+    public void Add(DuePlace place)
+    {
+        if (Find(place.Offset) is not { } stored)
+        {
+            return;
+        }
+
+        MessageView message = stored.Open();
+        List<MessageHeader> headers = [.. message.Headers.ToArray()];
+        if (PlannedDelivery.Find(headers, out int senderHeaders) is not { } planned)
+        {
+            return;
+        }
+
+        _count++;
+        _bytes += stored.Bytes;
+        if (broker.HasLostTarget(stored, planned) || FindTopic(planned.Topic) is not { } topic)
+        {
+            Homeless.Add(place);
+            return;
+        }
+
+        if (topic.Config.Compaction is not null && !message.Has(MessageFields.Key))
+        {
+            Keyless.Add(place);
+            return;
+        }
+
+        headers.RemoveRange(senderHeaders, headers.Count - senderHeaders);
+        string id = planned.Id ?? schedule.ShortIds.Choose(stored, message, topic.Name, senderHeaders);
+        DeliveryPart part = FindPart(topic, planned.Partition, message, place.Offset);
+        bool isAdded = message.Payload.Length <= topic.Config.MessageBytesMax
+            && part.Batch.TryAdd(StoredContent.With(message, id, headers.ToArray()), out _);
+        (isAdded ? part.Places : TooLarge).Add(place);
+    }
+
+    private StoredMessage? Find(long offset)
+    {
+        if (_page is null || offset < _pageFrom || offset >= _page.NextOffset)
+        {
+            _page = broker.Read(PlannedDelivery.WaitingTopic, 0, offset, PageMessagesMax, PageBytesMax);
+            _pageFrom = offset;
+        }
+
+        // A default message has no entry.
+        StoredMessage found = _page.Messages.FirstOrDefault(each => each.Offset == offset);
+        return found.Entry is null ? null : found;
+    }
+
+    private TopicDescription? FindTopic(string name)
+    {
+        if (!_topics.TryGetValue(name, out TopicDescription? topic))
+        {
+            topic = broker.FindTopic(name);
+            _topics.Add(name, topic);
+        }
+
+        return topic;
+    }
+
+    private DeliveryPart FindPart(TopicDescription topic, int? chosen, in MessageView message, long offset)
+    {
+        int partitions = topic.Partitions.Count;
+        int partition = chosen ?? (message.Has(MessageFields.Key)
+            ? KeyPartition.Of(message.Key, partitions, topic.Config.KeyHash)
+            : (int)(offset % partitions));
+        if (!_parts.TryGetValue((topic.Name, partition), out DeliveryPart? part))
+        {
+            part = new DeliveryPart(topic.Name);
+            part.Batch.Begin(topic.Name, partition, chosenOutOf: chosen is null ? partitions : 0);
+            _parts.Add((topic.Name, partition), part);
+        }
+
+        return part;
+    }
+}
+
+/// <summary>Messages that are due for one partition.</summary>
+internal sealed class DeliveryPart(string topic)
+{
+    public string Topic => topic;
+
+    public MessageBatchWriter Batch { get; } = new();
+
+    /// <summary>Where they waited.</summary>
+    public List<DuePlace> Places { get; } = [];
+
+    public Proposal ToProposal() => Proposal.Of(EntryKind.Messages, Batch.Body.Span);
+}

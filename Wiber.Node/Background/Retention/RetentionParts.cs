@@ -1,0 +1,82 @@
+using Wiber.Node.Background.Backups;
+using Wiber.Node.Background.DiskSpace;
+using Wiber.Node.Background.Legacy;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+using Wiber.Node.Storage;
+
+namespace Wiber.Node.Background.Retention;
+
+/// <summary>The dependencies of the jobs that remove data.</summary>
+internal sealed record RetentionParts(
+    MessageBroker Broker, LogStore Log, SnapshotSource Snapshots, BackupHold Backups, EntryAgeWatch Ages, ILogger Logger)
+{
+    public required Func<ReplicaStatus> Status { get; init; }
+
+    public required Func<RetentionLimits> Limits { get; init; }
+
+    /// <summary>Syncs the state store, and returns the last entry whose state is durable.</summary>
+    public required Func<LogIndex> FlushState { get; init; }
+
+    /// <inheritdoc cref="Archiving.LogRelease.Removable"/>
+    public required Func<LogIndex> Archived { get; init; }
+
+    /// <inheritdoc cref="Archiving.Archiver.IsReclaiming"/>
+    public required Func<bool> IsReclaiming { get; init; }
+
+    /// <inheritdoc cref="Storage.Space.SpaceLevel.Reserve"/>
+    public required Func<bool> IsAtReserve { get; init; }
+
+    /// <inheritdoc cref="DiskQuorum.MayHoldLog"/>
+    public required Func<NodeId, bool> MayHoldLog { get; init; }
+
+    /// <summary>Whether a voter's disk makes this node reject producers.</summary>
+    public required Func<bool> IsDiskFull { get; init; }
+
+    /// <inheritdoc cref="StorageThread.RequestRemovePrefix"/>
+    public required Action<LogIndex> RequestRemovePrefix { get; init; }
+
+    /// <inheritdoc cref="Digests.DigestJob.IsConfirmed"/>
+    public required Func<bool> IsStateConfirmed { get; init; }
+
+    /// <inheritdoc cref="Digests.DigestJob.IsTopicConfirmed"/>
+    public required Func<int, bool> IsTopicConfirmed { get; init; }
+
+    public long SnapshotIdleMs { get; init; } = 5 * 60 * 1000;
+
+    /// <summary>The default age until which a finished message stays, so that its id is still deduplicated.</summary>
+    public long FinishedAgeMs { get; init; } = 2 * 60 * 1000;
+
+    public bool IsLeader => Status().Role == Role.Leader;
+
+    /// <summary>The last entry before the active segment.</summary>
+    public LogIndex SealedThrough => Log.Segments[^1].First.Previous;
+
+    /// <summary>A trim deletes messages on every node, so it must not rest on this node's state alone.</summary>
+    public TrimPartitions? KeepConfirmed(TrimPartitions? trim) =>
+        trim?.Beginnings.Where(each => IsTopicConfirmed(each.Topic)).ToArray() is [_, ..] confirmed
+            ? trim with { Beginnings = confirmed, IsForLimits = Broker.Supports(ClusterFeature.GroupRetention) }
+            : null;
+
+    /// <summary>The jobs must run in one <see cref="JobLane"/>, because <see cref="Ages"/> is not thread-safe.</summary>
+    public IJob[] CreateJobs() =>
+    [
+        Ages.Clock,
+        Ages,
+        new PacedJob(new TopicRetentionJob(this), () => Broker.PartitionCount),
+        new FinishedRetentionJob(this),
+        new ExpiryReportJob(Broker.Groups.Overtaken, Logger),
+        new PacedJob(new CompactionJob(this), () => Broker.PartitionCount),
+        new PacedJob(new GroupExpiryJob(this), () => Broker.Groups.Count),
+        new ProducerExpiryJob(this),
+        new TrimLogJob(this),
+        new PacedJob(new LogRetentionJob(this), () => Broker.PartitionCount),
+        new ReclaimJob(this),
+        new SegmentRemovalJob(this),
+        new SegmentCheckJob(Log),
+        new SnapshotExpiryJob(Snapshots, SnapshotIdleMs),
+    ];
+}

@@ -1,0 +1,112 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Client.Messages;
+using Wiber.Node.Background;
+using Wiber.Node.Background.Delays;
+using Wiber.Node.Background.DiskSpace;
+using Wiber.Node.Background.Legacy;
+using Wiber.Node.Broker;
+using Wiber.Node.Clock;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+using Wiber.Simulation.StateStore;
+using Wiber.UnitTests.Broker;
+using PlannedDelivery = Wiber.Client.Api.PlannedDelivery;
+
+namespace Wiber.UnitTests.Background;
+
+/// <summary>A delayed message without an id arrives once, although the cluster version changes its generated id.</summary>
+public sealed class DelayedUpgradeTests
+{
+    private const string Target = "later";
+
+    private readonly TestLog _log = new() { InitialVersion = ClusterVersion.Kafka };
+    private readonly MessageBroker _broker;
+    private readonly DelayedDeliveryJob _job;
+    private readonly LogIndex _waiting;
+
+    public DelayedUpgradeTests()
+    {
+        _broker = TestBroker.Open(new MemoryBrokerStore(), _log);
+        _log.AppendCommand(new RaiseVersion(ClusterVersion.Kafka, LogIndex.Zero));
+        _log.AppendTopic(Target);
+        _log.AppendTopic(PlannedDelivery.WaitingTopic);
+        var planned = new PlannedDelivery { Topic = Target, Time = DateTimeOffset.UnixEpoch.AddSeconds(1) };
+        _waiting = _log.AppendMessages(PlannedDelivery.WaitingTopic, new TestMessage("x") { Headers = [.. planned.ToHeaders()] }).Index;
+        _broker.ApplyAll(_log);
+        _job = new DelayedDeliveryJob(
+            _broker,
+            () => new ReplicaStatus(Role.Leader, _log.Term, null, default, _log.LastIndex, default, 0, [], Membership.Unknown, default, false),
+            new DelayedDelivery(() => new CalendarReading(new(2_000_000), IsAgreed: true), () => { }),
+            new DiskBudget(),
+            NullLogger.Instance);
+    }
+
+    [Fact]
+    public void A_delivery_that_is_repeated_after_the_upgrade_is_a_duplicate()
+    {
+        AppendWithUnknownOutcome(_job.Run(0));
+        Upgrade();
+
+        Assert.Equal(["x"], Deliver());
+    }
+
+    [Fact]
+    public void A_delivery_is_not_repeated_while_the_first_one_may_still_be_applied()
+    {
+        LogEntry upgrade = _log.AppendCommand(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero));
+        AppendWithUnknownOutcome(_job.Run(0));
+        _broker.Apply(upgrade);
+
+        Assert.Equal(["x"], Deliver());
+    }
+
+    [Fact]
+    public void A_message_whose_renewal_was_interrupted_shares_its_id_with_the_copy()
+    {
+        AppendWithUnknownOutcome(new DelayRenewal(_broker).Renew(() => { }));
+        Upgrade();
+
+        Assert.Equal(["x"], Deliver());
+    }
+
+    [Fact]
+    public void A_mirrored_message_with_the_same_id_and_payload_does_not_replace_the_delivery()
+    {
+        _log.AppendMessages(Target, new TestMessage("x") { Id = $"{_waiting}.0", Headers = [new MessageHeader("mirror", "a")] });
+        Upgrade();
+
+        Assert.Equal(["x", "x"], Deliver());
+    }
+
+    private void Upgrade()
+    {
+        _log.AppendCommand(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero));
+        _broker.ApplyAll(_log);
+    }
+
+    private string[] Deliver()
+    {
+        AppendWithUnknownOutcome(_job.Run(0));
+        _broker.ApplyAll(_log);
+        return _broker.Read(Target, 0, 0, 10, 1024).Payloads();
+    }
+
+    private void AppendWithUnknownOutcome(IEnumerable<ProposalBatch> batches)
+    {
+        foreach (ProposalBatch batch in batches)
+        {
+            batch.Submit(Append, () => { });
+        }
+    }
+
+    private bool Append(IReadOnlyList<PendingProposal> group)
+    {
+        foreach (PendingProposal pending in group)
+        {
+            _log.Append(pending.Proposal);
+            pending.End(new ProposalResult(ProposalStatus.OutcomeUnknown));
+        }
+
+        return true;
+    }
+}

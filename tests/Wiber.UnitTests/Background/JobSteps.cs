@@ -1,0 +1,26 @@
+using Wiber.Node.Api;
+using Wiber.Node.Background;
+using Wiber.Node.Background.Legacy;
+
+namespace Wiber.UnitTests.Background;
+
+/// <summary>Runs single steps of a job on a real node.</summary>
+internal static class JobSteps
+{
+    public static async Task SubmitAsync(this NodeContext node, params IEnumerable<ProposalBatch> batches)
+    {
+        foreach (ProposalBatch batch in batches)
+        {
+            var resumed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            batch.Submit(node.Loop.TryPropose, resumed.SetResult);
+            await resumed.Task.WaitAsync(TimeSpan.FromSeconds(30));
+        }
+    }
+
+    public static async Task<bool> RenewDelayedAsync(this NodeContext node)
+    {
+        bool isRenewed = false;
+        await node.SubmitAsync(new DelayRenewal(node.Broker).Renew(() => isRenewed = true));
+        return isRenewed;
+    }
+}
