@@ -160,7 +160,7 @@ public sealed record CompatibilityOptions
 {
     /// <summary>
     /// Gets a value indicating whether the client port serves the ds_messaging HTTP API (<c>/send</c>, <c>/messages</c>,
-    /// <c>/status</c> and others). The default is true. See docs/reference/seeds-api.md.
+    /// <c>/status</c> and others). The default is true. See docs/reference/compatibility-protocols.md.
     /// </summary>
     public bool SeedsApi { get; init; } = true;
 }

@@ -17,6 +17,7 @@ public sealed partial class DocumentedCurlTests(ITestOutputHelper output)
     /// <summary>The pages in the order in which they are read: each goes on with what the examples of the one before have made.</summary>
     private static readonly string[] Pages =
     [
+        "../samples/curl.md",
         "reference/messages.md", "reference/group-api.md", "reference/administration.md", "reference/queue-api.md",
         "reference/schedules.md", "guides/http.md", "guides/delays.md",
     ];

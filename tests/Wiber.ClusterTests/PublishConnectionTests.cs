@@ -11,7 +11,7 @@ namespace Wiber.ClusterTests;
 
 /// <summary>
 /// Goal: messages that are sent without waiting are answered like any others, each with its own place or problem. Method: the frames
-/// as docs/reference/messages.md has them, over a connection that is upgraded by hand.
+/// as docs/reference/binary-formats.md has them, over a connection that is upgraded by hand.
 /// </summary>
 public sealed class PublishConnectionTests(ThreeLocalNodes nodes) : IClassFixture<ThreeLocalNodes>, IAsyncLifetime
 {

@@ -11,7 +11,7 @@ using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Node.Api.Compatibility.Chat;
 
-/// <summary>What a client of the chat protocol sends, see docs/reference/chat-protocol.md.</summary>
+/// <summary>What a client of the chat protocol sends, see docs/reference/compatibility-protocols.md.</summary>
 internal abstract record ChatRequest
 {
     private ChatRequest()

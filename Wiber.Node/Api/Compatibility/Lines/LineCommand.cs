@@ -9,7 +9,7 @@ using Wiber.Node.Api.Problems;
 
 namespace Wiber.Node.Api.Compatibility.Lines;
 
-/// <summary>A request of the line protocol, see docs/reference/line-protocol.md.</summary>
+/// <summary>A request of the line protocol, see docs/reference/compatibility-protocols.md.</summary>
 internal abstract record LineCommand
 {
     private const int SecondsCharsMax = 32;

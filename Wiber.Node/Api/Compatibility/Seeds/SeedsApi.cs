@@ -11,7 +11,7 @@ namespace Wiber.Node.Api.Compatibility.Seeds;
 
 /// <summary>
 /// The HTTP API of ds_messaging, one of the systems that Wiber takes the place of, on the client port: same paths, fields and
-/// status codes. What was broken there is served as it was promised; see docs/reference/seeds-api.md.
+/// status codes. What was broken there is served as it was promised; see docs/reference/compatibility-protocols.md.
 /// </summary>
 internal static class SeedsApi
 {
