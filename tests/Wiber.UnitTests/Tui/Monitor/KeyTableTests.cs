@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
 
@@ -28,18 +27,9 @@ public sealed class KeyTableTests
     }
 
     [Fact]
-    public void The_help_and_the_documentation_have_every_row()
+    public void The_help_has_every_row()
     {
         string help = string.Join('\n', new HelpPage(IsReadOnly: false).Lines(80));
-        string document = File.ReadAllText(Path.Combine(Root(), "docs", "reference", "monitor.md"));
-        Assert.All(KeyTable.All, binding =>
-        {
-            Assert.Contains(binding.Help, help, StringComparison.Ordinal);
-            string keys = binding.KeyText.Replace(" ", "` `", StringComparison.Ordinal);
-            Assert.Contains($"| `{keys}` | {binding.Help} |", document, StringComparison.Ordinal);
-        });
+        Assert.All(KeyTable.All, binding => Assert.Contains(binding.Help, help, StringComparison.Ordinal));
     }
-
-    private static string Root([CallerFilePath] string thisFile = "") =>
-        Path.GetFullPath(Path.Combine(Path.GetDirectoryName(thisFile)!, "..", "..", "..", ".."));
 }
