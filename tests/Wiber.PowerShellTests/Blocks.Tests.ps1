@@ -14,7 +14,7 @@ Describe 'A handler, three times in a row and three times in parallel' -Skip:$Is
     BeforeAll {
         Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
         $cluster = Start-ScenarioCluster -Nodes 1
-        $reference = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'reference' 'powershell-handlers.md')
+        $reference = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'reference' 'powershell.md')
         $cacheFile = Join-Path $PSScriptRoot 'Blocks.json'
         $version = "$($PSVersionTable.PSVersion.Major).$($PSVersionTable.PSVersion.Minor)"
         $isRecording = -not (Test-Path $cacheFile)

@@ -132,7 +132,7 @@ Describe 'What loses data' {
     }
 }
 
-# The rules of docs/reference/powershell-binding.md. The tests walk all cmdlets, so a new one must follow them too.
+# The binding rules of docs/reference/powershell.md. The tests walk all cmdlets, so a new one must follow them too.
 Describe 'Binding' {
     BeforeAll {
         $cmdlets = Get-Command -Module Wiber -CommandType Cmdlet

@@ -22,7 +22,7 @@ $pages = @{
     operations      = @{ Blocks = 'Wiber.GuestTests'; Fill = @{ NAME = 'render' }; Setup = { Add-DeadJob videos render } }
     outbox          = @{ Blocks = 'Manual.Tests.ps1' }
     powershell      = @{
-        Fill  = @{ NAME = 'Get-WiberNode'; '10.0.0.1' = '127.0.0.1'; broker1 = '127.0.0.1'; PSScriptRoot = 'PWD' }
+        Fill  = @{ NAME = 'Get-WiberNode'; '10.0.0.1' = '127.0.0.1'; PSScriptRoot = 'PWD' }
         Setup = {
             Add-Csv; Add-DeadJob orders audit; New-WiberQueue staff
             'a', 'logs' | ForEach-Object { Send-WiberMessage $_ tea }
@@ -33,6 +33,7 @@ $pages = @{
     queues          = @{ Setup = { Add-Csv; New-WiberQueue render; Add-DeadJob render render intro }; Fill = @{ '@41' = '@0' } }
     recovery        = @{ Fill = @{ FILE = './'; ID = 'n1' } }
     scaling         = @{ Fill = @{ 'broker1:9092' = '127.0.0.1:9093' }; Setup = { Start-Target; Send-WiberMessage moved tea } }
+    schedules       = @{ Fill = @{ 'target.toml' = 'other/cluster.toml' }; Setup = { Start-Target } }
     schemas         = @{ Blocks = 'Manual.Tests.ps1' }
     security        = @{ Nodes = 3; Fill = @{ NAME = 'localhost'; ROLE = 'read'; '[--expires-in 90d]' = '--expires-in 90d' } }
     testing         = @{ Blocks = 'Testing.Tests.ps1 and Mocks.Tests.ps1'; Nodes = 3 }
@@ -59,7 +60,7 @@ $rules = [ordered]@{
     '^observability: param'                                   = 'Problems.Tests.ps1 runs it'
     ': wiber node accept-loss ID'                             = 'needs a node that has lost data'
     ': wiber transactions abort '                             = 'needs a Kafka producer with an open transaction'
-    ': pwsh -File( workers.ps1)?$|: echo 5m '                 = "belongs to the reader's worker"
+    ': pwsh -File( workers.ps1)?$'                            = "belongs to the reader's worker"
     ': wiber (run --reply|bundle --host|topics alter NAME)$'  = 'is a fragment'
     ': wiber (mirror|token|dead)$'                            = 'is a fragment'
     ': \S+ -(Nodes|Queue|First|Parallel 8)$|: Import-Csv \|'  = 'is a fragment'

@@ -54,7 +54,8 @@ Describe 'The cmdlet calls of the manual' {
 # Each block starts its own cluster. The programs under test are already built, and the monitor needs a terminal.
 Describe 'The README' -Tag NotOnWine {
     It 'has a PowerShell block that runs' {
-        (Get-GuideBlock ../../README.md) -replace '(?m)^(\./build\.ps1|Show-WiberMonitor)\b.*' | Set-Content "$TestDrive/Readme.ps1"
+        (Get-GuideBlock ../../README.md)[0] -replace '(?m)^(\./build\.ps1|Show-WiberMonitor)\b.*' |
+            Set-Content "$TestDrive/Readme.ps1"
         $output = Invoke-PowerShell -NonInteractive @"
             Import-Module '$(Get-ModulePath)'
             `$ErrorActionPreference = 'Stop'
@@ -63,6 +64,16 @@ Describe 'The README' -Tag NotOnWine {
         $LASTEXITCODE | Should -Be 0 -Because "$output"
         $output | Should -Contain '1000'
         $output -like 'Rendered *' | Should -HaveCount 2 -Because "$output"
+    }
+
+    It 'has a Pester scenario that passes' {
+        (Get-GuideBlock ../../README.md)[1] | Set-Content "$TestDrive/Readme.Tests.ps1"
+        $output = Invoke-PowerShell -NonInteractive @"
+            Import-Module '$(Get-ModulePath)', '$((Get-Module Pester).Path)'
+            `$result = Invoke-Pester '$TestDrive/Readme.Tests.ps1' -PassThru
+            "`$(`$result.Result) `$(`$result.PassedCount)"
+"@
+        $output[-1] | Should -Be 'Passed 1' -Because "$output"
     }
 
     It 'has a block for other shells that runs' {
