@@ -1,4 +1,4 @@
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 

@@ -38,7 +38,7 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>A tombstone counts with its key and headers.</summary>
     public static ClusterFeature TombstoneSizes => new(ClusterVersion.JobRecords);
 
-    /// <summary>See <see cref="Duplicates.DeletedTopics"/>.</summary>
+    /// <summary>See <see cref="DeletedTopics"/>.</summary>
     public static ClusterFeature DeletedTopics => new(ClusterVersion.JobRecords);
 
     /// <summary>Cluster time follows steps of calendar time, so a reclaim does not measure a compaction lag by its own timestamp.</summary>
@@ -71,13 +71,13 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>A failure records its time and client, backoffs have jitter, and a job that is retried by hand always runs.</summary>
     public static ClusterFeature FailureDetails => new(ClusterVersion.JobRecords);
 
-    /// <summary>Producers expire through <see cref="Retention.ExpireProducers"/> instead of the timestamps of other entries.</summary>
+    /// <summary>Producers expire through <see cref="Commands.ExpireProducers"/> instead of the timestamps of other entries.</summary>
     public static ClusterFeature ProducerExpiry => new(ClusterVersion.JobRecords);
 
     /// <summary>A schedule records the messages of its last runs.</summary>
     public static ClusterFeature RecentRuns => new(ClusterVersion.JobRecords);
 
-    /// <summary>A queue can have a <see cref="Groups.Queues.StoredPolicy"/>.</summary>
+    /// <summary>A queue can have a <see cref="Model.StoredPolicy"/>.</summary>
     public static ClusterFeature DeclaredQueues => new(ClusterVersion.JobRecords);
 
     /// <summary>Any text is a valid group name, as in Kafka.</summary>
@@ -89,7 +89,7 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>The key hash and the Kafka configs of a topic.</summary>
     public static ClusterFeature TopicOptions => new(ClusterVersion.Archive);
 
-    /// <summary>A bootstrap or a restore begins a <see cref="ClusterHistory"/>.</summary>
+    /// <summary>A bootstrap or a restore begins a <see cref="Model.ClusterHistory"/>.</summary>
     public static ClusterFeature Histories => new(ClusterVersion.Archive);
 
     /// <summary>The state store keeps message ids as hashes in a trie.</summary>
@@ -103,10 +103,10 @@ internal readonly record struct ClusterFeature(int Since)
 
     public static ClusterFeature ConditionalPublish => new(ClusterVersion.Conditions);
 
-    /// <summary>A condition covers its key in all partitions, see <see cref="Broker.Compaction.KeyWitness"/>.</summary>
+    /// <summary>A condition covers its key in all partitions, see <see cref="Topics.KeyWitness"/>.</summary>
     public static ClusterFeature TopicWideConditions => new(ClusterVersion.Clocks);
 
-    /// <summary>See <see cref="Groups.CommittedOffset.StartOffset"/>.</summary>
+    /// <summary>See <see cref="Model.CommittedOffset.StartOffset"/>.</summary>
     public static ClusterFeature StartOffsets => new(ClusterVersion.Clocks);
 
     /// <summary>A schedule can skip occurrences while its previous run is unfinished.</summary>

@@ -4,7 +4,7 @@ namespace Wiber.Node.Broker;
 
 /// <summary>
 /// Versions of what may be in the log. A cluster begins with the first one, so that nodes of release 0.1.0 can belong to it. The
-/// leader raises it with <see cref="RaiseVersion"/> once every member has said that it knows more, and it never goes back: from
+/// leader raises it with <see cref="Commands.RaiseVersion"/> once every member has said that it knows more, and it never goes back: from
 /// that entry on an older build can neither apply the log nor take over the state. To check for a capability, use
 /// <see cref="ClusterFeature"/> instead of comparing versions.
 /// </summary>
@@ -33,38 +33,4 @@ internal static class ClusterVersion
 
     /// <summary>The newest that this build knows.</summary>
     public const int Newest = JobRecords;
-}
-
-/// <summary>
-/// The cluster has a newer <see cref="ClusterVersion"/> from this entry on; none that is older than what it has counts. A cluster
-/// that was restored from a backup repeats it once, see <see cref="Duplicates.ProducerHorizon"/>.
-/// <code>
-/// i32 version, u64 restored to
-/// </code>
-/// </summary>
-/// <param name="Version">The version.</param>
-/// <param name="RestoredTo">The last entry of the backup; 0 if the cluster was not made from one.</param>
-internal sealed record RaiseVersion(int Version, LogIndex RestoredTo) : BrokerCommand
-{
-    private protected override BrokerCommandType Type => BrokerCommandType.RaiseVersion;
-
-    private protected override int FieldBytes => sizeof(int) + sizeof(ulong);
-
-    private bool IsKnown => Version is >= ClusterVersion.First and <= ClusterVersion.Newest;
-
-    /// <summary>Reads the fields, or nothing if they are not whole, or if this build does not know the version.</summary>
-    public static RaiseVersion? Read(ReadOnlySpan<byte> fields)
-    {
-        var reader = new FieldReader(fields);
-        var command = new RaiseVersion(reader.ReadInt32(), reader.ReadIndex());
-        return reader.IsWhole && command.IsKnown ? command : null;
-    }
-
-    private protected override void WriteFields(Span<byte> target)
-    {
-        Invariant.Require(IsKnown);
-        var writer = new FieldWriter(target);
-        writer.Write(Version);
-        writer.Write(RestoredTo);
-    }
 }

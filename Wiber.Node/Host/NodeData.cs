@@ -1,6 +1,5 @@
 using Wiber.Node.Background.Recovery;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
@@ -20,7 +19,7 @@ internal sealed class NodeData<TStore> : IDisposable
         LogStoreOptions options,
         Func<LogStore, TStore> openState,
         ILogger logger,
-        int digestRowsPerSlice = Node.Broker.Digests.StateDigest.RowsPerSlice)
+        int digestRowsPerSlice = Node.Broker.StateMachine.StateDigest.RowsPerSlice)
     {
         if (ConflictMark.Read(disk) is { } conflict)
         {

@@ -1,7 +1,6 @@
 using System.Threading.Channels;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;

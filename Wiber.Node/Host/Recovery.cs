@@ -1,7 +1,8 @@
 using Wiber.Client.Configuration;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Clock;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;

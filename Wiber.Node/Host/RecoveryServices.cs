@@ -4,7 +4,6 @@ using Wiber.Node.Background.Archiving;
 using Wiber.Node.Background.Bootstrap;
 using Wiber.Node.Background.Digests;
 using Wiber.Node.Background.Recovery;
-using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;

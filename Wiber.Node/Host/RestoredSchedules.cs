@@ -1,4 +1,5 @@
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Schedules;
 
 namespace Wiber.Node.Host;

@@ -3,7 +3,7 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Files;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Tokens;
-using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Host;

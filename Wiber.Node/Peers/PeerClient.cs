@@ -3,7 +3,7 @@ using System.Security.Authentication;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Transport;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 

@@ -4,7 +4,7 @@ namespace Wiber.Node.Peers;
 internal sealed record PeerDigestsRequest(ulong Index, uint Turn);
 
 /// <summary>The response to <c>POST /raft/v1/digests</c>.</summary>
-/// <param name="Version">The <see cref="Broker.Digests.StateDigest.Version"/>.</param>
+/// <param name="Version">The <see cref="Broker.StateMachine.StateDigest.Version"/>.</param>
 /// <param name="Disk">The number of the node's data folder. A node of another cluster may have taken over the address.</param>
 /// <param name="Digests">The recent digests, and the requested one.</param>
 internal sealed record PeerDigests(int Version, ulong Disk, IReadOnlyList<PeerDigest> Digests)
@@ -16,5 +16,5 @@ internal sealed record PeerDigests(int Version, ulong Disk, IReadOnlyList<PeerDi
     public bool IsGoodCopy { get; init; }
 }
 
-/// <summary>The comparable part of a <see cref="Broker.Digests.StateDigest"/>.</summary>
+/// <summary>The comparable part of a <see cref="Broker.StateMachine.StateDigest"/>.</summary>
 internal readonly record struct PeerDigest(ulong Index, uint Turn, long Hash);

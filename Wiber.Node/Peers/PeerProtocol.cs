@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json.Serialization;
 using Wiber.Client.Api;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Clock;
 
 namespace Wiber.Node.Peers;

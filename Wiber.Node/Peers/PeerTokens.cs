@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 using Wiber.Client.Api;
-using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Commands;
 
 namespace Wiber.Node.Peers;
 

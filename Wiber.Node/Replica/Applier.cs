@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 

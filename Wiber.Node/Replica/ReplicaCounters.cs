@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Wiber.Client.Measuring;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Metrics;
 using Wiber.Node.Raft;
 

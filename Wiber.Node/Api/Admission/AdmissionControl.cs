@@ -15,12 +15,9 @@ using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Owners;
-using Wiber.Node.Broker.Tokens;
-using Wiber.Node.Broker.Topics;
-using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Problem = Wiber.Node.Api.Problems.Problem;
 

@@ -5,8 +5,8 @@ using Wiber.Client.Mirroring;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
-using Wiber.Node.Broker.Filters;
-using MessageFilter = Wiber.Node.Broker.Filters.MessageFilter;
+using Wiber.Node.Broker.Reading;
+using MessageFilter = Wiber.Node.Broker.Reading.MessageFilter;
 
 namespace Wiber.Node.Api.Admission;
 

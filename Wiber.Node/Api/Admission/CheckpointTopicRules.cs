@@ -2,8 +2,9 @@ using Wiber.Client.Mirroring;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Admission;
 

@@ -6,18 +6,10 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Background;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Classic;
-using Wiber.Node.Broker.Groups.KafkaMembers;
-using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Owners;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Schedules;
-using Wiber.Node.Broker.Tokens;
-using Wiber.Node.Broker.Topics;
-using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
 using Problem = Wiber.Node.Api.Problems.Problem;
@@ -123,7 +115,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         : null;
 
     /// <summary>
-    /// Rejects a commit by a member that came with a backup. <see cref="ClusterHistory.RemoveRestoredMembers"/> removes such
+    /// Rejects a commit by a member that came with a backup. <see cref="RaiseVersion"/> removes such
     /// members, but only some time after the first election. A history that began in an older version keeps them, so the rule
     /// ends when the cluster version is raised.
     /// </summary>

@@ -9,7 +9,7 @@ using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Problem = Wiber.Node.Api.Problems.Problem;
 

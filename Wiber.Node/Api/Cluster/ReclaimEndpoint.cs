@@ -1,6 +1,6 @@
 using Wiber.Client.Api;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 
 namespace Wiber.Node.Api.Cluster;

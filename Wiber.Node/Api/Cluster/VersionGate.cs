@@ -3,6 +3,7 @@ using Wiber.Node.Api.Security;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Bootstrap;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;

@@ -6,12 +6,12 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Problem = Wiber.Node.Api.Problems.Problem;
 using PublishAnswer = Wiber.Client.Api.PublishAnswer;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Connections;
 

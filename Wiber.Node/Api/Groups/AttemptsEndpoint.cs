@@ -6,7 +6,10 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
@@ -82,7 +85,7 @@ internal sealed class AttemptsEndpoint(
 
     private TopicPartition FindPartition(GroupAttempt wanted)
     {
-        Broker.Topics.TopicDescription? topic = broker.FindTopic(wanted.Topic);
+        Broker.Model.TopicDescription? topic = broker.FindTopic(wanted.Topic);
         if (topic is null || (wanted.TopicNumber is { } number && number != topic.Number))
         {
             throw new ProblemException(Problem.UnknownTopic(wanted.Topic));

@@ -9,11 +9,12 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
-using MessageFilter = Wiber.Node.Broker.Filters.MessageFilter;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+using MessageFilter = Wiber.Node.Broker.Reading.MessageFilter;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Groups;
 

@@ -4,6 +4,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.StateMachine;
 using GroupDescription = Wiber.Client.Api.Groups.GroupDescription;
 using GroupSummary = Wiber.Client.Api.Groups.GroupSummary;
 

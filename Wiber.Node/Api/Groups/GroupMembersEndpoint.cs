@@ -8,8 +8,11 @@ using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
@@ -139,7 +142,7 @@ internal sealed class GroupMembersEndpoint(
                 $"a member must subscribe to 1 to {GroupLimits.TopicsPerMember} topics, not {join.Topics.Count}"));
         }
 
-        if (!GroupCommand.IsText(join.Client, GroupLimits.ClientBytesMax))
+        if (!FieldWriter.IsText(join.Client, GroupLimits.ClientBytesMax))
         {
             throw new ProblemException(GroupProblems.Invalid(
                 $"the field \"client\" must be text of at most {GroupLimits.ClientBytesMax} bytes without NUL characters"));

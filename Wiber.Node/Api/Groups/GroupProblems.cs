@@ -4,8 +4,8 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Api.Groups;
 

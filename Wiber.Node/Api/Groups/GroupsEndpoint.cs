@@ -6,12 +6,15 @@ using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
-using PartitionDescription = Wiber.Node.Broker.Topics.PartitionDescription;
+using PartitionDescription = Wiber.Node.Broker.Model.PartitionDescription;
 using Problem = Wiber.Node.Api.Problems.Problem;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Groups;
 

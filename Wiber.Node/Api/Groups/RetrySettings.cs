@@ -1,8 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Api.Groups;
 

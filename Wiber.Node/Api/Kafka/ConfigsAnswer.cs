@@ -5,7 +5,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Model;
 using Result = Wiber.Node.Api.Kafka.Protocol.DescribeConfigsResponse.DescribeConfigsResult;
 using Setting = Wiber.Node.Api.Kafka.Protocol.DescribeConfigsResponse.DescribeConfigsResourceResult;
 

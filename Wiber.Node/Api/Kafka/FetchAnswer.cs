@@ -4,8 +4,6 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Filters;
-using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Storage.Archive;
 using PartitionAnswer = Wiber.Node.Api.Kafka.Protocol.FetchResponse.PartitionData;

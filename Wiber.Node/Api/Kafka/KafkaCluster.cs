@@ -4,6 +4,7 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 

@@ -1,6 +1,6 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Model;
 using LogDirPartition = Wiber.Node.Api.Kafka.Protocol.DescribeLogDirsResponse.DescribeLogDirsPartition;
 using LogDirTopic = Wiber.Node.Api.Kafka.Protocol.DescribeLogDirsResponse.DescribeLogDirsTopic;
 

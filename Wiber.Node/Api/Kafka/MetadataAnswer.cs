@@ -6,7 +6,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Kafka;
 

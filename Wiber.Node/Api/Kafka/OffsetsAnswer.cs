@@ -4,7 +4,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Storage.Archive;
 using PartitionAnswer = Wiber.Node.Api.Kafka.Protocol.ListOffsetsResponse.ListOffsetsPartitionResponse;

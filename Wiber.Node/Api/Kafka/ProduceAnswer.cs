@@ -8,7 +8,7 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
 using Wiber.Node.Replica;
 using PartitionAnswer = Wiber.Node.Api.Kafka.Protocol.ProduceResponse.PartitionProduceResponse;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Kafka;
 

@@ -3,8 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Topics;
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Api.Kafka;
 

@@ -3,8 +3,8 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Api.Kafka;
 

@@ -1,6 +1,7 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Kafka;
 

@@ -5,13 +5,10 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Classic;
-using Wiber.Node.Broker.Groups.KafkaMembers;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Schedules;
-using Wiber.Node.Broker.Tokens;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Limits;
 

@@ -4,6 +4,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Publishing;
 

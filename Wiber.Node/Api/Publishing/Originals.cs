@@ -1,6 +1,7 @@
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Publishing;
 

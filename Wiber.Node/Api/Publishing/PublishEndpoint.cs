@@ -7,11 +7,11 @@ using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Publishing;
 

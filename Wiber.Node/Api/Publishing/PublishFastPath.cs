@@ -12,7 +12,7 @@ using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Watching;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 

@@ -2,7 +2,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Publishing;

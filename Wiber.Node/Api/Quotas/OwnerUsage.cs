@@ -2,9 +2,9 @@ using System.Collections.Concurrent;
 using Wiber.Client.Api;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Background.Delays;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Owners;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Quotas;
 

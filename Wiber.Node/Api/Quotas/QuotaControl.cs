@@ -9,12 +9,9 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.KafkaMembers;
-using Wiber.Node.Broker.Owners;
-using Wiber.Node.Broker.Schedules;
-using Wiber.Node.Broker.Topics;
-using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Problem = Wiber.Node.Api.Problems.Problem;
 

@@ -1,5 +1,5 @@
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Owners;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Metrics;
 
 namespace Wiber.Node.Api.Quotas;

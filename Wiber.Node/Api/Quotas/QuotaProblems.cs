@@ -1,5 +1,5 @@
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker.Owners;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Api.Quotas;
 

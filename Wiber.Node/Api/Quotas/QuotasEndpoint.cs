@@ -8,7 +8,8 @@ using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Owners;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Peers;
 using Problem = Wiber.Node.Api.Problems.Problem;
 

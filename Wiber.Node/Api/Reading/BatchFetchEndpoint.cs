@@ -8,6 +8,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Problem = Wiber.Node.Api.Problems.Problem;
 

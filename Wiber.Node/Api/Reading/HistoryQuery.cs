@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text.Json;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Reading;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Json;
-using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Node.Api.Reading;

@@ -3,10 +3,9 @@ using Wiber.Client.Text;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Reading;
 

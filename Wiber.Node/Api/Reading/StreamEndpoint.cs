@@ -9,6 +9,7 @@ using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Ordering;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Node.Api.Reading;

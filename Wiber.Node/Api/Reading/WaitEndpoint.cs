@@ -5,7 +5,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker.Reading;
 using Wiber.Node.Raft;
 using Problem = Wiber.Node.Api.Problems.Problem;
 

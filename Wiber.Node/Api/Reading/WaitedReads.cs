@@ -3,7 +3,8 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
-using MessageFilter = Wiber.Node.Broker.Filters.MessageFilter;
+using Wiber.Node.Broker.StateMachine;
+using MessageFilter = Wiber.Node.Broker.Reading.MessageFilter;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Reading;

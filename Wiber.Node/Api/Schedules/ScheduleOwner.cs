@@ -1,6 +1,6 @@
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
-using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Api.Schedules;
 

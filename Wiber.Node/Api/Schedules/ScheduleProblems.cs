@@ -1,7 +1,9 @@
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Schedules;
 

@@ -7,7 +7,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
-using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.Model;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Schedules;

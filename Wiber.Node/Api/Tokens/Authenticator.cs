@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
-using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Tokens;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using Wiber.Client.Security;
-using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Api.Tokens;
 

@@ -2,8 +2,9 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 

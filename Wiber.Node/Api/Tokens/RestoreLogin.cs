@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Tokens;

@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
-using Wiber.Node.Broker.Owners;
-using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Api.Tokens;
 

@@ -1,7 +1,9 @@
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Background;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -77,7 +79,7 @@ internal sealed class TokenLoader(MessageBroker broker, ReplicaLoop loop, ReadGa
         bool isFileOnly = broker.AppliedIndex > LogIndex.Zero && !broker.Supports(ClusterFeature.ReplicatedTokens);
         foreach ((LogIndex index, BrokerCommand command) in broker.ReadUnappliedCommands(loop.Status.LastIndex))
         {
-            logged = command is TokenCommand change ? logged.Apply(change, index).State : logged;
+            logged = command is TokenCommand change ? change.Change(logged, index).State : logged;
             isFileOnly &= command is not RaiseVersion raise || !ClusterFeature.ReplicatedTokens.IsIn(raise.Version);
         }
 

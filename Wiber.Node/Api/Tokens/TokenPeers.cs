@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Client.Security;
-using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;

@@ -1,5 +1,5 @@
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Api.Tokens;
 

@@ -4,7 +4,7 @@ using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Commands;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Tokens;

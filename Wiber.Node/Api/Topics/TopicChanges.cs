@@ -5,11 +5,12 @@ using Wiber.Node.Api.Reading;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Storage.Archive;
 using Problem = Wiber.Node.Api.Problems.Problem;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Topics;
 

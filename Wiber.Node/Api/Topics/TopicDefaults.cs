@@ -1,7 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Api.Topics;
 

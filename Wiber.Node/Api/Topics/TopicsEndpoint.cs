@@ -11,10 +11,11 @@ using Wiber.Node.Background.Archiving;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Topics;
-using PartitionDescription = Wiber.Node.Broker.Topics.PartitionDescription;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
+using PartitionDescription = Wiber.Node.Broker.Model.PartitionDescription;
 using Problem = Wiber.Node.Api.Problems.Problem;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Topics;
 

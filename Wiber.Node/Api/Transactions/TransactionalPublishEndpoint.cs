@@ -8,6 +8,9 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 using Problem = Wiber.Node.Api.Problems.Problem;
@@ -112,7 +115,7 @@ internal sealed class TransactionalPublishEndpoint(NodeContext node, Publisher p
             int first = sequences.GetValueOrDefault((target.Topic, target.Partition));
             sequences[(target.Topic, target.Partition)] = first + target.Count;
             EncodedBatch batch = Mark(target, new RecordNumbers(producer.ProducerId, producer.Epoch, first));
-            Broker.Topics.TopicDescription topic = await publisher.FindTopicAsync(target.Topic, caller);
+            Broker.Model.TopicDescription topic = await publisher.FindTopicAsync(target.Topic, caller);
             batches.Add(new PendingBatch(AdmittedBatch.Admit(node.Admission, caller, topic, batch)));
         }
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Wiber.Client;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
 

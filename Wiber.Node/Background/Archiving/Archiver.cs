@@ -1,5 +1,6 @@
 using Wiber.Client.Backups;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;

@@ -1,5 +1,5 @@
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;

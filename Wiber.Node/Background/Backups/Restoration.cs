@@ -1,8 +1,9 @@
 using System.Globalization;
 using Wiber.Client.Backups;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.State;
 
 namespace Wiber.Node.Background.Consumers;
 

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 
 namespace Wiber.Node.Background.Consumers;

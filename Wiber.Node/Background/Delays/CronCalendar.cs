@@ -1,7 +1,7 @@
 using Cronos;
 using NodaTime;
 using NodaTime.TimeZones;
-using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Background.Delays;
 

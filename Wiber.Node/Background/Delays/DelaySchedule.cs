@@ -2,8 +2,9 @@ using Wiber.Client.Api;
 using Wiber.Node.Background.Legacy;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Background.Delays;
 

@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Clock;
 
 namespace Wiber.Node.Background.Delays;

@@ -1,7 +1,10 @@
 using Wiber.Client.Api;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 

@@ -1,5 +1,5 @@
 using Wiber.Client.Api;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Storage;
 

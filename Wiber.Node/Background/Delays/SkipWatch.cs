@@ -1,6 +1,5 @@
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Background.Delays;
 

@@ -1,8 +1,9 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Topics;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Background.Delays;
 

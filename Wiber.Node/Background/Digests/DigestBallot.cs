@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Digests;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 

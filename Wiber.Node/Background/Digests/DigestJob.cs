@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Digests;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;

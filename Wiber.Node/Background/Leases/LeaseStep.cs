@@ -1,6 +1,8 @@
 using Wiber.Client.Api.Groups;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Background.Leases;

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Background.Leases;

@@ -1,5 +1,8 @@
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Queues.State;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Background.Leases;
 

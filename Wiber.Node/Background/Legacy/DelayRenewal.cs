@@ -1,12 +1,13 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
-using PartitionDescription = Wiber.Node.Broker.Topics.PartitionDescription;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+using PartitionDescription = Wiber.Node.Broker.Model.PartitionDescription;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Background.Legacy;
 

@@ -1,8 +1,9 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Background.Legacy;

@@ -1,7 +1,7 @@
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Background.Digests;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;

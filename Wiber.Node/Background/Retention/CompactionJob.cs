@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Commands;
 
 namespace Wiber.Node.Background.Retention;
 

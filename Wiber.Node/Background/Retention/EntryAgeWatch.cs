@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Wiber.Client;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;

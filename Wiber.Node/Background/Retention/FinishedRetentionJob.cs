@@ -1,9 +1,9 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Commands;
 
 namespace Wiber.Node.Background.Retention;
 
-/// <summary>On the leader, trims the topics that have <see cref="Broker.Topics.TopicConfig.DeletesFinished"/>.</summary>
+/// <summary>On the leader, trims the topics that have <see cref="Broker.Model.TopicConfig.DeletesFinished"/>.</summary>
 internal sealed class FinishedRetentionJob(RetentionParts parts) : IJob
 {
     /// <summary>A removed message's id is forgotten, so a trim waits for the retries of producers, even after a failover.</summary>

@@ -1,5 +1,6 @@
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 

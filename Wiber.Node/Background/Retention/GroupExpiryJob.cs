@@ -1,4 +1,5 @@
-using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Background.Retention;
 

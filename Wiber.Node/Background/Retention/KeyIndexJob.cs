@@ -1,5 +1,5 @@
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Topics;
 
 namespace Wiber.Node.Background.Retention;
 

@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Background.Retention;

@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Background.Retention;

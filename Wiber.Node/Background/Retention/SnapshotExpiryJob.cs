@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.StateStore;
 
 namespace Wiber.Node.Background.Retention;
 

@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.StateStore.Sqlite;
 
 namespace Wiber.Node.Background.Retention;
 

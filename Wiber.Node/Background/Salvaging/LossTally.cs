@@ -1,7 +1,7 @@
 using Wiber.Client.Backups;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Partitions;
-using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Background.Salvaging;

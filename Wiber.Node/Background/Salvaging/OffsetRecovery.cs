@@ -1,6 +1,6 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
 

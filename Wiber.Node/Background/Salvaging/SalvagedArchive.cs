@@ -1,7 +1,7 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;

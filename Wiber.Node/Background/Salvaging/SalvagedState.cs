@@ -1,9 +1,8 @@
 using Microsoft.Data.Sqlite;
 using Wiber.Client.Backups;
 using Wiber.Node.Background.Backups;
-using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Broker.StateStore;
-using Wiber.Node.Broker.StateStore.Checksums;
+using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 

@@ -1,4 +1,3 @@
-using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;

@@ -1,5 +1,4 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;

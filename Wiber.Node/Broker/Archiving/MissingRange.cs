@@ -1,5 +1,5 @@
-using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
 

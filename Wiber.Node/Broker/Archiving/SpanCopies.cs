@@ -1,5 +1,5 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Repair;

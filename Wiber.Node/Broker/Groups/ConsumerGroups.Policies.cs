@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.Groups;
 

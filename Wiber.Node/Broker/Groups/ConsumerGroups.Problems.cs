@@ -1,11 +1,13 @@
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues.State;
 
 namespace Wiber.Node.Broker.Groups;
 
 // The queues that need an operator.
 internal sealed partial class ConsumerGroups
 {
-    /// <summary>The queues that are <see cref="ConsumerGroup.IsFailing"/>, by name. It scans no jobs.</summary>
+    /// <summary>The queues that are <see cref="Groups.State.ConsumerGroup.IsFailing"/>, by name. It scans no jobs.</summary>
     public QueueFailures[] ListFailing() =>
     [
         .. Read(_ => _table.Queues.Where(group => group.IsFailing).Select(group => DescribeFailures(group.Name, group.Queue!)).ToArray())

@@ -1,8 +1,8 @@
-using Wiber.Node.Broker.Groups.Classic;
-using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Partitions;
-using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups;
@@ -178,3 +178,6 @@ internal sealed partial class ConsumerGroups
 /// <param name="Group">The group that keeps the most messages, or null.</param>
 /// <param name="UnclaimedCount">The messages before the start of every group.</param>
 internal readonly record struct TopicHold(string? Group, long UnclaimedCount);
+
+/// <summary>The messages that a group can lose. In a queue, the count includes finished jobs after an unfinished one.</summary>
+internal sealed record GroupRisk(string Group, long Count);

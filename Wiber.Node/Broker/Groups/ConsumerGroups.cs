@@ -1,9 +1,7 @@
-using Wiber.Node.Broker.Digests;
-using Wiber.Node.Broker.Groups.Classic;
-using Wiber.Node.Broker.Groups.KafkaMembers;
-using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Partitions;
-using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Clock;
@@ -376,28 +374,6 @@ internal sealed partial class ConsumerGroups
 /// <param name="UsesConsumerProtocol">See <see cref="ConsumerGroup.UsesConsumerProtocol"/>.</param>
 internal sealed record ClassicView(long Generation, ClassicGroup State, bool IsTaken, bool UsesConsumerProtocol);
 
-/// <summary>What consumer groups know of topics: the state after the entry that is being applied, or the last one.</summary>
-internal interface ITopicPartitions
-{
-    /// <summary>The topic of a name, or nothing if there is none now.</summary>
-    public TopicShape? FindTopic(string name);
-
-    /// <summary>The name of a topic, or nothing if there is none of that number any more.</summary>
-    public string? FindName(int topic);
-
-    /// <summary>Which offsets a partition has, or nothing if there is no such partition.</summary>
-    public PartitionBounds? FindBounds(TopicPartition partition);
-
-    /// <summary>The entry that made a partition, or nothing if there is no such partition.</summary>
-    public LogIndex? FindCreation(TopicPartition partition);
-
-    /// <summary>The number of aborted offsets from one up to, but not including, another.</summary>
-    public long CountAborted(TopicPartition partition, long from, long to) => 0;
-
-    /// <summary>The number of messages that exist from one offset up to, but not including, another.</summary>
-    public long CountRetained(TopicPartition partition, long from, long to) => to - from;
-}
-
 /// <summary>What consumer groups know of the broker's topics.</summary>
 internal sealed class TopicPartitions(TopicTable topics) : ITopicPartitions
 {
@@ -418,8 +394,3 @@ internal sealed class TopicPartitions(TopicTable topics) : ITopicPartitions
     public long CountRetained(TopicPartition partition, long from, long to) =>
         topics.Find(partition.Topic)?.FindPartition(partition.Partition)?.CountRetained(from, to) ?? 0;
 }
-
-/// <summary>What groups need to know of a topic.</summary>
-/// <param name="Topic">Its number.</param>
-/// <param name="PartitionCount">Its partitions, numbered from 0.</param>
-internal readonly record struct TopicShape(int Topic, int PartitionCount);

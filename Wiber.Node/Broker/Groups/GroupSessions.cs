@@ -1,3 +1,6 @@
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups;
@@ -16,7 +19,7 @@ namespace Wiber.Node.Broker.Groups;
 internal sealed class GroupSessions(ConsumerGroups groups, Func<long> nowMs, long pauseMsMax)
 {
     /// <summary>Members that one look gives up; the rest is found by the next one.</summary>
-    public const int ExpiredMax = 1_000;
+    private const int ExpiredMax = ReportSilence.MembersMax;
 
     /// <summary>The time between two looks while there are members.</summary>
     public const int LookIntervalMs = 250;

@@ -1,5 +1,7 @@
-using Wiber.Node.Broker.Groups.Classic;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
 
 namespace Wiber.Node.Broker.Groups;
 

@@ -1,3 +1,7 @@
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+
 namespace Wiber.Node.Broker.Groups;
 
 /// <summary>Where groups go on.</summary>

@@ -2,7 +2,7 @@ namespace Wiber.Node.Broker.Groups;
 
 /// <summary>
 /// The groups that lost unfinished messages to a trim in the last 24 hours, for the node's log and status. Only
-/// <see cref="ConsumerGroup.ExpiredCount"/> is replicated and stored. Thread-safe.
+/// <see cref="Groups.State.ConsumerGroup.ExpiredCount"/> is replicated and stored. Thread-safe.
 /// </summary>
 internal sealed class OvertakenGroups
 {

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
-using Wiber.Node.Broker.Digests;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Topics;
 
 namespace Wiber.Node.Broker.Owners;
@@ -163,12 +164,3 @@ internal sealed class OwnerTable
         }
     }
 }
-
-/// <summary>Identifies a resource by its name, or a quota by the name of its owner.</summary>
-internal readonly record struct OwnerKey(OwnedResource Resource, bool IsQuota, string Name);
-
-/// <summary>A row of the state store.</summary>
-/// <param name="Key">The resource or quota.</param>
-/// <param name="Owner">The owner. In a checkpoint, null deletes the row.</param>
-/// <param name="Value">The <see cref="ClaimKind"/> of a resource, or the maximum of a quota.</param>
-internal sealed record OwnerRow(OwnerKey Key, string? Owner, long Value);

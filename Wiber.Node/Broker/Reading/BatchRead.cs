@@ -1,6 +1,6 @@
 using Wiber.Client;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
 

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Filters;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Reading;

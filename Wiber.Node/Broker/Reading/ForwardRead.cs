@@ -1,6 +1,6 @@
-using Wiber.Node.Broker.Filters;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
 

@@ -1,8 +1,7 @@
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Filters;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Reading;

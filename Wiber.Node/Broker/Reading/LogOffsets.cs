@@ -1,6 +1,7 @@
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 

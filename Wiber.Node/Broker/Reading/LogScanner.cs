@@ -1,8 +1,8 @@
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Filters;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;

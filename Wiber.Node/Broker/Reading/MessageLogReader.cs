@@ -1,6 +1,6 @@
-using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
 

@@ -1,5 +1,5 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Reading;

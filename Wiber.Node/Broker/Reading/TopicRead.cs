@@ -1,6 +1,3 @@
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Filters;
-using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Reading;
@@ -22,7 +19,7 @@ internal sealed record TopicRead
     /// <summary>Set by the broker while it scans for <see cref="MessageFilter.Current"/>.</summary>
     public CurrentValues? Snapshot { get; init; }
 
-    /// <summary>Set by the broker; see <see cref="MessageBroker.SkipsTransactions"/>.</summary>
+    /// <summary>Set by the broker; see <see cref="StateMachine.MessageBroker.SkipsTransactions"/>.</summary>
     public bool SkipsTransactions { get; init; }
 
     /// <summary>Buffers for an unfiltered forward read. If it is set, the messages are valid only until it is disposed.</summary>

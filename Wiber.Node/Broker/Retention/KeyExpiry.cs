@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Broker.Retention;
@@ -8,7 +9,8 @@ namespace Wiber.Node.Broker.Retention;
 /// Finds the expired messages of a compacted partition or a declared queue by their timestamps. The offset index alone is too coarse for
 /// a key that serves as a lock, and for the id of a daily job, because a span expires only with its last message.
 /// </summary>
-internal sealed class KeyExpiry(MessageBroker broker)
+internal sealed class KeyExpiry(
+    Func<string, int, long, long?> findOffsetByTime, Func<string, int, long, StoredMessage?> findMessage)
 {
     /// <summary>Limits the reads of a busy partition, which may come from the archive.</summary>
     private const int SearchesPerRetention = 1_000;
@@ -54,8 +56,8 @@ internal sealed class KeyExpiry(MessageBroker broker)
     {
         try
         {
-            return broker.FindOffsetByTime(partition.TopicName, partition.Partition, expiredUs + 1) is { } offset
-                ? (offset, broker.FindMessage(partition.TopicName, partition.Partition, offset)?.TimestampUs ?? expiredUs)
+            return findOffsetByTime(partition.TopicName, partition.Partition, expiredUs + 1) is { } offset
+                ? (offset, findMessage(partition.TopicName, partition.Partition, offset)?.TimestampUs ?? expiredUs)
                 : null;
         }
         catch (ArchiveCorruptException)

@@ -1,6 +1,6 @@
 using Wiber.Client.Api;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
@@ -15,7 +15,7 @@ namespace Wiber.Node.Broker.Retention;
 /// </summary>
 internal sealed class LogRetentionPlanner(TopicTable topics, ConsumerGroups groups)
 {
-    /// <inheritdoc cref="MessageBroker.PlanLogRetention"/>
+    /// <inheritdoc cref="StateMachine.MessageBroker.PlanLogRetention"/>
     public TrimPartitions? Plan(RetentionLimits limits, Func<long, Timestamp> findExpired, LogIndex sealedThrough)
     {
         if (limits == default)
@@ -26,7 +26,7 @@ internal sealed class LogRetentionPlanner(TopicTable topics, ConsumerGroups grou
         PartitionState[] partitions = ListPartitions();
         LogIndex overLimit = limits.BytesMax > 0 ? FindOverLimit(partitions, limits.BytesMax, sealedThrough) : LogIndex.Zero;
         Timestamp expired = limits.AgeMsMax > 0 ? findExpired(limits.AgeMsMax) : new Timestamp(long.MinValue);
-        return TrimPartitions.Of(partitions.Select(partition => (partition, Math.Max(
+        return RetentionPlanner.TrimTo(partitions.Select(partition => (partition, Math.Max(
             partition.FindFirstOffsetAfter(overLimit),
             Math.Min(partition.FindFirstUnexpired(expired), partition.FindFirstOffsetAfter(sealedThrough))))));
     }

@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
@@ -17,13 +18,25 @@ internal sealed class RetentionPlanner(TopicTable topics)
     public static bool ExpiresUnfinished(TopicState topic) =>
         topic.Config is { HasRetention: true, DeletesFinished: false } && topic.Name != PlannedDelivery.WaitingTopic;
 
+    /// <summary>The command that moves partitions forward to first offsets, as many as fit; null if none would move.</summary>
+    public static TrimPartitions? TrimTo(IEnumerable<(PartitionState Partition, long FirstOffset)> wanted)
+    {
+        PartitionBeginning[] beginnings =
+        [
+            .. wanted.Where(each => Math.Min(each.FirstOffset, each.Partition.StableOffset) > each.Partition.Bounds.FirstOffset)
+                .Select(each => new PartitionBeginning(each.Partition.Topic, each.Partition.Partition, each.FirstOffset))
+                .Take(BrokerLimits.PartitionsPerTrim),
+        ];
+        return beginnings.Length == 0 ? null : new TrimPartitions(beginnings);
+    }
+
     /// <summary>
     /// The command for what may go, or null if nothing may. Delayed messages stay, because they were not delivered yet.
     /// </summary>
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
     /// <param name="keys">Refines the result for compacted topics.</param>
     /// <remarks>What is over <see cref="BrokerLimits.PartitionsPerTrim"/> is found the next time.</remarks>
-    public TrimPartitions? Plan(Func<long, Timestamp> findExpired, KeyExpiry keys) => TrimPartitions.Of(topics.ToArray()
+    public TrimPartitions? Plan(Func<long, Timestamp> findExpired, KeyExpiry keys) => TrimTo(topics.ToArray()
         .Where(ExpiresUnfinished)
         .SelectMany(topic => topic.Partitions.Select(partition => (partition, FindRetained(partition, topic.Config, findExpired, keys)))));
 

@@ -1,6 +1,6 @@
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Classic;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
@@ -74,6 +74,3 @@ internal sealed class RiskFinder(TopicTable topics, ConsumerGroups groups)
 
 /// <summary>The timestamps that have reached an age only because of a gap in time.</summary>
 internal readonly record struct PostponedRange(Timestamp After, Timestamp Through);
-
-/// <summary>The messages that a group can lose. In a queue, the count includes finished jobs after an unfinished one.</summary>
-internal sealed record GroupRisk(string Group, long Count);

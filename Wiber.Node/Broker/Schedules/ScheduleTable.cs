@@ -1,4 +1,5 @@
-using Wiber.Node.Broker.Digests;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
@@ -136,12 +137,9 @@ internal sealed class ScheduleTable
         return rows;
     }
 
-    public long CountDigestRows() => ToArray().Sum(schedule => 1L + (schedule.Definition.Batch.Length / StateDigest.BytesPerRow));
+    public long CountDigestRows() => ToArray().Sum(schedule => 1L + (schedule.Definition.Batch.Length / DigestSlice.BytesPerRow));
 
     public DigestHash Hash(DigestSlice slice) => DigestHash.Sum(
         ToArray().Where(schedule => slice.Contains(DigestHash.Of().Add(schedule.Name).Value)),
         schedule => DigestHash.Of().AddBytes(schedule.Encode()));
 }
-
-/// <summary>A change for the state store. A null schedule was removed.</summary>
-internal sealed record ScheduleRow(string Name, StoredSchedule? Schedule);

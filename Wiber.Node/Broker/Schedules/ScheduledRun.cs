@@ -1,9 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Schedules;
@@ -22,8 +20,6 @@ namespace Wiber.Node.Broker.Schedules;
 /// <param name="NextUs">The occurrence after this one, or <see cref="OnRequest"/>.</param>
 internal readonly record struct ScheduledRun(string Name, string Id, LogIndex Version, long NextUs)
 {
-    public const int HeaderCount = 2;
-
     /// <summary>Marks an extra run, which leaves the next occurrence as it is.</summary>
     public const long OnRequest = 0;
 

@@ -1,8 +1,7 @@
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Filters;
-using Wiber.Node.Broker.Partitions;
-using Wiber.Node.Broker.Topics;
+using System.Buffers.Binary;
+using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.StateStore;
@@ -29,7 +28,7 @@ internal readonly record struct TopicRow(int Topic, string Name, TopicConfig Con
 /// <param name="BytesSinceItem">Their record bytes.</param>
 /// <param name="LogBytesAtItem">Bytes of the whole log before that item.</param>
 /// <param name="ProducersForgottenTo">
-/// Producers with ids up to this one may have stored something here that is forgotten, see <see cref="RecordProducerTable"/>.
+/// Producers with ids up to this one may have stored something here that is forgotten, see <see cref="Topics.RecordProducerTable"/>.
 /// </param>
 internal readonly record struct PartitionRow(
     int Topic,
@@ -140,3 +139,15 @@ internal readonly record struct OpenBlockRow(
         };
     }
 }
+
+/// <summary>A change for the state store. A null schedule was removed.</summary>
+internal sealed record ScheduleRow(string Name, StoredSchedule? Schedule);
+
+/// <summary>
+/// How much of the log the broker no longer needs. The entries may be deleted as soon as a broker state at or after
+/// <paramref name="AppliedAt"/> survives a power loss, see <see cref="IBrokerStore.Flush"/>: without them no older state can be
+/// brought up to date.
+/// </summary>
+/// <param name="LastRemoved">The last entry that is not needed; 0 if all are.</param>
+/// <param name="AppliedAt">The entry that said so.</param>
+internal readonly record struct LogTrim(LogIndex LastRemoved, LogIndex AppliedAt);

@@ -1,5 +1,6 @@
 using System.Buffers;
-using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.StateStore;

@@ -1,6 +1,4 @@
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Classic;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.StateStore;
 

@@ -1,13 +1,6 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Filters;
-using Wiber.Node.Broker.Owners;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Schedules;
-using Wiber.Node.Broker.Snapshots;
-using Wiber.Node.Broker.Tokens;
-using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 
@@ -38,7 +31,7 @@ internal interface IBrokerStore : IDisposable
     {
     }
 
-    /// <summary>Looks up a row of the <see cref="KeyIndex"/> among the changes written. For the applying thread.</summary>
+    /// <summary>Looks up a row of the <see cref="Topics.KeyIndex"/> among the changes written. For the applying thread.</summary>
     /// <exception cref="BrokerStoreException">It cannot be read.</exception>
     public KeyPlace? FindKey(KeyHash key);
 
@@ -154,7 +147,7 @@ internal sealed record BrokerState(
 
     public IReadOnlyList<OwnerRow> Owners { get; init; } = [];
 
-    /// <summary>The last <see cref="Archiving.Reclaim"/>; 0 if there was none.</summary>
+    /// <summary>The last <see cref="Commands.Reclaim"/>; 0 if there was none.</summary>
     public LogIndex ReclaimRequestedAt { get; init; }
 }
 

@@ -1,5 +1,5 @@
 using System.Collections;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.Topics;
 

@@ -1,6 +1,6 @@
-using Wiber.Node.Broker.Digests;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 
 namespace Wiber.Node.Broker.Transactions;

@@ -1,3 +1,5 @@
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 

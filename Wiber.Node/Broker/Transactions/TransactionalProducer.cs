@@ -1,5 +1,7 @@
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Transactions;

@@ -1,6 +1,6 @@
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Metrics;
 using Wiber.Node.Replica;

@@ -1,5 +1,5 @@
 using Wiber.Node.Background.Delays;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Metrics;
 
 namespace Wiber.Node.Host.Metrics;

@@ -1,5 +1,5 @@
 using Wiber.Node.Background.Consumers;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Metrics;
 
 namespace Wiber.Node.Host.Metrics;

@@ -1,6 +1,6 @@
 using Wiber.Node.Background.Archiving;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Metrics;
 
 namespace Wiber.Node.Host.Metrics;

@@ -1,19 +1,8 @@
 using Wiber.Client.Messages;
 using Wiber.Client.Security;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Classic;
-using Wiber.Node.Broker.Groups.KafkaMembers;
-using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Owners;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Retention.Legacy;
-using Wiber.Node.Broker.Schedules;
-using Wiber.Node.Broker.Tokens;
-using Wiber.Node.Broker.Topics;
-using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.Fuzz.Corpus;

@@ -1,7 +1,6 @@
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Commands;
 
 namespace Wiber.Fuzz.Targets;
 

@@ -1,7 +1,7 @@
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Fuzz.Targets;
 

@@ -7,7 +7,7 @@ using Wiber.Fuzz.Engine;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Fuzz.Targets;
 

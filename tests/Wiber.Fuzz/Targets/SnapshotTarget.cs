@@ -3,7 +3,7 @@ using Wiber.Client;
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
 namespace Wiber.Fuzz.Targets;

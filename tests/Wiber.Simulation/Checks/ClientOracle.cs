@@ -3,9 +3,9 @@ using System.Globalization;
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks.Models;
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Models;

@@ -1,5 +1,6 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Owners;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Cluster;

@@ -1,7 +1,7 @@
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Cluster;

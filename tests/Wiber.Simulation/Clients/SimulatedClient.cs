@@ -1,8 +1,9 @@
 using Wiber.Client.Transport;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Checks;

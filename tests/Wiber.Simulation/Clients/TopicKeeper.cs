@@ -1,7 +1,7 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Cluster;
 using PlannedDelivery = Wiber.Client.Api.PlannedDelivery;

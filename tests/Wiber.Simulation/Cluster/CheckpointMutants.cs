@@ -1,6 +1,5 @@
-using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
-using Wiber.Node.Broker.Transactions;
 using Wiber.Simulation.Runs;
 
 namespace Wiber.Simulation.Cluster;

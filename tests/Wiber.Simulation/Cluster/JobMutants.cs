@@ -1,12 +1,9 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Background;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Retention.Legacy;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Runs;

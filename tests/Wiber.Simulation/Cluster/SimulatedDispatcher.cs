@@ -1,6 +1,8 @@
 using Wiber.Node.Background.Leases;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Queues.State;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Runs;
 

@@ -1,6 +1,7 @@
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 

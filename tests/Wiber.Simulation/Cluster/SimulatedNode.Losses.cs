@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;

@@ -1,9 +1,9 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Configuration;
 using Wiber.Node;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Clock;
 using Wiber.Node.Host;
 using Wiber.Node.Raft;

@@ -1,9 +1,8 @@
 using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Schedules;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Checks;

@@ -1,16 +1,9 @@
 using System.Text;
 using Wiber.Node;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Classic;
-using Wiber.Node.Broker.Groups.KafkaMembers;
-using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Partitions;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
-using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.StateStore;

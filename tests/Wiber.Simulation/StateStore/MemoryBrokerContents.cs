@@ -1,12 +1,6 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Owners;
-using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
-using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.StateStore;

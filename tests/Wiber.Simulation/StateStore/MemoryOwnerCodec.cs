@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Owners;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Simulation.StateStore;
 

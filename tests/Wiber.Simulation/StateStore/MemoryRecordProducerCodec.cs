@@ -1,5 +1,4 @@
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 

@@ -1,4 +1,5 @@
-using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateStore;
 
 namespace Wiber.Simulation.StateStore;
 

@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Broker.StateStore;
 
 namespace Wiber.Simulation.StateStore;
 

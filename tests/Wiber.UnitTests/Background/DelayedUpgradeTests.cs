@@ -5,6 +5,8 @@ using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Background.Legacy;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;

@@ -1,5 +1,6 @@
 using Wiber.Node.Background.Leases;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.UnitTests.Broker.Groups.Queues;
 
 namespace Wiber.UnitTests.Background;

@@ -1,7 +1,7 @@
 using Wiber.Node;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
-using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Testing;

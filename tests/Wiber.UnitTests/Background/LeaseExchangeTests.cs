@@ -1,6 +1,7 @@
 using Wiber.Node.Background.Leases;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker;

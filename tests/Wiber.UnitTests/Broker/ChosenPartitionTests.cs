@@ -1,5 +1,7 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker;

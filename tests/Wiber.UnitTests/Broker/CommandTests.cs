@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using Wiber.Node;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker;

@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker;
 
 namespace Wiber.UnitTests.Broker;
 

@@ -1,9 +1,10 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Digests;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
-using Wiber.Node.Broker.Topics;
-using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
 

@@ -1,9 +1,7 @@
 using Wiber.Node;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Filters;
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;

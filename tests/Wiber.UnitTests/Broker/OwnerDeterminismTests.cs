@@ -1,9 +1,9 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Owners;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
-using Wiber.Node.Broker.Tokens;
-using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker.Groups;
 

@@ -1,5 +1,5 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker;

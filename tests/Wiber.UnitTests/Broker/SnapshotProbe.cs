@@ -1,5 +1,4 @@
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 

@@ -1,7 +1,6 @@
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
-using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker.Retention;

@@ -1,5 +1,5 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
 
 namespace Wiber.UnitTests.Broker;

@@ -10,12 +10,14 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker;
 using Problem = Wiber.Node.Api.Problems.Problem;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.UnitTests.Client;
 
@@ -109,7 +111,7 @@ public sealed class SingleMessageTests
         1,
         "t",
         TopicConfig.Default,
-        [.. Enumerable.Range(0, partitions).Select(number => new Wiber.Node.Broker.Topics.PartitionDescription(number, 0, 0, 0))]);
+        [.. Enumerable.Range(0, partitions).Select(number => new Wiber.Node.Broker.Model.PartitionDescription(number, 0, 0, 0))]);
 
     [Fact]
     public void What_nodes_would_refuse_is_left_to_them()

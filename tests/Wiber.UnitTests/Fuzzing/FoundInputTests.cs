@@ -7,7 +7,7 @@ using Wiber.Client.Measuring;
 using Wiber.Client.Text;
 using Wiber.Node.Api.Compatibility.Chat;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;

@@ -1,7 +1,7 @@
 using System.Text;
 using Wiber.Fuzz.Engine;
 using Wiber.Fuzz.Targets;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 
 namespace Wiber.UnitTests.Fuzzing;
 

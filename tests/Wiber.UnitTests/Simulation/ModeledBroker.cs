@@ -1,4 +1,6 @@
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.StateStore;

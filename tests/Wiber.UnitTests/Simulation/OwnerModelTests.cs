@@ -1,8 +1,5 @@
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Classic;
-using Wiber.Node.Broker.Owners;
-using Wiber.Node.Broker.Topics;
-using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Simulation.Checks;
 
 namespace Wiber.UnitTests.Simulation;

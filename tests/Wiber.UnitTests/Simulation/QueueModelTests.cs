@@ -1,8 +1,6 @@
-using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks.Models;
 

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Simulation.Storage;

@@ -8,8 +8,8 @@ using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Node.Api.Compatibility.Seeds;

@@ -3,6 +3,7 @@ using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Ordering;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Clock;
 

@@ -3,9 +3,10 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 using Wiber.Node.Api.Admission;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Groups.Queues;
 

@@ -4,10 +4,12 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Topics;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+using Wiber.Node.Broker.StateMachine;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Groups.Queues;
 

@@ -2,9 +2,9 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Groups.Queues;
 

@@ -5,9 +5,11 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.Reading;
-using MessageFilter = Wiber.Node.Broker.Filters.MessageFilter;
+using Wiber.Node.Broker.StateMachine;
+using MessageFilter = Wiber.Node.Broker.Reading.MessageFilter;
 
 namespace Wiber.Node.Api.Groups.Queues;
 

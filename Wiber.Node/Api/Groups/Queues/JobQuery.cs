@@ -3,7 +3,9 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Schedules;
 using Wiber.Node.Background.ClockSync;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Clock;
 

@@ -8,9 +8,12 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 
 namespace Wiber.Node.Api.Groups.Queues;

@@ -3,8 +3,10 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Groups.Queues;

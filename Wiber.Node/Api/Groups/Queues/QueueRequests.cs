@@ -1,5 +1,5 @@
 using Wiber.Node.Background.Leases;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Groups.Queues;
 

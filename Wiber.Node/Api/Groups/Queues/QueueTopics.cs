@@ -4,8 +4,9 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Groups.Queues;
 

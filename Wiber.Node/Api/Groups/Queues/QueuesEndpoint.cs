@@ -7,9 +7,10 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Groups.Queues;
 

@@ -3,7 +3,8 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.KafkaMembers;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
 using Response = Wiber.Node.Api.Kafka.Protocol.ConsumerGroupDescribeResponse;
 
 namespace Wiber.Node.Api.Kafka.Groups;

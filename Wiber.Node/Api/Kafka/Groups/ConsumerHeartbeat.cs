@@ -1,8 +1,8 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Classic;
-using Wiber.Node.Broker.Groups.KafkaMembers;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Api.Kafka.Groups;
 

@@ -1,6 +1,7 @@
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Kafka.Groups;

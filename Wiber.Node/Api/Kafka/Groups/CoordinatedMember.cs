@@ -1,5 +1,5 @@
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Kafka.Groups;

@@ -1,6 +1,6 @@
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.State;
 
 namespace Wiber.Node.Api.Kafka.Groups;
 

@@ -3,8 +3,10 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Transactions;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Api.Kafka.Groups;

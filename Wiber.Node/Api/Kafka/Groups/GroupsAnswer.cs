@@ -4,8 +4,10 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Api.Kafka.Groups;
 

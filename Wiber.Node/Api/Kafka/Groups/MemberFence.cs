@@ -1,7 +1,6 @@
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.KafkaMembers;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Kafka.Groups;
 

@@ -1,6 +1,6 @@
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker;
 
 namespace Wiber.Node.Api.Kafka.Groups;
 
@@ -126,10 +126,10 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator, LimitOption
         : request.GroupInstanceId is { } instance && !IsName(instance, InstanceIdBytesMax) ? KafkaError.InvalidRequest
         : request.Protocols.Count > ProtocolsMax ? KafkaError.InvalidRequest
         : !request.Protocols.All(protocol => IsName(protocol.Name, ProtocolNameBytesMax)) ? KafkaError.InvalidRequest
-        : !GroupCommand.IsText(request.ProtocolType, ProtocolNameBytesMax) ? KafkaError.InvalidRequest
+        : !FieldWriter.IsText(request.ProtocolType, ProtocolNameBytesMax) ? KafkaError.InvalidRequest
         : null;
 
-    private static bool IsName(string text, int bytesMax) => text.Length > 0 && GroupCommand.IsText(text, bytesMax);
+    private static bool IsName(string text, int bytesMax) => text.Length > 0 && FieldWriter.IsText(text, bytesMax);
 
     private ValueTask<KafkaError> EnterAsync(KafkaCall call, string group, KafkaError? invalid = null) =>
         call.Admit(group) is not KafkaError.None and var denied ? new(denied)

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
 
 namespace Wiber.Node.Api.Kafka.Groups;
 

@@ -2,8 +2,8 @@ using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups.KafkaMembers;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Kafka.Groups;
 

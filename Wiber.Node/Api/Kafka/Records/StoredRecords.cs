@@ -2,7 +2,6 @@ using System.Text;
 using Wiber.Client.Kafka;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Node.Api.Kafka.Records;

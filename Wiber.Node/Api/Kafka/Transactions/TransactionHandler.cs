@@ -4,7 +4,8 @@ using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Transactions;
 
 namespace Wiber.Node.Api.Kafka.Transactions;
@@ -52,7 +53,7 @@ internal sealed class TransactionHandler(NodeContext node, GroupCoordinator coor
         foreach (AddPartitionsToTxnRequest.AddPartitionsToTxnTopic topic in error == KafkaError.None ? request.V3AndBelowTopics : [])
         {
             KafkaError denied = call.Admit(ClientAction.Publish, topic.Name);
-            Broker.Topics.TopicDescription? known = node.Broker.FindTopic(topic.Name);
+            Broker.Model.TopicDescription? known = node.Broker.FindTopic(topic.Name);
             foreach (int partition in topic.Partitions)
             {
                 if (denied == KafkaError.None && (uint)partition < (uint)(known?.Partitions.Count ?? 0))

@@ -1,7 +1,7 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Clock;

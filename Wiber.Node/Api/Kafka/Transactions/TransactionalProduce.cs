@@ -3,6 +3,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
 
 namespace Wiber.Node.Api.Kafka.Transactions;

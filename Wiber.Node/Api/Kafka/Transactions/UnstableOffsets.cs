@@ -1,5 +1,5 @@
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Kafka.Transactions;
 

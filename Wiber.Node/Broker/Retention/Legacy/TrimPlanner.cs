@@ -1,6 +1,6 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Partitions;
-using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;

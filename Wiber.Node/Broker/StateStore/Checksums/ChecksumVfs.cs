@@ -66,6 +66,8 @@ internal static unsafe partial class ChecksumVfs
         SqliteException.ThrowExceptionForRC(ControlFile(connection.Handle!, null, ReserveBytesControl, &bytes), connection.Handle);
     }
 
+    public static bool HasWal(string path) => new FileInfo(path + "-wal") is { Exists: true, Length: > 0 };
+
     public static bool HasChecksums(SqliteConnection connection) => (*FindFile(connection, FileControl))->HasChecksums;
 
     public static void Attach(SqliteConnection connection, int verifier) => (*FindFile(connection, FileControl))->Verifier = verifier;

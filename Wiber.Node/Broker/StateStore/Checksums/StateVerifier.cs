@@ -34,7 +34,7 @@ internal sealed class StateVerifier : IDisposable
         _hadFreePages = writer.ReadPragma("freelist_count") > 0;
 
         // A write-ahead log that remains can cover pages that an interrupted checkpoint has left undefined.
-        bool isDefined = ChecksumVfs.HasChecksums(writer) && !WalBase.HasWal(_path);
+        bool isDefined = ChecksumVfs.HasChecksums(writer) && !ChecksumVfs.HasWal(_path);
         Pages = new KnownPages(0, PageChecksum.PageBytes, isDefined ? (int)(new FileInfo(_path).Length / PageChecksum.PageBytes) : 0);
         Open[_id] = this;
         ChecksumVfs.Attach(writer, _id);

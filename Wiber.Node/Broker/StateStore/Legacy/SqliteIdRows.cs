@@ -1,5 +1,5 @@
 using Microsoft.Data.Sqlite;
-using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.StateStore.Legacy;
 

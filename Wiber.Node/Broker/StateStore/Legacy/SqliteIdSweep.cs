@@ -3,7 +3,7 @@ using Microsoft.Data.Sqlite;
 namespace Wiber.Node.Broker.StateStore.Legacy;
 
 /// <summary>
-/// Deletes the rows of <c>message_id</c> that <see cref="Partitions.PartitionState.RemembersId"/> excludes. Lookups already ignore
+/// Deletes the rows of <c>message_id</c> that <see cref="Topics.PartitionState.RemembersId"/> excludes. Lookups already ignore
 /// them, so after a trim the sweep scans the table once, a few rows per transaction. An index by offset would find them faster, but
 /// would cost a write for every published id.
 /// </summary>

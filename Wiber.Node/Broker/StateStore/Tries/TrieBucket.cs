@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.StateStore.Tries;
 

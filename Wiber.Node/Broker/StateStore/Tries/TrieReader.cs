@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Data.Sqlite;
-using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.StateStore.Tries;
 

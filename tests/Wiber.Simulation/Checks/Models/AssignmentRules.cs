@@ -1,4 +1,5 @@
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Simulation.Checks.Models;
 

@@ -1,5 +1,5 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Transactions;
 
 namespace Wiber.Simulation.Checks.Models;

@@ -1,5 +1,6 @@
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Retention;
 
 namespace Wiber.Simulation.Checks.Models;
 

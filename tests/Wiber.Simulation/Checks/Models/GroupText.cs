@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Simulation.Checks.Models;
 

@@ -1,13 +1,7 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Owners;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Retention.Legacy;
-using Wiber.Node.Broker.Schedules;
-using Wiber.Node.Broker.Topics;
-using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Checks.Models;

@@ -1,8 +1,8 @@
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 

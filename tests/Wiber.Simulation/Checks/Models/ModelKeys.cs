@@ -1,4 +1,5 @@
-using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Checks.Models;

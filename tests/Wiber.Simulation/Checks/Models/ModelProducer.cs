@@ -1,5 +1,5 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Checks.Models;

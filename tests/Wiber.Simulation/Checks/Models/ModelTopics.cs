@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Checks.Models;

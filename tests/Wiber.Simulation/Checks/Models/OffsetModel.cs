@@ -1,7 +1,5 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Retention.Legacy;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Checks.Models;

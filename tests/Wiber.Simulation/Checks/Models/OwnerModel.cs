@@ -1,5 +1,7 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Owners;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Checks.Models;

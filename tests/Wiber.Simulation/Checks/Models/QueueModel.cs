@@ -1,8 +1,10 @@
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 

@@ -1,6 +1,6 @@
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 

@@ -1,7 +1,7 @@
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker;

@@ -1,6 +1,6 @@
 using System.Net.Http.Json;
 using Wiber.Node.Api.Kafka;
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Clock;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;

@@ -116,7 +116,7 @@ public sealed class BytesAsJsonTests
         byte[]? none = null;
 
         Assert.Null((OutgoingMessage.Text("p") with { KeyBytes = none }).KeyBytes);
-        Assert.Null(new MessageFilter { KeyBytes = none }.KeyBytes);
+        Assert.Null(new Wiber.Client.Api.MessageFilter { KeyBytes = none }.KeyBytes);
         Assert.True(MessageHeader.OfBytes("a", none).IsNull);
         Assert.Equal(0, (OutgoingMessage.Text("p") with { KeyBytes = Array.Empty<byte>() }).KeyBytes!.Value.Length);
     }

@@ -6,7 +6,7 @@ using Wiber.Node.Background.Legacy;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Background;
-using DeleteTopic = Wiber.Node.Broker.Topics.DeleteTopic;
+using DeleteTopic = Wiber.Node.Broker.Commands.DeleteTopic;
 
 namespace Wiber.UnitTests.Api.Publishing;
 

@@ -5,7 +5,7 @@ using Wiber.Client.Security;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Quotas;
-using Wiber.Node.Broker.Owners;
+using Wiber.Node.Broker.Model;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.Kafka.Transactions;

@@ -5,7 +5,7 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Mirroring;
 using Wiber.Client.Security;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Owners;
+using Wiber.Node.Broker.Model;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.Security;

@@ -136,7 +136,7 @@ public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<Tw
     public async Task A_schedule_in_an_unknown_zone_has_no_preview()
     {
         await _admin.CreateScheduleAsync("zone", Rarely, "zone", "x");
-        Wiber.Node.Broker.Schedules.StoredSchedule known = node.Context.Broker.Schedules.Find("zone")!;
+        Wiber.Node.Broker.Model.StoredSchedule known = node.Context.Broker.Schedules.Find("zone")!;
         using var body = new MemoryStream();
         await using (var json = new Utf8JsonWriter(body))
         {

@@ -1,6 +1,7 @@
 using Wiber.Client.Security;
 using Wiber.Node.Api.Tokens;
-using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Api.Security;
@@ -18,6 +19,6 @@ public sealed class ReplacedFileTokenTests
         Assert.Empty(With(PasswordChange.Apply(user, [password])).Filter(file));
 
         static TokenState With(TokenEntry entry) =>
-            TokenState.Empty.Apply(new PutToken(entry, IsOverlay: false, LogIndex.Zero), new LogIndex(1)).State;
+            new PutToken(entry, IsOverlay: false, LogIndex.Zero).Change(TokenState.Empty, new LogIndex(1)).State;
     }
 }

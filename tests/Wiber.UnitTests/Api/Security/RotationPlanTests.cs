@@ -3,7 +3,8 @@ using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Api.Security;
@@ -99,7 +100,7 @@ public sealed class RotationPlanTests
     {
         Assert.True(BrokerCommand.TryDecode(command!.Encode(), out BrokerCommand? decoded));
         _index = _index.Next;
-        (ApplyStatus status, TokenState next) = _state.Apply((TokenCommand)decoded!, _index);
+        (ApplyStatus status, TokenState next) = ((TokenCommand)decoded!).Change(_state, _index);
         Assert.Equal(expected, status);
         _state = TokenCodec.DecodeState(TokenCodec.Encode(next));
     }

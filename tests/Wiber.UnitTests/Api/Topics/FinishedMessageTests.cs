@@ -2,7 +2,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Commands;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;

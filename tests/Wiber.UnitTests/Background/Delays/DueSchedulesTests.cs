@@ -1,10 +1,10 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Schedules;
-using Wiber.Node.Broker.StateStore;
-using Wiber.Node.Broker.Tokens;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Raft;
 using Wiber.UnitTests.Broker;
 using MissedRuns = Wiber.Client.Api.MissedRuns;

@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.UnitTests.Background.Delays;
 

@@ -1,7 +1,5 @@
 using Wiber.Node.Background.Delays;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Queues;
-using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Background.Delays;

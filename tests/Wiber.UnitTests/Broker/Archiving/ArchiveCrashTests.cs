@@ -1,6 +1,5 @@
 using System.Text;
-using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;

@@ -1,7 +1,8 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Background.Archiving;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Host;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;

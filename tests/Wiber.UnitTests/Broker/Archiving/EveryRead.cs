@@ -1,9 +1,9 @@
 using System.Text;
 using Wiber.Client.Text;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.UnitTests.Broker.Reading;
 
 namespace Wiber.UnitTests.Broker.Archiving;

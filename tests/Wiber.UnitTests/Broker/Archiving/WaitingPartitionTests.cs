@@ -1,8 +1,10 @@
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
-using Wiber.Node.Broker.Topics;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;

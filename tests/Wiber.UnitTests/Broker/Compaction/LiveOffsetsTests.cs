@@ -1,4 +1,5 @@
-using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.UnitTests.Broker.Compaction;
 

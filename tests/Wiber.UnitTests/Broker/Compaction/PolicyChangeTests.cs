@@ -1,8 +1,7 @@
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Clock;
 

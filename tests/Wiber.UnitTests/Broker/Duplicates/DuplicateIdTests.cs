@@ -1,6 +1,7 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Simulation.StateStore;
 

@@ -1,8 +1,11 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.StateStore.Sqlite;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
 

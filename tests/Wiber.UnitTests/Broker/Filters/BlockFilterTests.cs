@@ -1,9 +1,12 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.StateStore.Sqlite;
+using Wiber.Node.Broker.Topics;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker.Reading;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker.Indexes;
 
 namespace Wiber.UnitTests.Broker.Filters;
 

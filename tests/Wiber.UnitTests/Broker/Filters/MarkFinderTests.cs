@@ -1,5 +1,5 @@
 using System.Text;
-using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker.Reading;
 
 namespace Wiber.UnitTests.Broker.Filters;
 

@@ -1,6 +1,6 @@
 using Wiber.Node.Background.Consumers;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.KafkaMembers;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker.Groups;

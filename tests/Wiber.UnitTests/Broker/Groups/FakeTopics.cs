@@ -1,5 +1,5 @@
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker.Groups;

@@ -1,4 +1,8 @@
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
@@ -25,7 +29,7 @@ internal sealed class GroupBench
 
     public GroupOutcome Apply(GroupCommand command)
     {
-        Assert.True(Wiber.Node.Broker.BrokerCommand.TryDecode(command.Encode(), out var decoded));
+        Assert.True(Wiber.Node.Broker.Commands.BrokerCommand.TryDecode(command.Encode(), out var decoded));
         return Groups.Apply((GroupCommand)decoded, NextIndex(), Changes, TimestampUs);
     }
 

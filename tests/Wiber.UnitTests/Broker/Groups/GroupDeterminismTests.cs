@@ -1,7 +1,9 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Groups;
@@ -147,7 +149,7 @@ public sealed class GroupDeterminismTests : IDisposable
         foreach (string group in (string[])["workers", "audit", "g"])
         {
             broker.Groups.Apply(
-                new Wiber.Node.Broker.Groups.JoinGroup(group, "intruder", "", 10_000, ["a", "b", "c", "d"]),
+                new Wiber.Node.Broker.Commands.JoinGroup(group, "intruder", "", 10_000, ["a", "b", "c", "d"]),
                 broker.AppliedIndex,
                 new GroupChanges());
         }

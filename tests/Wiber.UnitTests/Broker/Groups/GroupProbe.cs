@@ -1,5 +1,5 @@
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.UnitTests.Broker.Groups;
 

@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Raft;
 

@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.UnitTests.Broker.Groups;
 

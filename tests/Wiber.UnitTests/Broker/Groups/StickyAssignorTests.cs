@@ -1,4 +1,6 @@
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.UnitTests.Broker.Groups;
 

@@ -1,5 +1,6 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Reading;

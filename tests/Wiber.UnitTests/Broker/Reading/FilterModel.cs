@@ -1,7 +1,7 @@
 using System.Globalization;
 using Wiber.Client.Messages;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker.Reading;

@@ -1,7 +1,7 @@
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Client.Text;
-using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker.Reading;
 
 namespace Wiber.UnitTests.Broker.Reading;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.UnitTests.Broker.Reading;

@@ -1,6 +1,6 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.UnitTests.Broker.Reading;
 

@@ -1,7 +1,8 @@
 using System.Globalization;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Reading;

@@ -1,8 +1,8 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;

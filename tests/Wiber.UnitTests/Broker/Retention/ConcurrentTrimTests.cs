@@ -1,7 +1,7 @@
 using System.Globalization;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
 

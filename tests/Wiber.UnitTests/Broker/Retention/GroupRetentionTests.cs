@@ -1,7 +1,8 @@
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Topics;
 using Wiber.Node.Clock;
 
 namespace Wiber.UnitTests.Broker.Retention;

@@ -1,6 +1,8 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Retention;

@@ -1,14 +1,11 @@
 using Wiber.Node;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Retention.Legacy;
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
-using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
 

@@ -1,4 +1,4 @@
-using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Retention;

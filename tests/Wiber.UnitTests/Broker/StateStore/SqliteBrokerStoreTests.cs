@@ -1,7 +1,10 @@
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
 

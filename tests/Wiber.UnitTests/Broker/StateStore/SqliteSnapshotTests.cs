@@ -3,8 +3,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 using SQLitePCL;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.StateStore;

@@ -1,10 +1,10 @@
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.StateStore.Checksums;
+using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Space;
 using Wiber.Testing;

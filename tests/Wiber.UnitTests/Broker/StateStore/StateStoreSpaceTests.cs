@@ -1,10 +1,9 @@
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging.Abstractions;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
-using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Space;
 

@@ -2,8 +2,7 @@ using System.Net;
 using System.Net.Http.Json;
 using Wiber.Client;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker.Groups.Classic;
-using Wiber.Node.Broker.Groups.KafkaMembers;
+using Wiber.Node.Broker.Model;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Kafka.Transactions;
 

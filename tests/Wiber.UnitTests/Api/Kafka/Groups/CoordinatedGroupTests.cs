@@ -1,6 +1,6 @@
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Commands;
 
 namespace Wiber.UnitTests.Api.Kafka.Groups;
 

@@ -2,7 +2,7 @@ using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Model;
 using Wiber.UnitTests.Broker.Groups;
 
 namespace Wiber.UnitTests.Api.Kafka.Groups;

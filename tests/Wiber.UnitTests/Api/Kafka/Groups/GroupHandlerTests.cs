@@ -8,7 +8,7 @@ using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
-using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Model;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 

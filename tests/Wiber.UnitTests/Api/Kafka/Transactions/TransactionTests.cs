@@ -8,7 +8,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Broker.Model;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;

@@ -1,6 +1,9 @@
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Groups.Classic;
-using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker.Groups.Queues;

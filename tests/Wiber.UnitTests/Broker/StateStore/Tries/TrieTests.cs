@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using System.Text;
 using Microsoft.Data.Sqlite;
-using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Broker.StateStore.Tries;
 
 namespace Wiber.UnitTests.Broker.StateStore.Tries;

@@ -1,0 +1,139 @@
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker.Commands;
+
+/// <summary>A command for an owner, which is its first field. Requires <see cref="ClusterFeature.Owners"/>.</summary>
+internal abstract record OwnerCommand(string Owner) : BrokerCommand
+{
+    private const int OwnerBytesMax = 512;
+
+    public override bool IsValid => FieldWriter.TextBytes(Owner) is > 0 and <= OwnerBytesMax;
+
+    private protected sealed override int FieldBytes
+    {
+        get
+        {
+            var counter = FieldWriter.Counting();
+            Write(ref counter);
+            return counter.Bytes;
+        }
+    }
+
+    /// <summary>Returns null if the fields are incomplete or invalid.</summary>
+    public static OwnerCommand? Read(BrokerCommandType type, ReadOnlySpan<byte> fields)
+    {
+        var reader = new FieldReader(fields);
+        string owner = reader.ReadText();
+        OwnerCommand command = type switch
+        {
+            BrokerCommandType.ClaimResource =>
+                new ClaimResource(owner, (OwnedResource)reader.ReadByte(), reader.ReadText(), (ClaimKind)reader.ReadByte()),
+            BrokerCommandType.SetQuotas => SetQuotas.Read(owner, ref reader),
+            _ => new ReleaseTransactions(owner),
+        };
+        return reader.IsWhole && command.IsValid ? command : null;
+    }
+
+    private protected virtual void Write(ref FieldWriter writer) => writer.Write(Owner);
+
+    private protected sealed override void WriteFields(Span<byte> target)
+    {
+        Invariant.Require(IsValid);
+        var writer = new FieldWriter(target);
+        Write(ref writer);
+    }
+}
+
+/// <summary>
+/// Makes a token the owner of a topic, group or transactional id, if that exists. It is appended together with the command that
+/// creates or uses the resource. If an election separates the two, the next use claims it again.
+/// <code>
+/// text owner, u8 resource, text name, u8 kind
+/// </code>
+/// </summary>
+internal sealed record ClaimResource(string Owner, OwnedResource Resource, string Name, ClaimKind Kind) : OwnerCommand(Owner)
+{
+    public override bool IsValid =>
+        base.IsValid && Enum.IsDefined(Kind) && FieldWriter.TextBytes(Name) <= ushort.MaxValue
+        && Resource is OwnedResource.Topics or OwnedResource.Groups or OwnedResource.TransactionalIds;
+
+    private protected override BrokerCommandType Type => BrokerCommandType.ClaimResource;
+
+    public static bool Replaces(OwnerRow? current, string owner, ClaimKind kind) =>
+        current is null
+        || (current.Value == (long)ClaimKind.Provisional
+            ? kind != ClaimKind.Provisional
+            : kind == ClaimKind.Transfer && (current.Owner != owner || current.Value != (long)kind));
+
+    public bool Replaces(OwnerRow? current) => Replaces(current, Owner, Kind);
+
+    private protected override void Write(ref FieldWriter writer)
+    {
+        base.Write(ref writer);
+        writer.Write((byte)Resource);
+        writer.Write(Name);
+        writer.Write((byte)Kind);
+    }
+}
+
+/// <summary>The precedence of a claim. The numbers are in the log: never change one.</summary>
+internal enum ClaimKind : byte
+{
+    /// <summary>An admin's claim. It yields to any other, because admins create topics and groups for the teams.</summary>
+    Provisional = 0,
+
+    /// <summary>Of a resource that existed before. A release does not delete such a topic: others may use it too.</summary>
+    FirstUse = 1,
+
+    /// <summary>Replaces any owner.</summary>
+    Transfer = 2,
+
+    Creation = 3,
+}
+
+/// <summary>
+/// Sets or removes some quotas of an owner.
+/// <code>
+/// text owner, i32 count, (u8 resource, i64 maximum or -1 to remove the quota) ...
+/// </code>
+/// </summary>
+internal sealed record SetQuotas(string Owner, IReadOnlyList<(OwnedResource Resource, long? Max)> Quotas) : OwnerCommand(Owner)
+{
+    public override bool IsValid =>
+        base.IsValid && Quotas.Count <= OwnedResources.All.Count
+        && Quotas.All(each => Enum.IsDefined(each.Resource) && !(each.Max < MinimumOf(each.Resource)));
+
+    private protected override BrokerCommandType Type => BrokerCommandType.SetQuotas;
+
+    /// <summary>At a rate of 0, a throttled client would wait forever.</summary>
+    public static long MinimumOf(OwnedResource resource) => resource == OwnedResource.PublishRate ? 1 : 0;
+
+    public static SetQuotas Read(string owner, ref FieldReader reader)
+    {
+        var quotas = new (OwnedResource, long?)[reader.ReadCount(OwnedResources.All.Count, sizeof(long))];
+        for (int i = 0; i < quotas.Length; i++)
+        {
+            quotas[i] = ((OwnedResource)reader.ReadByte(), reader.ReadInt64() is not -1 and var max ? max : null);
+        }
+
+        return new SetQuotas(owner, quotas);
+    }
+
+    private protected override void Write(ref FieldWriter writer)
+    {
+        base.Write(ref writer);
+        writer.Write(Quotas.Count);
+        foreach ((OwnedResource resource, long? max) in Quotas)
+        {
+            writer.Write((byte)resource);
+            writer.Write(max ?? -1);
+        }
+    }
+}
+
+/// <summary>Aborts the transactions of an owner, and removes its transactional ids.</summary>
+internal sealed record ReleaseTransactions(string Owner) : OwnerCommand(Owner)
+{
+    private protected override BrokerCommandType Type => BrokerCommandType.ReleaseTransactions;
+}

@@ -1,0 +1,97 @@
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateStore;
+
+namespace Wiber.Node.Broker.Commands;
+
+/// <summary>
+/// Cancels jobs, ends their backoff, or notes that they were sent back. A job in another state is left as it is, so the command
+/// is idempotent. Requires <see cref="ClusterFeature.JobControl"/>.
+/// <code>
+/// text group
+/// i32 count; per cancelled job: i32 topic, i32 partition, i64 offset
+/// i32 count; per retried job: the same
+/// i32 count; per job that was sent back: the same, i64 offset of the copy
+/// </code>
+/// </summary>
+internal sealed record SteerJobs(string Group) : GroupCommand(Group)
+{
+    public IReadOnlyList<JobId> Cancelled { get; init; } = [];
+
+    public IReadOnlyList<JobId> Retried { get; init; } = [];
+
+    public IReadOnlyList<SentBackJob> SentBack { get; init; } = [];
+
+    public int JobCount => Cancelled.Count + Retried.Count + SentBack.Count;
+
+    public override bool IsValid => base.IsValid && JobCount <= QueueLimits.ResultsPerCommand && SentBack.All(job => job.IsValid);
+
+    private protected override BrokerCommandType Type => BrokerCommandType.SteerJobs;
+
+    /// <summary>Reads the fields, or returns null if they are not valid.</summary>
+    public static SteerJobs? Read(ReadOnlySpan<byte> fields)
+    {
+        var reader = new FieldReader(fields);
+        var command = new SteerJobs(reader.ReadText())
+        {
+            Cancelled = ReadIds(ref reader),
+            Retried = ReadIds(ref reader),
+            SentBack = SentBackJob.ReadAll(ref reader),
+        };
+        return Accept(command, reader);
+    }
+
+    private protected override void WriteRest(ref FieldWriter writer)
+    {
+        WriteIds(ref writer, Cancelled);
+        WriteIds(ref writer, Retried);
+        SentBackJob.WriteAll(ref writer, SentBack);
+    }
+
+    private static JobId[] ReadIds(ref FieldReader reader)
+    {
+        var ids = new JobId[reader.ReadCount(QueueLimits.ResultsPerCommand, JobId.Bytes)];
+        for (int i = 0; i < ids.Length; i++)
+        {
+            ids[i] = JobId.Read(ref reader);
+        }
+
+        return ids;
+    }
+
+    private static void WriteIds(ref FieldWriter writer, IReadOnlyList<JobId> ids)
+    {
+        writer.Write(ids.Count);
+        foreach (JobId id in ids)
+        {
+            id.Write(ref writer);
+        }
+    }
+}
+
+/// <summary>A dead job, and the offset in its partition to which its letter was sent back.</summary>
+internal readonly record struct SentBackJob(JobId Original, long CopyOffset)
+{
+    /// <summary>A copy follows its original, so a chain of copies has an end.</summary>
+    public bool IsValid => Original.Offset >= 0 && CopyOffset > Original.Offset;
+
+    public static SentBackJob[] ReadAll(ref FieldReader reader)
+    {
+        var jobs = new SentBackJob[reader.ReadCount(QueueLimits.ResultsPerCommand, JobId.Bytes)];
+        for (int i = 0; i < jobs.Length; i++)
+        {
+            jobs[i] = new SentBackJob(JobId.Read(ref reader), reader.ReadInt64());
+        }
+
+        return jobs;
+    }
+
+    public static void WriteAll(ref FieldWriter writer, IReadOnlyList<SentBackJob> jobs)
+    {
+        writer.Write(jobs.Count);
+        foreach (SentBackJob job in jobs)
+        {
+            job.Original.Write(ref writer);
+            writer.Write(job.CopyOffset);
+        }
+    }
+}

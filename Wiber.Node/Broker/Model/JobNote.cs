@@ -1,0 +1,125 @@
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Node.Broker.Model;
+
+/// <summary>The part of a job's state that most jobs never need. Requires <see cref="ClusterFeature.JobControl"/>.</summary>
+internal sealed record JobNote
+{
+    public const string CrashError = "the consumer stopped while it was processing this message";
+
+    private const string WorkerLostError = "the worker was killed, crashed or lost its connection while it held this job";
+    private const string Omission = " [...] ";
+
+    public static JobNote None { get; } = new();
+
+    /// <summary>The number of workers that crashed while they held the job, since its handler last reported a result.</summary>
+    public int Crashes { get; init; }
+
+    /// <summary>The member that last failed or crashed with the job, or empty.</summary>
+    public string Worker { get; init; } = "";
+
+    /// <summary>The reason for the last failure, or empty.</summary>
+    public string Error { get; init; } = "";
+
+    /// <summary>The reason why its dead letter was rejected, or empty.</summary>
+    public string LetterError { get; init; } = "";
+
+    /// <summary>In <see cref="Queues.State.EndedJobs"/>, the offset after the last one that the record covers.</summary>
+    public long End { get; init; }
+
+    /// <summary>The letter of a dead job, or the copy of a job that was sent back.</summary>
+    public JobId? Link { get; init; }
+
+    /// <summary>The display name of <see cref="Worker"/>, or empty. Requires <see cref="ClusterFeature.FailureDetails"/>.</summary>
+    public string Client { get; init; } = "";
+
+    /// <summary>The timestamp of the last failure or crash, or 0. Requires <see cref="ClusterFeature.FailureDetails"/>.</summary>
+    public long FailedUs { get; init; }
+
+    /// <summary>Whether the job was retried by hand, so that it runs even if it has no attempts left.</summary>
+    public bool MustRun { get; init; }
+
+    /// <summary>The error for users, or empty. It includes a crash that did not count as an attempt.</summary>
+    public string LastError
+    {
+        get
+        {
+            string[] parts = [LetterError, Crashes > 0 && Error != CrashError ? WorkerLostError : "", Error];
+            return string.Join('\n', parts.Where(part => part.Length > 0)).Replace(JobFailure.DetailSeparator, "\n", StringComparison.Ordinal);
+        }
+    }
+
+    public int ErrorChars => Error.Length + LetterError.Length;
+
+    public static bool IsError(string text) => text.Length <= QueueLimits.ErrorChars && FieldWriter.IsText(text, int.MaxValue);
+
+    /// <summary>Keeps the start, which names the script, and the end, which has the last output.</summary>
+    public static string Shorten(string error, int charsMax = QueueLimits.ErrorChars)
+    {
+        if (error.Length > charsMax)
+        {
+            int half = (charsMax - Omission.Length) / 2;
+            int head = char.IsLowSurrogate(error[half]) ? half - 1 : half;
+            int tail = char.IsLowSurrogate(error[^half]) ? half - 1 : half;
+            error = string.Concat(error.AsSpan(0, head), Omission, error.AsSpan(error.Length - tail));
+        }
+
+        // SQLite ends a text at a zero.
+        return error.Replace('\0', ' ');
+    }
+
+    /// <summary>Reads the result of <see cref="Encode"/>; null for no bytes.</summary>
+    public static JobNote? Decode(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.IsEmpty)
+        {
+            return null;
+        }
+
+        var reader = new FieldReader(bytes);
+        var note = new JobNote
+        {
+            Crashes = reader.ReadInt32(),
+            Worker = reader.ReadText(),
+            Error = reader.ReadText(),
+            LetterError = reader.ReadText(),
+            End = reader.ReadInt64(),
+            Link = JobId.ReadOptional(ref reader),
+        };
+        if (!reader.IsWhole)
+        {
+            note = note with { Client = reader.ReadText(), FailedUs = reader.ReadInt64(), MustRun = reader.ReadFlag() };
+        }
+
+        Invariant.Require(reader.IsWhole);
+        return note;
+    }
+
+    public byte[] Encode()
+    {
+        FieldWriter writer = FieldWriter.Counting();
+        Write(ref writer);
+        byte[] bytes = new byte[writer.Bytes];
+        writer = new FieldWriter(bytes);
+        Write(ref writer);
+        return bytes;
+    }
+
+    private void Write(ref FieldWriter writer)
+    {
+        writer.Write(Crashes);
+        writer.Write(Worker);
+        writer.Write(Error);
+        writer.Write(LetterError);
+        writer.Write(End);
+        JobId.WriteOptional(ref writer, Link);
+
+        // Without these fields, the bytes equal those of older nodes, as the state digest requires.
+        if (Client.Length > 0 || FailedUs != 0 || MustRun)
+        {
+            writer.Write(Client);
+            writer.Write(FailedUs);
+            writer.Write((byte)(MustRun ? 1 : 0));
+        }
+    }
+}

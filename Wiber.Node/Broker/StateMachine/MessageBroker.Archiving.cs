@@ -1,0 +1,123 @@
+using Wiber.Client.Backups;
+using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Topics;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Repair;
+
+namespace Wiber.Node.Broker.StateMachine;
+
+// What the archiver asks of the broker. All members are thread-safe.
+internal sealed partial class MessageBroker
+{
+    /// <summary>
+    /// Whether entries leave the log through the archive. Unlike <see cref="ClusterVersion"/>, this stays true after a restore.
+    /// </summary>
+    public bool HasArchive => _state.Has(ClusterFeature.Archive);
+
+    /// <summary>The last <see cref="Commands.Reclaim"/> that was applied; 0 if there was none.</summary>
+    public LogIndex ReclaimRequestedAt => _state.ReclaimRequestedAt;
+
+    /// <summary>Encodes live messages as archive blocks, and stops after <paramref name="bytesMax"/> uncompressed bytes.</summary>
+    public CopyResult Copy(CopyRequest request, BlockSink sink, long bytesMax = long.MaxValue)
+    {
+        AppliedState state = _state;
+        return state.Applied.Index < request.Through
+            ? new CopyResult(request.From, $"this node has not applied entry {request.Through}")
+            : new MessageCopier(_log, FindUnavailable, sink, bytesMax).Copy(state.Topics, request);
+    }
+
+    /// <summary>
+    /// Continues a copy that no single node can continue, by one span of the offset index. Returns the next position, or null if a live
+    /// message was not found.
+    /// </summary>
+    /// <param name="request">The rest of the copy.</param>
+    /// <param name="terms">The terms of the applied entries.</param>
+    /// <param name="search">Searches the files of all nodes.</param>
+    /// <param name="sink">Receives the blocks.</param>
+    public CopyPosition? Assemble(CopyRequest request, TermHistory terms, SearchFiles search, BlockSink sink)
+    {
+        AppliedState state = _state;
+        if (state.Applied.Index < LogIndex.Max(request.Through, request.AppliedMin))
+        {
+            return null;
+        }
+
+        (ArchivedPartition key, LogIndex after) = (request.From.Partition, LogIndex.Max(request.After, request.From.After));
+        if (state.Topics.Find(key.Topic) is not { } topic
+            || topic.FindPartition(key.Partition) is not { } partition
+            || after >= LogIndex.Min(request.Through, partition.Bounds.LastIndex))
+        {
+            return new CopyPosition(key.Next, LogIndex.Zero);
+        }
+
+        var span = OffsetSpan.Around(partition, after.Next);
+        var copies = new SpanCopies(partition, span, terms);
+        if (partition.CountRetained(span.Start.Offset, span.End.Offset) > 0)
+        {
+            search(new MessageSearch(key, partition.TopicName, span.Start.Index, span.End.Index.Previous)).ToList().ForEach(copies.Add);
+        }
+
+        if (copies.Assemble(after, request.Through) is not { } entries)
+        {
+            return null;
+        }
+
+        var blocks = new BlockBuilder(sink);
+        entries.ForEach(entry => blocks.Add(key, entry, MessageCopier.BlockBytesOf(topic)));
+        blocks.Flush();
+        return new CopyPosition(key, LogIndex.Min(request.Through, span.End.Index.Previous));
+    }
+
+    /// <summary>An upper bound of the size of the live records after one entry, up to and including another.</summary>
+    public long CountLiveBytes(LogIndex after, LogIndex through) =>
+        _state.Topics.ToArray().SelectMany(topic => topic.Partitions).Sum(partition => partition.CountBytes(after, through));
+
+    /// <summary>Whether the entries of a range that the archive lacks are proven to have no live message.</summary>
+    public bool IsDead(LogIndex after, LogIndex through)
+    {
+        AppliedState state = _state;
+        var range = new MissingRange(_log, after, through);
+        return state.Applied.Index >= through && state.Topics.ToArray().SelectMany(topic => topic.Partitions).All(range.IsDeadIn);
+    }
+
+    /// <summary>The offsets that would be lost with a block; null if all its messages are removed.</summary>
+    public LostOffsets? FindLive(ArchiveBlock block) =>
+        _state.Topics.Find(block.Partition.Topic)?.FindPartition(block.Partition.Partition) is { } partition
+        && partition.CountRetained(block.FirstOffset, block.EndOffset) is > 0 and var count
+            ? new LostOffsets(partition.TopicName, partition.Partition, block.FirstOffset, block.EndOffset - 1, count)
+            : null;
+
+    /// <summary>The last entry whose effects a read can have seen. It waits for an entry that is being applied.</summary>
+    public LogIndex FindVisibleIndex()
+    {
+        lock (_applyGate)
+        {
+            return AppliedIndex;
+        }
+    }
+
+    /// <summary>The copies that were made so far omit only messages that are dead at this entry.</summary>
+    public LogIndex FindOmittedAt() => LogIndex.Max(FindVisibleIndex(), _log.Archive.Marks.OmittedAt);
+
+    public ArchiveUsage MeasureArchive()
+    {
+        AppliedState state = _state;
+        LogIndex applied = state.Applied.Index;
+        return ArchiveUsage.Measure(_log.Archive, state.Topics, applied);
+    }
+
+    public StorageUsage MeasureTopics(LogUsage log, ArchiveUsage archive) =>
+        StorageUsage.Measure(_state.Topics.ToArray(), log, archive);
+
+    /// <summary>
+    /// The last entry whose messages count as removed although the state still has them. Without an archive, a node that installed
+    /// a snapshot can have less of the log than the state refers to, until it applies the trim that removed it.
+    /// </summary>
+    private LogIndex FindUnavailable()
+    {
+        LogIndex previous = _log.PreviousIndex;
+        return HasArchive || _log.Archive.Through >= previous ? LogIndex.Zero : previous;
+    }
+}

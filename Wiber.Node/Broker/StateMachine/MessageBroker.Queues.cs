@@ -1,0 +1,174 @@
+using System.Text;
+using Wiber.Client.Messages;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Queues.State;
+using Wiber.Node.Broker.Reading;
+
+namespace Wiber.Node.Broker.StateMachine;
+
+internal sealed partial class MessageBroker
+{
+    private const int ScanBytesMax = QueueLimits.KibibytesPerLease * 1024;
+
+    /// <summary>Sizes the reads of a lease. Larger messages only take more reads.</summary>
+    private const int BytesPerJobGuess = 4 * 1024;
+
+    /// <summary>Reads the keys and sizes of a topic's next messages for a queue. Returns null if there are none.</summary>
+    public JobScan? ScanJobs(string group, TopicBacklog backlog, int jobsMax)
+    {
+        TopicCursor from = TopicCursor.Start;
+        for (int partition = 0; partition < backlog.ScanOffsets.Count; partition++)
+        {
+            from[partition] = backlog.ScanOffsets[partition];
+        }
+
+        TopicReadResult read = Find(new TopicRead { Topic = backlog.Name, MessagesMax = jobsMax, BytesMax = ScanBytesMax }, from);
+        if (read.Next.TopicNumber != backlog.Topic)
+        {
+            return null;
+        }
+
+        ScannedRange[] ranges =
+        [
+            .. Enumerable.Range(0, read.Next.LastPartition + 1)
+                .Select(partition => new ScannedRange(partition, from[partition], read.Next[partition]))
+                .Where(range => range.From < range.To),
+        ];
+        var runs = new List<JobRun>();
+        var sentBack = new List<SentBackJob>();
+        int sentBackCount = 0;
+        foreach (StoredMessage stored in read.Messages)
+        {
+            MessageView message = stored.Open();
+            string? addressee = SentBackMark.FindAddressee(message, backlog.Name);
+            if (addressee is null || addressee == group)
+            {
+                sentBackCount += addressee is null ? 0 : 1;
+                AddToRuns(runs, new JobRun(stored.Partition, stored.Offset, 1, HashKey(message), (stored.Bytes + 1023) / 1024));
+            }
+
+            if (addressee == group
+                && SentBackMark.FindOriginal(message, backlog.Topic, stored.Partition) is { } original && original < stored.Offset)
+            {
+                sentBack.Add(new SentBackJob(new JobId(new(backlog.Topic, stored.Partition), original), stored.Offset));
+            }
+        }
+
+        var scan = new JobScan(backlog.Topic, ranges, runs, sentBackCount);
+        return ranges.Length == 0 ? null
+            : Supports(ClusterFeature.JobControl) ? scan with { Gaps = FindGaps(ranges, read.Messages), SentBack = sentBack }
+            : scan;
+    }
+
+    /// <summary>Reads the messages of a lease. An item is null if its message was removed.</summary>
+    public StoredMessage?[] ReadJobs(string topic, IReadOnlyList<LeasedJob> jobs)
+    {
+        var messages = new StoredMessage?[jobs.Count];
+        int[] order = [.. Enumerable.Range(0, jobs.Count).OrderBy(i => jobs[i].Id.Partition.Partition)];
+        JobId IdAt(int position) => jobs[order[position]].Id;
+
+        for (int position = 0; position < order.Length;)
+        {
+            JobId first = IdAt(position);
+            int count = 1;
+            while (position + count < order.Length && IdAt(position + count) == first with { Offset = first.Offset + count })
+            {
+                count++;
+            }
+
+            int partition = first.Partition.Partition;
+            int bytesMax = count * BytesPerJobGuess;
+            TopicReadResult read = Read(
+                new TopicRead { Topic = topic, Partition = partition, MessagesMax = count, BytesMax = bytesMax },
+                TopicCursor.At(partition, first.Offset));
+            if (read.Next.TopicNumber != first.Partition.Topic)
+            {
+                break;
+            }
+
+            foreach (StoredMessage message in read.Messages.TakeWhile(message => message.Offset < first.Offset + count))
+            {
+                messages[order[position + (int)(message.Offset - first.Offset)]] = message;
+            }
+
+            // If the read ended at one of its limits, continue after the offsets that it covered.
+            position += read.IsComplete ? count : (int)Math.Clamp(read.Next[partition] - first.Offset, 0, count);
+        }
+
+        return messages;
+    }
+
+    /// <summary>Whether a message is a duplicate of a cancelled job. A value that compaction removed was only superseded.</summary>
+    public bool RepeatsCancelledJob(string topic, MessageOutcome message) =>
+        message.Duplicate && IsCancelledJob(topic, message.Partition, message.Offset);
+
+    /// <summary>The position of the message whose ID would make a delayed message a duplicate on delivery, or null.</summary>
+    public (int Partition, long Offset)? FindTakenId(string topic, string id) =>
+        _state.Topics.Find(topic) is { } found
+        && FindId(found.Number, Encoding.UTF8.GetBytes(id)) is { } place
+        && found.FindPartition(place.Partition)?.RemembersId(place.Offset) == true
+            ? (place.Partition, place.Offset)
+            : null;
+
+    public bool IsCancelledJob(string topic, int partition, long offset) =>
+        _state.Topics.Find(topic)?.FindPartition(partition) is { } found
+        && !(found.IsCompacted && found.IsHole(offset))
+        && Groups.IsCancelled(new JobId(new(found.Topic, partition), offset));
+
+    private static void AddToRuns(List<JobRun> runs, JobRun job)
+    {
+        if (runs is [.., var last] && job == last with { Offset = last.Offset + last.Count, Count = 1 })
+        {
+            runs[^1] = last with { Count = last.Count + 1 };
+        }
+        else
+        {
+            runs.Add(job);
+        }
+    }
+
+    /// <summary>FNV-1a, but never 0. The hashes are stored, so the function must not change.</summary>
+    private static long HashKey(in MessageView message)
+    {
+        if (!message.Has(MessageFields.Key))
+        {
+            return 0;
+        }
+
+        ulong hash = 0xcbf29ce484222325;
+        foreach (byte each in message.Key)
+        {
+            hash = unchecked((hash ^ each) * 0x100000001b3);
+        }
+
+        return hash == 0 ? 1 : unchecked((long)hash);
+    }
+
+    private static List<ScannedRange> FindGaps(ScannedRange[] ranges, IReadOnlyList<StoredMessage> messages)
+    {
+        if (ranges.Sum(range => range.To - range.From) == messages.Count)
+        {
+            return [];
+        }
+
+        var gaps = new List<ScannedRange>();
+        ILookup<int, long> offsets = messages.ToLookup(message => message.Partition, message => message.Offset);
+        foreach (ScannedRange range in ranges)
+        {
+            long from = range.From;
+            foreach (long to in offsets[range.Partition].Append(range.To))
+            {
+                if (from < to)
+                {
+                    gaps.Add(new ScannedRange(range.Partition, from, to));
+                }
+
+                from = to + 1;
+            }
+        }
+
+        return gaps;
+    }
+}

@@ -1,0 +1,66 @@
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Topics;
+using Wiber.Node.Clock;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker.StateMachine;
+
+internal sealed partial class MessageBroker
+{
+    /// <summary>Returns the settings of a topic without describing its partitions, or null if it does not exist.</summary>
+    public TopicConfig? FindConfig(string topic) => _state.Topics.Find(topic)?.Config;
+
+    /// <summary>Like <see cref="FindTopic"/>, but in constant time, because a publish needs only the number of partitions.</summary>
+    public TopicDescription? FindDestination(string topic) => _state.Topics.Find(topic) is { } found
+        ? new TopicDescription(found.Number, found.Name, found.Config, new LazyPartitionList(found.Partitions))
+        : null;
+
+    /// <inheritdoc cref="RetentionPlanner.PlanFinished"/>
+    public PartitionBeginning[] PlanFinished(Func<long, Timestamp> findExpired, long defaultAgeMs) =>
+        new RetentionPlanner(_state.Topics).PlanFinished(Groups, findExpired, defaultAgeMs, _keyExpiry);
+
+    /// <summary><see cref="ConsumerGroups.FindHolds"/> for those of the topics that delete finished messages.</summary>
+    public Dictionary<int, TopicHold> FindHolds(IEnumerable<TopicDescription> topics, Func<string, bool> isVisible) => Groups.FindHolds(
+        [.. topics.Where(each => each.Config.DeletesFinished).Select(each => _state.Topics.Find(each.Number)).OfType<TopicState>()],
+        isVisible);
+
+    /// <inheritdoc cref="ConsumerGroups.ListUnclaimed"/>
+    public string[] ListUnclaimed() => Groups.ListUnclaimed([.. _state.Topics.ToArray().Where(each => each.Config.DeletesFinished)]);
+
+    /// <inheritdoc cref="RiskFinder.Find"/>
+    public GroupRisk[] FindRisks(Func<long, PostponedRange?> findPostponed, long logAgeMs, LogIndex sealedThrough) =>
+        new RiskFinder(_state.Topics, Groups).Find(findPostponed, logAgeMs, sealedThrough);
+
+    /// <inheritdoc cref="ProducerExpiry.Plan"/>
+    public ExpireProducers? PlanProducerExpiry(Func<long, Timestamp> findExpired) =>
+        Supports(ClusterFeature.ProducerExpiry) ? ProducerExpiry.Plan(_state, findExpired) : null;
+
+    /// <summary>Adds the group's start to a commit. If the consumer reports none, no message before its first commit counts as finished.</summary>
+    public PartitionOffset AddStart(string group, PartitionOffset commit, long? reported = null) => Supports(ClusterFeature.StartOffsets)
+        ? commit with { StartOffset = reported ?? (commit.Offset > 0 && !Groups.HasOffset(group, commit.Partition) ? commit.Offset : 0) }
+        : commit;
+
+    /// <summary>Returns the uncompressed size of a partition's messages, or null if it does not exist.</summary>
+    public long? FindPartitionBytes(string topic, int partition) =>
+        _state.Topics.Find(topic)?.FindPartition(partition)?.KeptBytes;
+
+    /// <summary>
+    /// Returns the ascending offset ranges outside which no message has a producer's timestamp of this time or later.
+    /// </summary>
+    public (long From, long To)[] FindSearchRanges(string topic, int partition, long timestampUs)
+    {
+        if (!TryFind(topic, partition, out PartitionState? state, out _))
+        {
+            return [];
+        }
+
+        TimestampLead lead = state!.TimestampLead;
+        long start = _reader.FindOffsetByTime(state, timestampUs - PartitionState.TimestampLeadUsMin);
+        long leadStart = lead.Us == 0 ? 0 : Math.Max(lead.From, _reader.FindOffsetByTime(state, timestampUs - lead.Us));
+        return [(leadStart, Math.Min(lead.To, start)), (start, long.MaxValue)];
+    }
+}

@@ -1,0 +1,150 @@
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Topics;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker.StateMachine;
+
+/// <summary>Makes, changes and deletes topics, and deletes single messages. For the applying thread.</summary>
+internal sealed class TopicApplier(AppliedState state)
+{
+    public ApplyOutcome Apply(LogEntry entry, CreateTopic command)
+    {
+        TopicTable topics = state.Topics;
+        if (topics.Find(command.Name) is { } known)
+        {
+            return ApplyOutcome.OfTopic(entry, ApplyStatus.TopicExists, known);
+        }
+
+        if (topics.Count == BrokerLimits.TopicsMax || topics.NextNumber == int.MaxValue)
+        {
+            return ApplyOutcome.OfCommand(entry, ApplyStatus.TooManyTopics, command.Name);
+        }
+
+        if (topics.PartitionCount + command.Config.Partitions > BrokerLimits.PartitionsMax)
+        {
+            return ApplyOutcome.OfCommand(entry, ApplyStatus.TooManyPartitions, command.Name);
+        }
+
+        TopicState topic = topics.Create(command.Name, command.Config, entry.Index);
+        Note(topic, topic.Partitions, wasCompacted: false);
+        return ApplyOutcome.OfTopic(entry, ApplyStatus.TopicCreated, topic, TellGroups(entry, topic));
+    }
+
+    public ApplyOutcome Apply(LogEntry entry, AlterTopic command)
+    {
+        TopicTable topics = state.Topics;
+        if (topics.Find(command.Name) is not { } topic)
+        {
+            return ApplyOutcome.OfCommand(entry, ApplyStatus.UnknownTopic, command.Name);
+        }
+
+        int added = command.Config.Partitions - topic.Partitions.Count;
+        if (added < 0)
+        {
+            return ApplyOutcome.OfTopic(entry, ApplyStatus.FewerPartitions, topic);
+        }
+
+        if (topics.PartitionCount + added > BrokerLimits.PartitionsMax)
+        {
+            return ApplyOutcome.OfTopic(entry, ApplyStatus.TooManyPartitions, topic);
+        }
+
+        if (!state.Has(ClusterFeature.CompactionChanges) && !topic.Config.AllowsCompactionOf(
+            command.Config, topic.Partitions.All(each => each.Bounds.FirstOffset == each.EndOffset)))
+        {
+            return ApplyOutcome.OfTopic(entry, ApplyStatus.CompactionFixed, topic);
+        }
+
+        bool wasCompacted = topic.Config.Compaction is not null;
+        Note(topic, topics.Alter(topic, command.Config, entry.Index), wasCompacted);
+        state.Owners.AddPartitions(topic.Name, added);
+        return ApplyOutcome.OfTopic(entry, ApplyStatus.TopicAltered, topic, TellGroups(entry, topic));
+    }
+
+    public ApplyOutcome Apply(LogEntry entry, DeleteTopic command)
+    {
+        if (state.Topics.Find(command.Name) is not { } topic)
+        {
+            return ApplyOutcome.OfCommand(entry, ApplyStatus.UnknownTopic, command.Name);
+        }
+
+        state.Groups.CancelJobs(topic.Number, entry.Index, state.Changes.Groups);
+        new TransactionApplier(state, entry).RemoveTopic(topic);
+        state.Owners.Forget(OwnedResource.Topics, topic.Name);
+        state.Topics.Delete(topic);
+        state.NoteTopicDeletion(topic.Name, entry);
+        state.Schedules.Pause(schedule => schedule.Topic == topic.Name, ScheduleState.TopicDeleted, entry.Index);
+        state.Changes.Delete(topic);
+        ulong groupDigest =
+            state.Groups.ApplyTopicDeletion(topic.Number, entry.Index, state.Changes.Groups);
+        long count = topic.Partitions.Sum(partition => partition.Describe().MessageCount);
+        return ApplyOutcome.OfCommand(entry, ApplyStatus.TopicDeleted, topic.Name, removedCount: count, groupDigest: groupDigest);
+    }
+
+    public ApplyOutcome Apply(LogEntry entry, DeleteMessage command)
+    {
+        if (state.Topics.Find(command.Topic) is not { } topic)
+        {
+            return ApplyOutcome.OfCommand(entry, ApplyStatus.UnknownTopic, "", command.Partition);
+        }
+
+        return topic.FindPartition(command.Partition) is { } partition
+            ? Delete(entry, partition, command.Offset)
+            : ApplyOutcome.OfCommand(entry, ApplyStatus.UnknownPartition, topic.Name, command.Partition);
+    }
+
+    private ApplyOutcome Delete(LogEntry entry, PartitionState partition, long offset)
+    {
+        ApplyOutcome Outcome(ApplyStatus status, long removedCount = 0) =>
+            ApplyOutcome.OfCommand(entry, status, partition.TopicName, partition.Partition, removedCount);
+
+        PartitionBounds bounds = partition.Bounds;
+        if (offset < bounds.FirstOffset || offset >= bounds.EndOffset)
+        {
+            return Outcome(ApplyStatus.UnknownOffset);
+        }
+
+        if (partition.IsHole(offset))
+        {
+            return Outcome(ApplyStatus.MessageDeleted);
+        }
+
+        partition.CompactIfDelayed(state);
+        bool leavesHole = offset >= partition.PlainFrom;
+        if (leavesHole && state.Topics.HoleCount == BrokerLimits.HolesMax)
+        {
+            return Outcome(ApplyStatus.TooManyDeleted);
+        }
+
+        partition.Delete(offset, state.Changes);
+        state.Topics.HoleCount += leavesHole ? 1 : 0;
+        state.Groups.EndRemovedJobs(partition.Topic, new(new(partition.Topic, partition.Partition), offset), entry, state.Changes.Groups);
+        return Outcome(ApplyStatus.MessageDeleted, removedCount: 1);
+    }
+
+    private ulong TellGroups(LogEntry entry, TopicState topic) =>
+        state.Groups.ApplyTopicChange(topic.Name, entry.Index, state.Changes.Groups);
+
+    private void Note(TopicState topic, IEnumerable<PartitionState> added, bool wasCompacted)
+    {
+        state.Changes.Note(topic);
+        foreach (PartitionState partition in added)
+        {
+            partition.NoteForgotten(state.Horizon.DeletionId, state.Changes);
+        }
+
+        bool isCompacted = topic.Config.Compaction is not null;
+        foreach (PartitionState partition in isCompacted == wasCompacted ? added : topic.Partitions)
+        {
+            if (isCompacted)
+            {
+                partition.StartCompaction(state.Changes);
+            }
+            else if (partition.IsCompacted)
+            {
+                partition.StopIndexing(state.Changes);
+            }
+        }
+    }
+}
