@@ -58,8 +58,21 @@ jobs:
           path: out/release
       - run: pwsh deploy/Test-Release.ps1
 
+  site:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          dotnet-version: 10.0.x
+      - run: pwsh eng/site/Build-Site.ps1 -SourceUrl "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_SHA"
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: out/site
+
   publish:
-    needs: smoke-test
+    needs: [smoke-test, site]
     if: github.event_name == 'push'
     runs-on: ubuntu-latest
     timeout-minutes: 30
@@ -79,3 +92,17 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           NUGET_API_KEY: ${{ secrets.NUGET_API_KEY }}
           PSGALLERY_API_KEY: ${{ secrets.PSGALLERY_API_KEY }}
+
+  publish-site:
+    needs: publish
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deploy.outputs.page_url }}
+    steps:
+      - id: deploy
+        uses: actions/deploy-pages@v4
