@@ -16,36 +16,45 @@ using Wiber.Node.Api.Watching;
 
 namespace Wiber.Node.Api;
 
-/// <summary>The paths of the client API, and who answers each.</summary>
-internal sealed class ClientRoutes(
-    NodeContext node, LogProposer proposer, ReadGate gate, RequestKinds kinds, LeaderForwarder forwarder)
+/// <summary>The routes of the client API.</summary>
+internal sealed class ClientRoutes(IServiceProvider services, RequestKinds kinds, LeaderForwarder forwarder)
 {
-    /// <summary>Publishing and reading.</summary>
-    public void MapMessages(IEndpointRouteBuilder routes, Publisher publisher, OrderedReads ordered)
+    public void Map(IEndpointRouteBuilder routes)
     {
-        var publish = new PublishEndpoint(node.Broker, node.Leadership, node.Limits, publisher);
-        var batches = new BatchPublishEndpoint(node, publisher);
-        var fetch = new FetchEndpoint(node, gate, ordered);
-        var fetchBatches = new BatchFetchEndpoint(node, gate);
-        var stream = new StreamEndpoint(node, gate, ordered);
-        var ordering = new OrderingEndpoint(node.Self, ordered);
-        var connections = new PublishConnectionEndpoint(node, publisher, kinds.Publish);
+        MapMessages(routes);
+        MapTransactions(routes);
+        MapSchedules(routes);
+        MapTopics(routes);
+        MapGroups(routes);
+        MapQueues(routes);
+        MapControl(routes);
+        MapQuotas(routes);
+        MapCluster(routes);
+    }
+
+    private void MapMessages(IEndpointRouteBuilder routes)
+    {
+        var publish = services.Create<PublishEndpoint>();
+        var batches = services.Create<BatchPublishEndpoint>();
+        var fetch = services.Create<FetchEndpoint>();
+        var fetchBatches = services.Create<BatchFetchEndpoint>();
+        var stream = services.Create<StreamEndpoint>();
+        var ordering = services.Create<OrderingEndpoint>();
+        var connections = services.Create<PublishConnectionEndpoint>(kinds.Publish);
         routes.MapGet(PublishFrame.Path, WithoutQuery(connections.HandleAsync)).WithMetadata(kinds.Stream);
         routes.MapPost("/v1/topics/{topic}/messages", ToLeader(publish.HandleAsync)).WithMetadata(kinds.Publish);
         routes.MapGet("/v1/topics/{topic}/messages", ToLeader(fetch.HandleAsync)).WithMetadata(kinds.Read);
         routes.MapGet("/v1/topics/{topic}/batches", ToLeader(fetchBatches.HandleAsync)).WithMetadata(kinds.ReadBatches);
         routes.MapPost("/v1/batches", ToLeader(batches.HandleAsync)).WithMetadata(kinds.PublishBatches);
         routes.MapGet("/v1/topics/{topic}/stream", stream.HandleAsync).WithMetadata(kinds.Stream);
-        routes.MapPost("/v1/wait", new WaitEndpoint(node, gate).HandleAsync).WithMetadata(kinds.Read);
+        routes.MapPost("/v1/wait", services.Create<WaitEndpoint>().HandleAsync).WithMetadata(kinds.Read);
         routes.MapGet("/v1/ordering", ordering.HandleStatusAsync);
         routes.MapPost("/v1/ordering/force", ordering.HandleForceAsync);
-        MapTransactions(routes, publisher);
-        MapSchedules(routes, publisher);
     }
 
-    public void MapTopics(IEndpointRouteBuilder routes, TopicChanges changes)
+    private void MapTopics(IEndpointRouteBuilder routes)
     {
-        var topics = new TopicsEndpoint(node.Broker, gate, changes, node.Admission, node.Usage);
+        var topics = services.Create<TopicsEndpoint>();
         routes.MapDelete("/v1/topics/{topic}/messages/{offset}", ToLeader(topics.HandleDeleteMessageAsync));
         routes.MapDelete("/v1/topics/{topic}/messages", ToLeader(WithoutQuery(topics.HandleEmptyAsync)));
         routes.MapGet("/v1/topics/{topic}", WithoutQuery(topics.HandleOneAsync));
@@ -55,15 +64,13 @@ internal sealed class ClientRoutes(
         routes.MapPost("/v1/topics", ToLeader(WithoutQuery(topics.HandleCreateAsync)));
     }
 
-    public void MapGroups(IEndpointRouteBuilder routes, Publisher publisher, TopicChanges changes)
+    private void MapGroups(IEndpointRouteBuilder routes)
     {
-        var groups = new GroupsEndpoint(node.Broker, node.Leadership, proposer, gate);
-        var members = new GroupMembersEndpoint(
-            node.Broker, node.Leadership, proposer, gate, node.GroupSessions, node.Stopping);
-        var letters = new DeadLetterWriter(node.Broker, node.Leadership, publisher);
-        var attempts = new AttemptsEndpoint(node.Broker, node.Leadership, proposer, gate, letters);
-        var jobs = new JobsEndpoint(node, gate, new DeadJobSender(node, publisher), changes);
-        var leases = new LeasesEndpoint(node, gate, letters, new JobOutputWriter(node, publisher));
+        var groups = services.Create<GroupsEndpoint>();
+        var members = services.Create<GroupMembersEndpoint>();
+        var attempts = services.Create<AttemptsEndpoint>();
+        var jobs = services.Create<JobsEndpoint>();
+        var leases = services.Create<LeasesEndpoint>();
         routes.MapGet("/v1/groups", groups.HandleListAsync);
         routes.MapGet("/v1/groups/{group}", WithoutQuery(groups.HandleOneAsync));
         routes.MapDelete("/v1/groups/{group}", ToLeader(WithoutQuery(groups.HandleDeleteAsync)));
@@ -83,53 +90,53 @@ internal sealed class ClientRoutes(
         routes.MapDelete("/v1/groups/{group}/members/{member}", ToLeader(members.HandleLeaveAsync));
     }
 
-    public void MapQueues(IEndpointRouteBuilder routes, Publisher publisher, TopicChanges changes)
+    private void MapQueues(IEndpointRouteBuilder routes)
     {
-        var publish = new PublishEndpoint(node.Broker, node.Leadership, node.Limits, publisher);
-        var queues = new QueuesEndpoint(node.Broker, node.Leadership, proposer, gate, changes, publish);
+        var publish = services.Create<PublishEndpoint>();
+        var queues = services.Create<QueuesEndpoint>(publish);
         routes.MapGet("/v1/queues/{group}", ToLeader(WithoutQuery(queues.HandleDescribeAsync)));
         routes.MapPut("/v1/queues/{group}", ToLeader(queues.HandleDeclareAsync));
         routes.MapPatch("/v1/queues/{group}", ToLeader(WithoutQuery(queues.HandleAlterAsync)));
         routes.MapPost("/v1/queues/{group}/jobs", ToLeader(WithoutQuery(queues.HandleStartAsync))).WithMetadata(kinds.Publish);
     }
 
-    public void MapQuotas(IEndpointRouteBuilder routes, TopicChanges changes)
+    private void MapQuotas(IEndpointRouteBuilder routes)
     {
-        var quotas = new QuotasEndpoint(node, gate, changes);
+        var quotas = services.Create<QuotasEndpoint>();
         routes.MapGet("/v1/quotas", WithoutQuery(quotas.HandleListAsync));
         routes.MapPatch("/v1/quotas/{name}", ToLeader(WithoutQuery(quotas.HandleSetAsync)));
         routes.MapPost("/v1/quotas/{name}/release", ToLeader(WithoutQuery(quotas.HandleReleaseAsync)));
     }
 
     /// <summary>Remote management of this node.</summary>
-    public void MapControl(IEndpointRouteBuilder routes, INodeLifetime lifetime)
+    private void MapControl(IEndpointRouteBuilder routes)
     {
-        var control = new ControlEndpoint(node, lifetime);
+        var control = services.Create<ControlEndpoint>();
         routes.MapPost("/v1/nodes/{id}/stop", control.HandleStopAsync);
         routes.MapPost("/v1/nodes/{id}/restart", control.HandleRestartAsync);
-        routes.MapGet("/v1/nodes/{id}/log", new LogEndpoint(node).HandleAsync);
+        routes.MapGet("/v1/nodes/{id}/log", services.Create<LogEndpoint>().HandleAsync);
     }
 
     /// <summary>The nodes, how they are, and the description of all of this.</summary>
-    public void MapCluster(IEndpointRouteBuilder routes, MemberChanges changes, ILogger logger)
+    private void MapCluster(IEndpointRouteBuilder routes)
     {
-        var nodes = new NodesEndpoint(node, changes);
-        var leader = new LeaderEndpoint(node, changes);
-        var status = new StatusEndpoint(node);
-        var time = new TimeEndpoint(node.Self, node.Clocks);
-        var health = new HealthEndpoints(node);
-        var messages = new PeerMessagesEndpoint(node.Self, node.Peers.Traffic.Messages);
-        var certificate = new CertificateEndpoint(node);
-        var isolation = new IsolationEndpoint(node, logger);
-        var reload = new ReloadEndpoint(node.Self, node.Settings, logger);
-        var backup = new BackupEndpoint(node, gate, logger);
-        var tokens = new TokensEndpoint(node);
+        var nodes = services.Create<NodesEndpoint>();
+        var leader = services.Create<LeaderEndpoint>();
+        var status = services.Create<StatusEndpoint>();
+        var time = services.Create<TimeEndpoint>();
+        var health = services.Create<HealthEndpoints>();
+        var messages = services.Create<PeerMessagesEndpoint>();
+        var certificate = services.Create<CertificateEndpoint>();
+        var isolation = services.Create<IsolationEndpoint>();
+        var reload = services.Create<ReloadEndpoint>();
+        var backup = services.Create<BackupEndpoint>();
+        var tokens = services.Create<TokensEndpoint>();
         routes.MapGet("/v1/nodes", WithoutQuery(nodes.HandleListAsync));
         routes.MapPost("/v1/nodes", ToLeader(WithoutQuery(nodes.HandleAddAsync)));
         routes.MapDelete("/v1/nodes/{id}", ToLeader(WithoutQuery(nodes.HandleRemoveAsync)));
         routes.MapPost("/v1/leader", ToLeader(WithoutQuery(leader.HandleMoveAsync)));
-        routes.MapPost("/v1/reclaim", ToLeader(WithoutQuery(new ReclaimEndpoint(node).HandleAsync)));
-        routes.MapGet("/v1/clients", WithoutQuery(new ClientsEndpoint(node).HandleAsync));
+        routes.MapPost("/v1/reclaim", ToLeader(WithoutQuery(services.Create<ReclaimEndpoint>().HandleAsync)));
+        routes.MapGet("/v1/clients", WithoutQuery(services.Create<ClientsEndpoint>().HandleAsync));
         routes.MapGet("/v1/token", WithoutQuery(tokens.HandleOwnAsync));
         routes.MapGet("/v1/tokens", WithoutQuery(tokens.HandleListAsync));
         routes.MapPost("/v1/tokens", WithoutQuery(tokens.HandleCreateAsync));
@@ -148,16 +155,16 @@ internal sealed class ClientRoutes(
         routes.MapPut("/v1/slowdown", WithoutQuery(isolation.HandleSlowAsync));
         routes.MapPost("/v1/reload", reload.HandleAsync);
         routes.MapGet("/v1/backup", ToLeader(backup.HandleAsync));
-        routes.MapPut("/v1/backup/schedule", new BackupReportEndpoint(node).HandleAsync);
+        routes.MapPut("/v1/backup/schedule", services.Create<BackupReportEndpoint>().HandleAsync);
         routes.MapGet("/healthz", HealthEndpoints.HandleHealthAsync);
         routes.MapGet("/readyz", health.HandleReadyAsync);
-        routes.MapGet("/metrics", new MetricsEndpoint(node.Metrics).HandleAsync);
+        routes.MapGet("/metrics", services.Create<MetricsEndpoint>().HandleAsync);
         routes.MapGet("/openapi.json", OpenApiEndpoint.HandleAsync);
     }
 
-    private void MapSchedules(IEndpointRouteBuilder routes, Publisher publisher)
+    private void MapSchedules(IEndpointRouteBuilder routes)
     {
-        var schedules = new SchedulesEndpoint(node, publisher, gate);
+        var schedules = services.Create<SchedulesEndpoint>();
         routes.MapGet("/v1/schedules", ToLeader(WithoutQuery(schedules.HandleListAsync)));
         routes.MapPut("/v1/schedules/{schedule}", ToLeader(WithoutQuery(schedules.HandlePutAsync)));
         routes.MapDelete("/v1/schedules/{schedule}", ToLeader(WithoutQuery(schedules.HandleRemoveAsync)));
@@ -166,10 +173,10 @@ internal sealed class ClientRoutes(
         routes.MapPost("/v1/schedules/{schedule}/run", ToLeader(schedules.HandleRunAsync));
     }
 
-    private void MapTransactions(IEndpointRouteBuilder routes, Publisher publisher)
+    private void MapTransactions(IEndpointRouteBuilder routes)
     {
-        var transactions = new TransactionsEndpoint(node, gate);
-        var publish = new TransactionalPublishEndpoint(node, publisher, gate);
+        var transactions = services.Create<TransactionsEndpoint>();
+        var publish = services.Create<TransactionalPublishEndpoint>();
         routes.MapGet("/v1/transactions", ToLeader(WithoutQuery(transactions.HandleListAsync)));
         routes.MapDelete("/v1/transactions/{number}", ToLeader(WithoutQuery(transactions.HandleAbortAsync)));
         routes.MapPost("/v1/transactions/{id}/init", ToLeader(publish.HandleInitAsync));

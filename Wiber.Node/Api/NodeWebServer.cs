@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Wiber.Client.Configuration;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Compatibility.Chat;
@@ -8,6 +10,8 @@ using Wiber.Node.Api.Compatibility.Lines;
 using Wiber.Node.Api.Compatibility.Seeds;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Forwarding;
+using Wiber.Node.Api.Groups;
+using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Limits;
@@ -16,139 +20,139 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Api.Schedules;
 using Wiber.Node.Api.Security;
+using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Api.Watching;
+using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
 
 namespace Wiber.Node.Api;
 
-/// <summary>What a request goes through on its way to an endpoint, and who serves the ports that are not HTTP's.</summary>
-internal static class NodeWebServer
+/// <summary>Builds the listeners of all ports, and the middleware that an HTTP request passes.</summary>
+internal sealed class NodeWebServer(
+    IServiceProvider services, ClusterConfig cluster, NodeConfig node, NodeSecurity security, NodeLimits limits, SessionServices sessions,
+    RequestKinds kinds, ClusterGate clusterGate, LeaderForwarder forwarder, MetricRegistry metrics, IPAddress[] addresses, ILogger logger)
 {
-    public static NodeServer Build(
-        NodeContext node,
-        IReadOnlyList<IPAddress> addresses,
-        PeerEndpoint streams,
-        PeerClient peers,
-        INodeLifetime lifetime,
-        ILoggerFactory loggers)
+    private readonly KafkaPort? _kafka = node.KafkaPort is null ? null : services.Create<KafkaPort>();
+    private readonly ConnectionGuard _guard = new(limits.Files, logger)
     {
-        ILogger logger = loggers.CreateLogger(node.Node.Id);
-        var guard = new ConnectionGuard(node.Limits.Files, logger)
-        {
-            AdminPorts = node.Tokens is null ? default((int?, int?)) : (node.Node.Port, node.Node.KafkaPort),
-        };
+        AdminPorts = security.Tokens is null ? default((int?, int?)) : (node.Port, node.KafkaPort),
+    };
+
+    private QuotaControl Quotas => sessions.Admission.Quotas;
+
+    /// <param name="addNodeServices">Registers the services of the layers below the API.</param>
+    /// <param name="addresses">The addresses to listen on.</param>
+    public static NodeServer Build(Action<IServiceCollection> addNodeServices, IPAddress[] addresses)
+    {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.Services.AddSingleton(loggers);
-        builder.Services.AddRoutingCore();
-        var gate = new ReadGate(node.Loop, node.Leadership, node.Applier, node.Stopping);
-        LogProposer proposer = node.Proposer;
-        var publisher = new Publisher(node.Broker, node.Settings, node.Admission, proposer, gate, node.Delays);
-        var relay = new RelayPublisher(node, publisher, gate);
-        var linePublisher = new LinePublisher(relay);
-        var lines = new ConnectionServer(node, client => new LineSession(client, node, gate, linePublisher));
-        var chat = new ConnectionServer(node, client => new ChatSession(client, node, gate, relay));
-
-        var topicChanges = new TopicChanges(node.Broker, node.Leadership, node.Settings, proposer, gate, node.Delays, node.Stopping);
-        KafkaPort? kafka = node.Node.KafkaPort is null
-            ? null
-            : new KafkaPort(node, publisher, topicChanges, peers, gate, logger);
-
-        var cluster = new ClusterGate(node);
-
-        // The fast path has no authentication or TLS, so either one disables it.
-        var kinds = new RequestKinds();
-        PublishFastPath? fastPath = node.Security is { Tokens: null, Tls: null } ? new PublishFastPath(node, cluster, publisher, kinds.Publish) : null;
-
-        // The server takes the transport that was added last.
-        guard.CheckRoomFor(node.Limits.Options.ConnectionsMax);
         builder.WebHost.UseKestrelCore();
-        builder.Services.AddSingleton<IConnectionListenerFactory>(
-            services => new ClientTransport(
-                guard, services.GetRequiredService<IMemoryPoolFactory<byte>>(), node.Node.Port, fastPath));
-        builder.WebHost.ConfigureKestrel(options =>
-        {
-            var listeners = new Listeners(options, addresses, node.Security.Tls, node.Clients);
-            listeners.AddHttp(node.Node, node.Limits, CreateReserve(node, ConnectionReserve.ConnectionsMax));
-            listeners.AddRaw(node.Node.LinePort, "lines", node.Limits.LineConnections, lines.HandleAsync);
-            listeners.AddRaw(node.Node.ChatPort, "chat", node.Limits.ChatConnections, chat.HandleAsync);
-            if (kafka is not null)
-            {
-                ConnectionReserve? reserve = CreateReserve(node, ConnectionReserve.KafkaConnectionsMax);
-                listeners.AddRaw(node.Node.KafkaPort, "kafka", node.Limits.KafkaConnections, kafka.Connections.HandleAsync, reserve);
-            }
-        });
+        addNodeServices(builder.Services);
+        AddSharedServices(builder.Services).AddRoutingCore().AddSingleton(services => services.Create<NodeWebServer>([addresses]));
 
+        // Kestrel uses the transport that was added last.
+        builder.Services.AddSingleton<IConnectionListenerFactory>(services => services.GetRequiredService<NodeWebServer>().CreateTransport());
+        builder.Services.AddOptions<KestrelServerOptions>().Configure<NodeWebServer>((options, server) => server.Listen(options));
         WebApplication app = builder.Build();
-        var changes = new MemberChanges(node, peers);
-        IApplicationBuilder ofPeers = ((IApplicationBuilder)app).New();
-        PeerRoutes.Map(ofPeers, node, PeerGate.Of(node.Security, logger), streams, changes, kafka);
-        var peerServer = new PeerServer(
-            new PeerServerOptions(
-                addresses,
-                node.Node.PeerPort,
-                node.Security.Tls,
-                node.Limits.PeerConnections,
-                connection => guard.MayStay(connection, isOfNode: true),
-                ofPeers.Build(),
-                streams),
-            logger);
+        return app.Services.GetRequiredService<NodeWebServer>().Map(app);
+    }
 
+    /// <summary>The container disposes these services with the server.</summary>
+    private static IServiceCollection AddSharedServices(IServiceCollection services) => services
+        .AddSingleton<LogProposer>().AddSingleton<Publisher>().AddSingleton<RelayPublisher>().AddSingleton<ProducerIds>()
+        .AddSingleton<TopicChanges>().AddSingleton<MemberChanges>().AddSingleton<TokenChanges>()
+        .AddSingleton<DeadLetterWriter>().AddSingleton<DeadJobSender>().AddSingleton<JobOutputWriter>()
+        .AddSingleton<StorageStatusWriter>().AddSingleton<WorkStatusWriter>().AddSingleton<InjectedFaults>().AddSingleton<RetiredPeers>()
+        .AddSingleton<ClusterGate>().AddSingleton<LeaderForwarder>().AddSingleton<RequestKinds>().AddSingleton<SessionServices>()
+        .AddSingleton<Func<Caller, ScheduleJsonWriter>>(provider => caller => provider.Create<ScheduleJsonWriter>(caller))
+        .AddSingleton(provider => new OrderedReads(
+            provider.Create<LogHorizon>(provider.GetRequiredService<ClusterConfig>().Raft.ElectionTimeoutMsMax),
+            provider.GetRequiredService<NodeLimits>().OrderedBytes));
+
+    private ClientTransport CreateTransport()
+    {
+        // The fast path has no authentication or TLS, so either one disables it.
+        PublishFastPath? fastPath = security is { Tokens: null, Tls: null } ? services.Create<PublishFastPath>(kinds.Publish) : null;
+        _guard.CheckRoomFor(limits.Options.ConnectionsMax);
+        return new ClientTransport(_guard, services.GetRequiredService<IMemoryPoolFactory<byte>>(), node.Port, fastPath);
+    }
+
+    private void Listen(KestrelServerOptions options)
+    {
+        RelayPublisher relay = services.GetRequiredService<RelayPublisher>();
+        var linePublisher = new LinePublisher(relay);
+        var lines = new ConnectionServer(sessions.Fatal, client => new LineSession(client, sessions, linePublisher));
+        var chat = new ConnectionServer(sessions.Fatal, client => new ChatSession(client, sessions, relay));
+        var listeners = new Listeners(options, addresses, security.Tls, Quotas.Clients);
+        listeners.AddHttp(node, limits, CreateReserve(ConnectionReserve.ConnectionsMax));
+        listeners.AddRaw(node.LinePort, "lines", limits.LineConnections, lines.HandleAsync);
+        listeners.AddRaw(node.ChatPort, "chat", limits.ChatConnections, chat.HandleAsync);
+        if (_kafka is not null)
+        {
+            ConnectionReserve? reserve = CreateReserve(ConnectionReserve.KafkaConnectionsMax);
+            listeners.AddRaw(node.KafkaPort, "kafka", limits.KafkaConnections, _kafka.Connections.HandleAsync, reserve);
+        }
+    }
+
+    private NodeServer Map(WebApplication app)
+    {
+        PeerServer peers = CreatePeerServer(((IApplicationBuilder)app).New());
+        UseMiddleware(app);
+        IEndpointRouteBuilder routes = HeadRequests.MapAlong(app);
+        new ClientRoutes(services, kinds, forwarder).Map(routes);
+        if (cluster.Compatibility.SeedsApi)
+        {
+            SeedsApi.Map(routes, services, forwarder);
+        }
+
+        metrics.Add([.. kinds.Metrics, .. KafkaMeter.MetricsOf(_kafka?.Meters ?? []), .. LimitMetrics.Of(limits, sessions.Admission.Limits)]);
+        metrics.Add(QuotaMetrics.Of(sessions.Broker, Quotas));
+        return new NodeServer(app, peers, _kafka);
+    }
+
+    private PeerServer CreatePeerServer(IApplicationBuilder pipeline)
+    {
+        services.Create<PeerRoutes>().Map(pipeline, PeerGate.Of(security, logger), _kafka);
+        var options = new PeerServerOptions(
+            addresses, node.PeerPort, security.Tls, limits.PeerConnections, connection => _guard.MayStay(connection, isOfNode: true),
+            pipeline.Build(), services.GetRequiredService<PeerEndpoint>());
+        return new PeerServer(options, logger);
+    }
+
+    private void UseMiddleware(WebApplication app)
+    {
         app.Use(FastPathConnection.TrackResponses);
         app.Use(BeginElsewhere);
         app.UseMiddleware<LingeringClose>();
 
-        // What was asked for is known before it is counted.
+        // The meter counts requests by their route.
         app.UseRouting();
-        app.UseMiddleware<RequestMeter>(kinds);
-        app.UseMiddleware<ProblemMiddleware>(node);
-        if (node.Security.Tokens is null)
+        app.UseMiddleware<RequestMeter>();
+        app.UseMiddleware<ProblemMiddleware>();
+        if (security.Tokens is null)
         {
-            app.UseMiddleware<HostGate>(node.Settings);
+            app.UseMiddleware<HostGate>();
         }
 
-        // The seeds' paths have the same rule with an answer of their own.
+        // The ds_messaging API applies the same rule, with its own response.
         app.Use(PageAccess.HandleAsync);
         app.UseWebSockets();
-        app.Use(cluster.CheckAsync);
-        app.Use(RetirementGate.Of(node.Retirement));
-        app.Use(node.VersionGate.Hold);
-        app.UseMiddleware<AccessGate>(node);
-        app.Use(cluster.ListMembersAsync);
+        app.Use(clusterGate.CheckAsync);
+        app.Use(RetirementGate.Of(sessions.Retirement));
+        app.Use(sessions.VersionGate.Hold);
+        app.UseMiddleware<AccessGate>();
+        app.Use(clusterGate.ListMembersAsync);
         app.Use(ConnectedClients.NoteRequest);
-        var forwarder = new LeaderForwarder(node, cluster);
         app.Use(forwarder.ToMembers().HandleAsync);
         app.Use(forwarder.CreateProgressReporter().HandleAsync);
-        app.Use(StalledReads.MarkResponses(node.Stall));
+        app.Use(StalledReads.MarkResponses(sessions.Stall));
         app.UseMiddleware<PackedBody>();
-        var routes = new ClientRoutes(node, proposer, gate, kinds, forwarder);
-        var horizon = new LogHorizon(node.Loop, node.Broker, node.Cluster.Raft.ElectionTimeoutMsMax, node.Clocks);
-        var ordered = new OrderedReads(horizon, node.Limits.OrderedBytes);
-        node.Metrics.Add(
-            [.. kinds.Metrics, .. KafkaMeter.MetricsOf(kafka?.Meters ?? []), .. LimitMetrics.Of(node.Limits, node.Admission.Limits)]);
-        node.Metrics.Add(QuotaMetrics.Of(node.Broker, node.Admission.Quotas));
-        IEndpointRouteBuilder paths = HeadRequests.MapAlong(app);
-        routes.MapMessages(paths, publisher, ordered);
-        routes.MapTopics(paths, topicChanges);
-        routes.MapGroups(paths, publisher, topicChanges);
-        routes.MapQueues(paths, publisher, topicChanges);
-        routes.MapControl(paths, lifetime);
-        routes.MapQuotas(paths, topicChanges);
-        routes.MapCluster(paths, changes, logger);
-        if (node.Cluster.Compatibility.SeedsApi)
-        {
-            SeedsApi.Map(paths, node, publisher, gate, ordered, forwarder);
-        }
-
-        app.Lifetime.ApplicationStopped.Register(relay.Dispose);
-        app.Lifetime.ApplicationStopped.Register(topicChanges.Dispose);
-        app.Lifetime.ApplicationStopped.Register(forwarder.Dispose);
-        return new NodeServer(app, peerServer, kafka);
     }
 
-    private static ConnectionReserve? CreateReserve(NodeContext node, int connectionsMax) =>
-        node.Tokens is null ? null : new ConnectionReserve(node.Limits.Files, node.Clients, connectionsMax);
+    private ConnectionReserve? CreateReserve(int connectionsMax) =>
+        security.Tokens is null ? null : new ConnectionReserve(limits.Files, Quotas.Clients, connectionsMax);
 
     /// <summary>
     /// Threads that serve another node, or the disk, tell clients what became of their messages. A client that has sent its next request
@@ -170,6 +174,8 @@ internal static class NodeWebServer
 internal sealed class NodeServer(WebApplication clients, PeerServer peers, KafkaPort? kafka) : IAsyncDisposable
 {
     private KafkaPort? _kafka = kafka;
+
+    public IServiceProvider Services => clients.Services;
 
     /// <summary>What clients may ask.</summary>
     public IEndpointRouteBuilder Routes => clients;

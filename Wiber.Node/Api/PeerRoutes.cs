@@ -3,39 +3,38 @@ using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Tokens;
+using Wiber.Node.Background;
 using Wiber.Node.Background.ClockSync;
+using Wiber.Node.Background.Health;
+using Wiber.Node.Background.Recovery;
 using Wiber.Node.Peers;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api;
 
 /// <summary>The paths of the port that is for the other nodes.</summary>
-internal static class PeerRoutes
+internal sealed class PeerRoutes(
+    IServiceProvider services, NodeId self, LiveSettings settings, PeerNetwork peers, PeerEndpoint streams, IdentityEndpoint identity,
+    NodeHealth health, RecoveryJob recovery)
 {
-    /// <param name="branch">Where to put them.</param>
-    /// <param name="node">The node.</param>
-    /// <param name="gate">Asks peers for a proof; null if there is none to ask for.</param>
-    /// <param name="streams">Decides on streams.</param>
-    /// <param name="changes">Takes members in again.</param>
+    /// <param name="branch">The pipeline of the peer port.</param>
+    /// <param name="gate">Authenticates peers; null if the cluster has no credentials.</param>
     /// <param name="kafka">Null if the node has no Kafka port.</param>
-    public static void Map(
-        IApplicationBuilder branch, NodeContext node, PeerGate? gate, PeerEndpoint streams, MemberChanges changes,
-        KafkaPort? kafka)
+    public void Map(IApplicationBuilder branch, PeerGate? gate, KafkaPort? kafka)
     {
-        var identity = new IdentityEndpoint(
-            node.Cluster, node.Self, node.Addresses, node.Loop, node.Peers, node.RestoredTo, node.IsDataMissing);
-        var join = new JoinEndpoint(node, changes);
-        var time = new PeerTimeEndpoint(node.Self, node.Clocks);
-        var producerIds = new ProducerIdsEndpoint(node.ProducerIds);
-        var archive = new PeerArchiveEndpoint(node);
-        var digests = new PeerDigestsEndpoint(node.Digests);
-        var tokens = new PeerTokensEndpoint(node);
-        branch.UseMiddleware<ProblemMiddleware>(node);
+        var join = services.Create<JoinEndpoint>();
+        var time = services.Create<PeerTimeEndpoint>();
+        var producerIds = services.Create<ProducerIdsEndpoint>();
+        var archive = services.Create<PeerArchiveEndpoint>();
+        var digests = services.Create<PeerDigestsEndpoint>();
+        var tokens = services.Create<PeerTokensEndpoint>();
+        branch.UseMiddleware<ProblemMiddleware>();
         branch.Use(RejectWebPages);
 
         // As on the client port, credentials replace the check of the Host header: a web page does not have them.
         if (gate is null)
         {
-            branch.Use(next => new HostGate(next, node.Settings).InvokeAsync);
+            branch.Use(next => new HostGate(next, settings).InvokeAsync);
         }
         else
         {
@@ -44,7 +43,7 @@ internal static class PeerRoutes
 
         branch.Use((context, next) =>
         {
-            if (!node.Peers.Isolation.IsFrom(context.Request.Headers[PeerProtocol.FromHeader]))
+            if (!peers.Isolation.IsFrom(context.Request.Headers[PeerProtocol.FromHeader]))
             {
                 return next(context);
             }
@@ -52,24 +51,18 @@ internal static class PeerRoutes
             context.Abort();
             return Task.CompletedTask;
         });
-        branch.Use(new PeerFence(node.Addresses, node.Self.Disk, node.Loop, node.Peers, identity, node.RetiredPeers).HandleAsync);
+        branch.Use(services.Create<PeerFence>(self.Disk).HandleAsync);
         branch.Run(context => (context.Request.Method, context.Request.Path.Value) switch
         {
             ("POST", PeerProtocol.StreamPath or PeerProtocol.ControlPath) => streams.HandleAsync(context),
             ("POST", PeerProtocol.TimePath) => time.HandleAsync(context),
             ("GET", PeerProtocol.IdentityPath) => identity.HandleAsync(context),
             ("GET", PeerProtocol.DiskPath) => context.Response.WriteAsJsonAsync(
-                node.Disk.Report() with
-                {
-                    IsArchiveIncomplete = !node.Archiver.Status.IsComplete || node.Digests.IsInDoubt,
-                    IsUnreliable = node.IsUnreliable(node.Self),
-                },
-                PeerJsonContext.Default.PeerDisk,
-                cancellationToken: context.RequestAborted),
+                health.ReportDisk(), PeerJsonContext.Default.PeerDisk, cancellationToken: context.RequestAborted),
             ("POST", PeerProtocol.JoinPath) => join.HandleAsync(context),
             ("POST", PeerProtocol.ProducerIdsPath) => producerIds.HandleAsync(context),
             ("POST", PeerProtocol.ArchivePath) => archive.HandleAsync(context),
-            ("POST", PeerProtocol.LogPath) => PeerLogEndpoint.HandleAsync(context, node.Recovery.Report),
+            ("POST", PeerProtocol.LogPath) => PeerLogEndpoint.HandleAsync(context, recovery.Report),
             ("POST", PeerProtocol.DigestsPath) => digests.HandleAsync(context),
             ("POST", PeerProtocol.KafkaPath) when kafka is not null => kafka.Forwarded.HandleAsync(context),
             ("POST", PeerClient.TokensPath) => tokens.HandleReportAsync(context),

@@ -5,6 +5,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Limits;
+using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Schedules;
@@ -73,6 +74,11 @@ internal sealed class NodeServices : IAsyncDisposable
     private readonly EntryAgeWatch _ages;
     private readonly DeletedFiles _deleted;
     private readonly ILogger _logger;
+    private readonly DiskWatch _diskWatch;
+    private readonly StallWatch _stall;
+    private readonly Authenticator? _tokens;
+    private readonly Action<Exception> _onFatal;
+    private readonly object?[] _exported;
 
     private NodeServices(
         ClusterConfig cluster,
@@ -99,7 +105,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _logger = loggers.CreateLogger(node.Id);
         _data = data;
         _roles = new RoleLog(addresses, self, _logger);
-        var room = new DiskRoom(_roles);
+        var room = new DiskFullState(_roles.WriteDiskFull);
         var identity = new BrokerStoreIdentity(cluster.Name, node.Id);
         _brokerStore = store;
         _brokerStore.Space = space;
@@ -147,7 +153,6 @@ internal sealed class NodeServices : IAsyncDisposable
         var digestParts = new DigestParts(self, broker)
         {
             Status = () => Loop!.Status,
-            IsComplete = () => Context!.Health.IsReady() && Context.Archiver.Status.IsComplete,
             IsConnected = Peers.IsConnected,
             Poll = (voter, request, onEnd) => _digestPoller!.Poll(voter, request, onEnd),
             RebuildAllowedAtMs = rebuildAllowedAtMs,
@@ -197,83 +202,60 @@ internal sealed class NodeServices : IAsyncDisposable
         var admission = new AdmissionControl(
             security.Tokens is not null, settings, broker, new ClusterLimits(cluster.Limits, broker), budget, _logger, delays.Tally,
             new QuotaClocks(() => Environment.TickCount64, () => clock.Now));
-        var proposer = new LogProposer(Loop, leadership, admission);
+        var gate = new ReadGate(Loop, leadership, Applier, stopping);
         var stall = new StallWatch(() => Loop.Status, () => Applier.AppliedIndex, cluster.Raft.ElectionTimeoutMsMax);
         var tokenPeers = new TokenPeers(self, Loop, addresses, PeerClient);
-        var tokenLoader = new TokenLoader(broker, Loop, new ReadGate(Loop, leadership, Applier, stopping), tokenPeers, settings);
+        var tokenLoader = new TokenLoader(broker, Loop, gate, tokenPeers, settings);
         var versionSignal = new JobSignal();
         RecoveryJob recoveryJob = recovery.AddJobs(AddBlockingJob, () => Loop.Status, _archiving.Archiver, digests, _snapshots, store.Scrub);
         var marker = new MarkerJob(MemberMarker.FromEnvironment(node.DataDirectory), self, () => Loop.Status, _logger);
         _jobs.Add([marker]);
-        Context = new NodeContext(
-            cluster,
-            node,
-            self,
-            addresses,
-            Loop,
-            leadership,
-            broker,
-            Applier,
-            Peers,
-            groupSessions,
-            Clocks,
-            security,
-            new NodeLimits(cluster.Limits, OpenFiles.OfThisProcess()),
-            new MetricRegistry(),
-            backups,
-            settings,
-            onFatal,
-            stopping)
+        var health = new NodeHealth(self, broker, _archiving.Archiver, diskWatch, digests, recovery.Repairs)
         {
-            RestoredTo = state.RestoredTo,
-            IsDiskFull = () => room.IsFull,
+            Status = () => Loop.Status,
             IsDataMissing = marker.IsDataMissing,
-            Disk = diskWatch,
-            Folder = disk,
-            Repairs = recovery.Repairs,
-            FailingWorkers = new FailingWorkers(broker.Groups, () => Loop.Status.Role == Role.Leader),
-            Consumers = new ConsumerWatch(broker.Groups),
-            ExpiryClock = ExpiryClock,
-            GapRisks = new GapRiskWatch(broker, ExpiryClock, () => settings.Log.RetentionMs, () => log.Segments[^1].First.Previous),
-            Skips = new SkipWatch(broker),
-            BackupReports = new BackupReports(node.DataDirectory),
-            Archiver = _archiving.Archiver,
-            Usage = usage,
-            Stall = stall,
-            Retirement = recovery.Retirement,
-            VersionGate = new VersionGate(() => VersionGate.IsRaising(broker, Loop, Peers), versionSignal),
-            RetiredPeers = new RetiredPeers(_logger),
-            Digests = digests,
-            Recovery = recoveryJob,
             RecoveryWait = () => recoveryJob.Wait?.Reason,
-            Jobs = _jobs,
-            DiskDelay = _storage.Delay,
-            FastestWriteMs = () => _storage.FastestWriteMs,
-            Tokens = security.Tokens is { } tokenStore
-                ? new Authenticator(tokenStore, tokenLoader, stall, admission.Audit, cluster.Raft.ElectionTimeoutMsMax)
-                : null,
-            TokenPeers = tokenPeers,
-            Delays = delays,
-            Admission = admission,
-            Proposer = proposer,
-            ProducerIds = new ProducerIds(broker, Loop, proposer, addresses, PeerClient),
         };
+        var failingWorkers = new FailingWorkers(broker.Groups, () => Loop.Status.Role == Role.Leader);
+        var progress = new ProgressTable();
+        var consumers = new ConsumerWatch(broker.Groups);
+        var gapRisks = new GapRiskWatch(broker, ExpiryClock, () => settings.Log.RetentionMs, () => log.Segments[^1].First.Previous);
+        var skips = new SkipWatch(broker);
+        var backupReports = new BackupReports(node.DataDirectory);
+        (_diskWatch, _stall, _onFatal) = (diskWatch, stall, onFatal);
+        _tokens = security.Tokens is { } tokenStore
+            ? new Authenticator(tokenStore, tokenLoader, stall, admission.Audit, cluster.Raft.ElectionTimeoutMsMax)
+            : null;
+        _exported =
+        [
+            cluster, node, self, settings, security, disk, broker, addresses, Peers, PeerClient, messages, Loop, Applier, _storage,
+            _storage.Delay, room, leadership, gate, stall, _tokens, tokenPeers, backups, backupReports, _jobs, Metrics, stopping,
+            new FatalErrors(onFatal),
+            new NodeLimits(cluster.Limits, OpenFiles.OfThisProcess()),
+            new VersionGate(() => VersionGate.IsRaising(broker, Loop, Peers), versionSignal),
+            new PeerEndpoint(cluster.Name, PeerProtocol.Group, self, Peers, Loop, _logger),
+            new IdentityEndpoint(cluster, self, addresses, Loop, Peers, state.RestoredTo, marker.IsDataMissing),
+            Clocks, synchronized, ExpiryClock,
+            diskWatch, usage, _archiving.Archiver,
+            health, digests, recoveryJob, recovery.Retirement,
+            admission, admission.Quotas.Clients, delays, skips, groupSessions, failingWorkers, progress, consumers, gapRisks,
+        ];
         var transactions = new TransactionWatch(broker, () => Loop.Status, _logger);
-        Context.Metrics.Add(
+        Metrics.Add(
         [
             .. ProcessMetrics.Of(node.Id, cluster.Name),
-            .. RaftMetrics.Of(Loop, Applier, Peers, Context.IsUnreliable),
-            .. StorageMetrics.Of(log, _storage, Context.IsDiskFull),
+            .. RaftMetrics.Of(Loop, Applier, Peers),
+            .. StorageMetrics.Of(log, _storage, () => room.IsFull),
             .. DiskMetrics.Of(space, budget, node.DataDirectory),
-            .. UsageMetrics.Of(Context.Usage, Context.Archiver, broker),
+            .. UsageMetrics.Of(usage, _archiving.Archiver, broker),
             .. BrokerMetrics.Of(broker, Applier, () => clock.Now),
             .. TransactionMetrics.Of(broker, transactions),
-            .. ScheduleMetrics.Of(broker, delays, Context.Skips),
-            .. ProblemMetrics.Of(Context),
+            .. ScheduleMetrics.Of(broker, delays, skips),
+            .. ProblemMetrics.Of(broker, failingWorkers, consumers, gapRisks, backupReports, _tokens),
             .. ClockMetrics.Of(Clocks, delays),
             .. TlsMetrics.Of(security.Tls),
             JobMetrics.Of(_jobs),
-            HealthMetrics.Of(() => Context.Health),
+            .. HealthMetrics.Of(health),
         ]);
         _ages = new EntryAgeWatch(disk, broker, log, clock, ExpiryClock, synchronized.Read);
         var retention = new RetentionParts(broker, log, _snapshots, backups.Hold, _ages, _logger)
@@ -300,16 +282,16 @@ internal sealed class NodeServices : IAsyncDisposable
         var cacheExpiry = new CacheExpiryJob(
             BufferPool.Shared.Expire, archive.View.Cache.Expire, () => _brokerStore.ExpireCache(), MallocArenas.Trim);
         _jobs.AddOnDedicatedThread(cacheExpiry, new JobSignal());
-        _jobs.Add([new PacedJob(Context.Usage, () => broker.PartitionCount)]);
+        _jobs.Add([new PacedJob(usage, () => broker.PartitionCount)]);
         _jobs.Add([new GroupSessionWatch(broker, groupSessions, () => Loop.Status, _logger)]);
         _jobs.Add([transactions]);
-        _jobs.Add([Context.FailingWorkers, Context.Progress]);
+        _jobs.Add([failingWorkers, progress]);
         _jobs.Add(
         [
-            new HealthLog(() => Context.Health, _logger),
-            new PacedJob(Context.Consumers, () => Context.Consumers.ScannedCount),
-            new PacedJob(Context.GapRisks, () => broker.PartitionCount + broker.Groups.Count),
-            new PacedJob(Context.Skips, () => broker.Schedules.Count),
+            new HealthLog(() => health.Verdict, _logger),
+            new PacedJob(consumers, () => consumers.ScannedCount),
+            new PacedJob(gapRisks, () => broker.PartitionCount + broker.Groups.Count),
+            new PacedJob(skips, () => broker.Schedules.Count),
         ]);
         _jobs.Add([digests], _digestPoller.Responded);
         _jobs.Add(
@@ -320,7 +302,7 @@ internal sealed class NodeServices : IAsyncDisposable
             delays,
             budget,
             _logger,
-            schedule => admission.Quotas.IsFull(schedule.Topic) || ScheduleOwner.HasLostAccess(Context, schedule));
+            schedule => admission.Quotas.IsFull(schedule.Topic) || ScheduleOwner.HasLostAccess(delays, _tokens, schedule));
         _jobs.Add([deliveryJob], delaySignal);
         _founderPoller = new PeerPoller(PeerClient, addresses, _jobs.Stopping);
         var founderParts = new FounderParts(cluster, self, addresses, recovery.Retirement)
@@ -350,7 +332,7 @@ internal sealed class NodeServices : IAsyncDisposable
 
     public ExpiryClock ExpiryClock { get; }
 
-    public NodeContext Context { get; }
+    public MetricRegistry Metrics { get; } = new();
 
     /// <summary>Opens a node's folder and recovers what is in it.</summary>
     /// <exception cref="StorageException">The folder is another node's, or damaged.</exception>
@@ -400,17 +382,26 @@ internal sealed class NodeServices : IAsyncDisposable
 
     public static long ReadWallMs() => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
-    public void Start()
+    public void AddTo(IServiceCollection services)
+    {
+        services.AddSingleton(_logger);
+        foreach (object service in _exported.OfType<object>())
+        {
+            services.AddSingleton(service.GetType(), service);
+        }
+    }
+
+    public void Start(TokenChanges tokenChanges)
     {
         _logger.LogInformation(
             "log recovered: last index {Last}, term {Term}, applied {Applied}, {Torn} torn bytes cut",
             _data.Log.LastIndex, _data.State.HardState.Term, Applier.AppliedIndex, _data.Log.TornBytes);
         Loop.Start();
         Peers.Start();
-        Context.Disk.Update(Environment.TickCount64);
+        _diskWatch.Update(Environment.TickCount64);
         _jobs.Start();
-        Context.Stall.Start();
-        Context.Tokens?.Start(stop => RestoreLogin.ReplicateAsync(Context, stop), Context.OnFatal);
+        _stall.Start();
+        _tokens?.Start(stop => RestoreLogin.ReplicateAsync(_data.Broker, tokenChanges, _tokens, stop), _onFatal);
     }
 
     /// <summary>
@@ -419,8 +410,8 @@ internal sealed class NodeServices : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _storage.Delay.Milliseconds = 0;
-        await (Context.Tokens?.DisposeAsync() ?? ValueTask.CompletedTask);
-        await Context.Stall.DisposeAsync();
+        await (_tokens?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await _stall.DisposeAsync();
         await _jobs.DisposeAsync();
         _deleted.Stop();
         _ages.Save();

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api;
 using Wiber.Node.Api.Cluster;
+using Wiber.Node.Api.Tokens;
 using Wiber.Node.Clock;
 using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
@@ -84,14 +85,15 @@ internal sealed class ServingPhase(NodeSession session, Action<string> stopProce
             session.Loggers,
             exception => _end.TrySetResult(exception),
             stopping.Token);
-        await using NodeServer server = BuildServer(services, session.Addresses, session.Loggers);
+        await using NodeServer server = NodeWebServer.Build(
+            api => services.AddTo(api.AddSingleton(session.Loggers).AddSingleton<INodeLifetime>(this)), session.Addresses);
         using var meter = new NodeMeter(
-            services.Context.Metrics.Metrics,
+            services.Metrics.Metrics,
             ProgramVersion.Text,
             MetricSample.Label("wiber.node", Setup.Node.Id),
             MetricSample.Label("wiber.cluster", Setup.Cluster.Name));
         await StartServerAsync(server);
-        services.Start();
+        services.Start(server.Services.GetRequiredService<TokenChanges>());
         onUp();
 
         if (await _end.Task is { } failure)
@@ -113,18 +115,6 @@ internal sealed class ServingPhase(NodeSession session, Action<string> stopProce
     {
         var system = new SystemClockSource();
         return Setup.CommandLine.TestClock == default ? system : new ShiftedClockSource(system, Setup.CommandLine.TestClock);
-    }
-
-    private NodeServer BuildServer(NodeServices services, IPAddress[] addresses, ILoggerFactory loggers)
-    {
-        var streams = new PeerEndpoint(
-            Setup.Cluster.Name,
-            PeerProtocol.Group,
-            services.Context.Self,
-            services.Peers,
-            services.Loop,
-            loggers.CreateLogger(Setup.Node.Id));
-        return NodeWebServer.Build(services.Context, addresses, streams, services.PeerClient, this, loggers);
     }
 
     private async Task StartServerAsync(NodeServer server)

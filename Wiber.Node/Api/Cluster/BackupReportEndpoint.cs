@@ -1,10 +1,11 @@
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.Backups;
+using Wiber.Node.Storage;
 
 namespace Wiber.Node.Api.Cluster;
 
 /// <summary><c>PUT /v1/backup/schedule</c>: records the outcome of a scheduled backup on this node.</summary>
-internal sealed class BackupReportEndpoint(NodeContext node)
+internal sealed class BackupReportEndpoint(OwnedDisk folder, BackupReports backupReports)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -20,14 +21,14 @@ internal sealed class BackupReportEndpoint(NodeContext node)
 
     private bool TryRecord(string state)
     {
-        if (!node.Folder.TryVerify())
+        if (!folder.TryVerify())
         {
             return false;
         }
 
         try
         {
-            node.BackupReports.Record(new BackupReport(state, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
+            backupReports.Record(new BackupReport(state, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
             return true;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)

@@ -3,6 +3,7 @@ using Wiber.Client.Security;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
+using Wiber.Node.Raft;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Cluster;
@@ -11,12 +12,12 @@ namespace Wiber.Node.Api.Cluster;
 /// <c>GET /v1/certificate</c> returns this node's certificate, and <c>PUT</c> replaces it with a new one for the same key, so no
 /// private key crosses the network. Errors: 400 invalid_argument; 409 invalid_config without TLS, or if the file is not writable.
 /// </summary>
-internal sealed class CertificateEndpoint(NodeContext node)
+internal sealed class CertificateEndpoint(NodeId self, NodeSecurity security)
 {
-    private NodeTls Tls => node.Security.Tls ?? throw Conflict("this node has no certificate, because cluster.toml has no [tls] table");
+    private NodeTls Tls => security.Tls ?? throw Conflict("this node has no certificate, because cluster.toml has no [tls] table");
 
     public Task HandleGetAsync(HttpContext context) => context.Response.WriteAsJsonAsync(
-        new NodeCertificate { Node = node.Self.Value, Pem = Tls.Pem, ExpiresAt = Tls.ExpiresAt },
+        new NodeCertificate { Node = self.Value, Pem = Tls.Pem, ExpiresAt = Tls.ExpiresAt },
         WiberJsonContext.Default.NodeCertificate,
         cancellationToken: context.RequestAborted);
 

@@ -2,6 +2,7 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Peers;
 
 namespace Wiber.Node.Api.Cluster;
 
@@ -27,7 +28,7 @@ internal interface INodeLifetime
 /// A cluster without tokens rejects both, even from its own machine. There, any web page on localhost and any copy of the default
 /// cluster.toml could stop a node by accident. Errors: 403 local_only, 409 wrong_node, invalid_config.
 /// </remarks>
-internal sealed class ControlEndpoint(NodeContext node, INodeLifetime lifetime)
+internal sealed class ControlEndpoint(NodeConfig nodeConfig, NodeSecurity security, INodeLifetime lifetime)
 {
     public Task HandleStopAsync(HttpContext context)
     {
@@ -69,8 +70,8 @@ internal sealed class ControlEndpoint(NodeContext node, INodeLifetime lifetime)
     private void Require(HttpContext context)
     {
         Query.AllowOnly(context.Request, "validateOnly");
-        RequireSelf(context, node.Node);
-        if (node.Security.Tokens is null)
+        RequireSelf(context, nodeConfig);
+        if (security.Tokens is null)
         {
             throw new ProblemException(new Problem(
                 StatusCodes.Status403Forbidden,
@@ -95,7 +96,7 @@ internal sealed class ControlEndpoint(NodeContext node, INodeLifetime lifetime)
         return JsonAnswer.WriteAsync(context.Response, json =>
         {
             json.WriteStartObject();
-            json.WriteString("node"u8, node.Node.Id);
+            json.WriteString("node"u8, nodeConfig.Id);
             json.WriteEndObject();
         });
     }

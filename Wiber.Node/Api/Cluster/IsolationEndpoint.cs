@@ -3,6 +3,8 @@ using Wiber.Client.Api;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Cluster;
@@ -16,7 +18,8 @@ namespace Wiber.Node.Api.Cluster;
 /// afar could stop a cluster without a trace of a reason, so all changes are for who is on the node's own machine. Errors: 400
 /// invalid_argument, 403 local_only, 404 unknown_node.
 /// </remarks>
-internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
+internal sealed class IsolationEndpoint(
+    NodeId self, NodeAddresses addresses, PeerNetwork network, DiskDelay diskDelay, InjectedFaults faults, ILogger logger)
 {
     public Task HandleShowAsync(HttpContext context) => AnswerAsync(context);
 
@@ -43,8 +46,8 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
     public async Task HandleSlowAsync(HttpContext context)
     {
         RequireThisMachine(context.Connection);
-        NodeSlowdown slowdown = await SlowdownDocument.ReadAsync(context.Request);
-        Change(_ => SlowdownDocument.Apply(slowdown, node));
+        NodeSlowdown slowdown = await InjectedFaults.ReadAsync(context.Request);
+        Change(_ => faults.Apply(slowdown));
         await AnswerAsync(context);
     }
 
@@ -54,7 +57,7 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
         Change(isolation =>
         {
             isolation.Heal();
-            node.DiskDelay.Milliseconds = 0;
+            diskDelay.Milliseconds = 0;
         });
         return AnswerAsync(context);
     }
@@ -87,24 +90,24 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
 
     private void Change(Action<PeerIsolation> change)
     {
-        PeerIsolation isolation = node.Peers.Isolation;
+        PeerIsolation isolation = network.Isolation;
         string before = Describe();
-        NodeSlowdown? slowdownBefore = SlowdownDocument.Of(node);
+        NodeSlowdown? slowdownBefore = faults.Slowdown;
         change(isolation);
-        if (SlowdownDocument.Of(node) is var slowdown && slowdown != slowdownBefore)
+        if (faults.Slowdown is var slowdown && slowdown != slowdownBefore)
         {
-            logger.LogInformation("[{Node}] SLOWDOWN -> {State}", node.Self, slowdown?.ToString() ?? "ended");
+            logger.LogInformation("[{Node}] SLOWDOWN -> {State}", self, slowdown?.ToString() ?? "ended");
         }
 
         if (Describe() is var after && after != before)
         {
-            logger.LogInformation("[{Node}] ISOLATION -> {State}", node.Self, after);
+            logger.LogInformation("[{Node}] ISOLATION -> {State}", self, after);
         }
     }
 
-    private string Describe() => node.IsolatedFrom is { Count: > 0 } peers
+    private string Describe() => faults.IsolatedFrom is { Count: > 0 } peers
         ? $"isolated from {string.Join(", ", peers)}"
-        : node.Peers.Isolation.IsAny ? "isolated from any node that joins" : "healed: not isolated from any peer";
+        : network.Isolation.IsAny ? "isolated from any node that joins" : "healed: not isolated from any peer";
 
     /// <summary>Where the nodes are reached that are named, if all of them are other nodes of this cluster.</summary>
     private Dictionary<string, IReadOnlyList<NodeAddress>> Choose(IReadOnlyList<string> names)
@@ -118,10 +121,10 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
         var chosen = new Dictionary<string, IReadOnlyList<NodeAddress>>(StringComparer.Ordinal);
         foreach (string name in names)
         {
-            chosen[name] = name == node.Self.Value
+            chosen[name] = name == self.Value
                 ? throw new ProblemException(Invalid($"node {name} cannot be isolated from itself; "
                     + "remove it from the peers list"))
-                : node.Addresses.Of(name, node.Peers.Members.FindName(name)) is { Count: > 0 } places
+                : addresses.Of(name, network.Members.FindName(name)) is { Count: > 0 } places
                     ? places
                     : throw new ProblemException(MemberProblems.Unknown(name));
         }
@@ -132,9 +135,9 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
     private Task AnswerAsync(HttpContext context) => context.Response.WriteAsJsonAsync(
         new NodeIsolation
         {
-            Node = node.Self.Value,
-            IsolatedFrom = node.IsolatedFrom,
-            Slowdown = SlowdownDocument.Of(node),
+            Node = self.Value,
+            IsolatedFrom = faults.IsolatedFrom,
+            Slowdown = faults.Slowdown,
         },
         WiberJsonContext.Default.NodeIsolation,
         cancellationToken: context.RequestAborted);

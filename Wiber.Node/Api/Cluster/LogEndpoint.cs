@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using Wiber.Client.Api;
+using Wiber.Client.Configuration;
 using Wiber.Client.Logs;
 using Wiber.Client.Measuring;
 using Wiber.Client.Processes;
@@ -15,7 +16,7 @@ namespace Wiber.Node.Api.Cluster;
 /// The response is a stream and not a long poll, because every admin request adds a line to the log, which would end the next
 /// poll at once. Errors: 400 invalid_argument, 409 wrong_node, 503 overloaded.
 /// </remarks>
-internal sealed class LogEndpoint(NodeContext node)
+internal sealed class LogEndpoint(NodeConfig nodeConfig, CancellationToken stopping)
 {
     private const int TailDefault = 50;
     private const int ReadersMax = 32;
@@ -23,14 +24,14 @@ internal sealed class LogEndpoint(NodeContext node)
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(2);
 
-    private readonly LogChunkReader _log = new(NodeFiles.ConsoleLog(node.Node.DataDirectory));
+    private readonly LogChunkReader _log = new(NodeFiles.ConsoleLog(nodeConfig.DataDirectory));
     private readonly ResourceLimit _readers = new(ReadersMax);
 
     public async Task HandleAsync(HttpContext context)
     {
         HttpRequest request = context.Request;
         Query.AllowOnly(request, "tail", "cursor", "follow");
-        ControlEndpoint.RequireSelf(context, node.Node);
+        ControlEndpoint.RequireSelf(context, nodeConfig);
         long? tail = Query.Number(request, "tail", 0, long.MaxValue);
         string? cursor = Query.Text(request, "cursor");
         bool isFollowing = Query.Choice(request, "follow", "false", "true") == "true";
@@ -67,7 +68,7 @@ internal sealed class LogEndpoint(NodeContext node)
         long? sent = null;
         while (true)
         {
-            bool isLast = !isFollowing || node.Stopping.IsCancellationRequested;
+            bool isLast = !isFollowing || stopping.IsCancellationRequested;
             LogChunk chunk = _log.Read(cursor);
             cursor = chunk.Cursor;
             if (chunk.Lines.Count > 0 || sent is null || Stopwatch.GetElapsedTime(sent.Value) >= HeartbeatInterval)
@@ -88,7 +89,7 @@ internal sealed class LogEndpoint(NodeContext node)
             }
 
             context.RequestAborted.ThrowIfCancellationRequested();
-            await Task.Delay(PollInterval, node.Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

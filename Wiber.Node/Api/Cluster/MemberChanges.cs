@@ -4,6 +4,7 @@ using Wiber.Client.Configuration;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background.Archiving;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -14,7 +15,10 @@ namespace Wiber.Node.Api.Cluster;
 /// Changes of members as they are asked for over HTTP. Before a node is taken in the leader asks it who it is: the number of its
 /// disk must be its own word, and a node that cannot be reached would only be a burden.
 /// </summary>
-internal sealed class MemberChanges(NodeContext node, PeerClient peers)
+internal sealed class MemberChanges(
+    NodeId self, ClusterConfig clusterConfig, ReplicaLoop loop, Leadership leadership, LogProposer proposer,
+    NodeAddresses nodeAddresses, PeerNetwork network, Archiver archiver, RetiredPeers retiredPeers, PeerClient peers,
+    CancellationToken stopping)
 {
     private static readonly TimeSpan HandOverTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan StatusPoll = TimeSpan.FromMilliseconds(10);
@@ -31,8 +35,8 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
     /// <exception cref="ProblemException">Refused, or the outcome is not known.</exception>
     public async Task AddAsync(HttpRequest request, NodeConfig address, bool isLearner, CancellationToken aborted)
     {
-        node.Leadership.Require(request);
-        NodeAddress found = node.Addresses.At(address.Host, address.Port, address.PeerPort);
+        leadership.Require(request);
+        NodeAddress found = nodeAddresses.At(address.Host, address.Port, address.PeerPort);
         (ulong disk, _) = await IdentifyAsync(address.Id, found.Peers, aborted);
         var member = new Member(
             new NodeId(address.Id, disk),
@@ -43,7 +47,7 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
         await CommitAdditionAsync(request, member, aborted);
 
         // This node's cluster.toml may still list the name with an earlier address.
-        node.Addresses.NoteFound(address.Id, found);
+        nodeAddresses.NoteFound(address.Id, found);
     }
 
     /// <summary>
@@ -52,19 +56,19 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
     /// <exception cref="ProblemException">Refused, redirected, or the outcome is not known.</exception>
     public async Task RemoveAsync(HttpRequest request, string name, CancellationToken aborted)
     {
-        node.Leadership.Require(request);
-        Membership members = node.Loop.Status.Membership;
+        leadership.Require(request);
+        Membership members = loop.Status.Membership;
         Member member = members.FindName(name) ?? throw new ProblemException(MemberProblems.Unknown(name));
         if (members.Voters is [var only] && only == member.Id)
         {
             throw new ProblemException(MemberProblems.OnlyVoter(name));
         }
 
-        await new RemainingCopies(node, peers).RequireAsync(members, member.Id, aborted);
-        if (member.Id == node.Self)
+        await new RemainingCopies(self, nodeAddresses, network, archiver, peers).RequireAsync(members, member.Id, aborted);
+        if (member.Id == self)
         {
             await HandOverAsync(null, aborted);
-            throw new ProblemException(node.Leadership.NotLeader(node.Loop.Status.Leader, request));
+            throw new ProblemException(leadership.NotLeader(loop.Status.Leader, request));
         }
 
         await ChangeAsync(request, new MembershipChange.Remove(name), name, aborted);
@@ -74,15 +78,15 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
     /// <exception cref="ProblemException">Refused, redirected, or not done in time.</exception>
     public async Task MoveLeaderAsync(HttpRequest request, string? name, CancellationToken aborted)
     {
-        node.Leadership.Require(request);
-        Membership members = node.Loop.Status.Membership;
+        leadership.Require(request);
+        Membership members = loop.Status.Membership;
         Member? target = name is null ? null : members.FindName(name) ?? throw new ProblemException(MemberProblems.Unknown(name));
         if (target is { } found && !members.Voters.Contains(found.Id))
         {
             throw new ProblemException(MemberProblems.NoVoter(found.Id.Value));
         }
 
-        if (target?.Id != node.Self)
+        if (target?.Id != self)
         {
             await HandOverAsync(target?.Id, aborted);
         }
@@ -92,8 +96,8 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
     /// <exception cref="ProblemException">Refused, or the outcome is not known.</exception>
     public async Task ReplaceDiskAsync(HttpRequest request, NodeId id, NodeAddress? announced, CancellationToken aborted)
     {
-        node.Leadership.Require(request);
-        Member member = node.Loop.Status.Membership.FindName(id.Value) ?? throw new ProblemException(MemberProblems.Unknown(id.Value));
+        leadership.Require(request);
+        Member member = loop.Status.Membership.FindName(id.Value) ?? throw new ProblemException(MemberProblems.Unknown(id.Value));
         if (member.Id == id)
         {
             await WaitUntilCommittedAsync(id.Value, aborted);
@@ -101,24 +105,24 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
         }
 
         // The announced address is recorded only after the checks, or a retired host would divert requests from the member.
-        IEnumerable<NodeAddress> known = node.Addresses.Of(id.Value, member);
+        IEnumerable<NodeAddress> known = nodeAddresses.Of(id.Value, member);
         (NodeAddress address, PeerIdentity applicant) =
             await RequireThereAsync(id, announced is null ? known : known.Prepend(announced).DistinctBy(each => each.Peers), aborted);
         if (MembershipClaim.ShowsAdmission(applicant) || await IsRunningAsync(member, aborted))
         {
             // An earlier request of the same node may have succeeded in the meantime.
-            if (node.Peers.Members.Find(id) is not null)
+            if (network.Members.Find(id) is not null)
             {
                 throw new ProblemException(MemberProblems.InProgress());
             }
 
-            node.RetiredPeers.Note(id, address, Environment.TickCount64);
+            retiredPeers.Note(id, address, Environment.TickCount64);
             throw new ProblemException(MemberProblems.Replaced(id.Value));
         }
 
         if (announced is not null)
         {
-            node.Addresses.NoteSaid(id.Value, announced);
+            nodeAddresses.NoteSaid(id.Value, announced);
         }
 
         await ChangeAsync(request, new MembershipChange.ReplaceDisk(id), id.Value, aborted);
@@ -133,7 +137,7 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
 
     private async Task CommitAdditionAsync(HttpRequest request, Member member, CancellationToken aborted)
     {
-        if (IsRepetition(node.Loop.Status.Membership, member))
+        if (IsRepetition(loop.Status.Membership, member))
         {
             await WaitUntilCommittedAsync(member.Id.Value, aborted);
             return;
@@ -147,7 +151,7 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
         {
             // By the same request, which came twice at once?
             await WaitUntilCommittedAsync(member.Id.Value, aborted);
-            if (!IsRepetition(node.Loop.Status.Membership, member))
+            if (!IsRepetition(loop.Status.Membership, member))
             {
                 throw;
             }
@@ -159,9 +163,9 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
     {
         try
         {
-            return (await IdentifyAsync(member.Id.Value, node.Addresses.PeerUri(member), aborted)).Disk == member.Id.Disk;
+            return (await IdentifyAsync(member.Id.Value, nodeAddresses.PeerUri(member), aborted)).Disk == member.Id.Disk;
         }
-        catch (ProblemException) when (!node.Peers.IsConnected(member.Id))
+        catch (ProblemException) when (!network.IsConnected(member.Id))
         {
             return false;
         }
@@ -208,7 +212,7 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
             throw new ProblemException(MemberProblems.Unreachable(exception.Message));
         }
 
-        if (found.Cluster != node.Cluster.Name || found.Node != name || !DiskText.TryParse(found.Disk, out ulong disk))
+        if (found.Cluster != clusterConfig.Name || found.Node != name || !DiskText.TryParse(found.Disk, out ulong disk))
         {
             throw new ProblemException(MemberProblems.WrongNode(
                 $"the node at {peer.Authority} is \"{found.Node}\" of cluster \"{found.Cluster}\", not \"{name}\" of this cluster; "
@@ -222,7 +226,7 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
     private async Task WaitUntilCommittedAsync(string name, CancellationToken aborted)
     {
         long start = Stopwatch.GetTimestamp();
-        while (node.Loop.Status is not { IsMembershipCommitted: true } status || status.Membership.FindName(name) is null)
+        while (loop.Status is not { IsMembershipCommitted: true } status || status.Membership.FindName(name) is null)
         {
             if (Stopwatch.GetElapsedTime(start) > TurnTimeout)
             {
@@ -241,7 +245,7 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
         try
         {
             long start = Stopwatch.GetTimestamp();
-            while ((result = await node.Proposer.ChangeMembershipAsync(change, caller, aborted)).Status == MembershipStatus.InProgress
+            while ((result = await proposer.ChangeMembershipAsync(change, caller, aborted)).Status == MembershipStatus.InProgress
                 && Stopwatch.GetElapsedTime(start) < TurnTimeout)
             {
                 await Task.Delay(StatusPoll, aborted);
@@ -249,7 +253,7 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
 
             if (result.Status == MembershipStatus.NotLeader)
             {
-                throw new ProblemException(node.Leadership.NotLeader(result.Leader, request));
+                throw new ProblemException(leadership.NotLeader(result.Leader, request));
             }
 
             if (MemberProblems.Of(result.Status, name) is { } problem)
@@ -259,11 +263,11 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
         }
         catch (ChannelClosedException)
         {
-            throw new ProblemException(node.Leadership.NotLeader(null, request));
+            throw new ProblemException(leadership.NotLeader(null, request));
         }
 
         // The status is a moment old, and whoever asked for the change expects to see it in the answer.
-        while (!IsShown(node.Loop.Status, result.Index) && !node.Stopping.IsCancellationRequested)
+        while (!IsShown(loop.Status, result.Index) && !stopping.IsCancellationRequested)
         {
             await Task.Delay(StatusPoll, aborted);
         }
@@ -275,13 +279,13 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
         timeout.CancelAfter(HandOverTimeout);
         try
         {
-            if (!await node.Loop.TransferLeadershipAsync(target, timeout.Token) && node.Loop.Status.Role == Role.Leader)
+            if (!await loop.TransferLeadershipAsync(target, timeout.Token) && loop.Status.Role == Role.Leader)
             {
                 throw new ProblemException(MemberProblems.NoSuccessor());
             }
 
-            ulong progress = node.Loop.Status.ProgressCount;
-            while (node.Loop.Status is ({ Role: Role.Leader } or { Leader: null }) and var status)
+            ulong progress = loop.Status.ProgressCount;
+            while (loop.Status is ({ Role: Role.Leader } or { Leader: null }) and var status)
             {
                 if (status.IsTransferring && status.ProgressCount != progress)
                 {
@@ -365,15 +369,15 @@ internal static class MemberProblems
 }
 
 /// <summary><c>POST /raft/v1/join</c>: takes a member in again that came back without its files. Only the leader can.</summary>
-internal sealed class JoinEndpoint(NodeContext node, MemberChanges changes)
+internal sealed class JoinEndpoint(ClusterConfig clusterConfig, NodeAddresses addresses, MemberChanges changes)
 {
     public async Task HandleAsync(HttpContext context)
     {
         JoinRequest request = await SmallBody.ReadAsync(context.Request, PeerJsonContext.Default.JoinRequest, Invalid);
-        if (request.Cluster != node.Cluster.Name)
+        if (request.Cluster != clusterConfig.Name)
         {
             throw new ProblemException(Invalid(
-                $"the request is for another cluster: this node belongs to cluster \"{node.Cluster.Name}\"; "
+                $"the request is for another cluster: this node belongs to cluster \"{clusterConfig.Name}\"; "
                 + "check the cluster name and addresses in cluster.toml"));
         }
 
@@ -383,7 +387,7 @@ internal sealed class JoinEndpoint(NodeContext node, MemberChanges changes)
                 $"the node's disk id, which identifies its data folder, must be 16 hexadecimal digits, not \"{request.Disk}\""));
         }
 
-        _ = NodeAddress.TryRead(context.Request.Headers, node.Addresses.Scheme, out NodeAddress? address);
+        _ = NodeAddress.TryRead(context.Request.Headers, addresses.Scheme, out NodeAddress? address);
         await changes.ReplaceDiskAsync(context.Request, new NodeId(request.Node, disk), address, context.RequestAborted);
         context.Response.StatusCode = StatusCodes.Status204NoContent;
     }

@@ -14,7 +14,8 @@ namespace Wiber.Node.Api.Cluster;
 /// <c>GET /v1/nodes</c>: who belongs to the cluster, as this node has it in its log. <c>POST /v1/nodes</c> and
 /// <c>DELETE /v1/nodes/{id}</c>: take a node in and out; answered when that is committed.
 /// </summary>
-internal sealed class NodesEndpoint(NodeContext node, MemberChanges changes)
+internal sealed class NodesEndpoint(
+    NodeId self, ClusterConfig clusterConfig, ReplicaLoop loop, NodeAddresses addresses, MemberChanges changes)
 {
     public Task HandleListAsync(HttpContext context) => WriteMembersAsync(context);
 
@@ -46,11 +47,11 @@ internal sealed class NodesEndpoint(NodeContext node, MemberChanges changes)
 
     private Task WriteMembersAsync(HttpContext context)
     {
-        ReplicaStatus status = node.Loop.Status;
+        ReplicaStatus status = loop.Status;
         var list = new MemberList
         {
-            Cluster = node.Cluster.Name,
-            Node = node.Self.Value,
+            Cluster = clusterConfig.Name,
+            Node = self.Value,
             Leader = status.Leader?.Value,
             Index = (long)status.MembershipIndex.Value,
             Committed = status is { Membership.IsUnknown: false, IsMembershipCommitted: true },
@@ -64,13 +65,13 @@ internal sealed class NodesEndpoint(NodeContext node, MemberChanges changes)
     /// <summary>Only a leader knows how far its followers are.</summary>
     private ClusterMember Describe(Member member, ReplicaStatus status)
     {
-        ClusterMember document = MemberDocument.Of(member, node.Addresses);
+        ClusterMember document = MemberDocument.Of(member, addresses);
         if (status.Role != Role.Leader)
         {
             return document;
         }
 
-        if (member.Id == node.Self)
+        if (member.Id == self)
         {
             return document with { MatchIndex = (long)status.DurableIndex.Value, Active = true };
         }
@@ -90,13 +91,13 @@ internal sealed class NodesEndpoint(NodeContext node, MemberChanges changes)
 /// Answers with a <see cref="LeaderAnswer"/>. Errors: 307 not_leader, 400 invalid_node, 404 unknown_node, 409
 /// would_lose_quorum, 503 no_leader.
 /// </remarks>
-internal sealed class LeaderEndpoint(NodeContext node, MemberChanges changes)
+internal sealed class LeaderEndpoint(ReplicaLoop loop, MemberChanges changes)
 {
     public async Task HandleMoveAsync(HttpContext context)
     {
         LeaderMove wanted = await SmallBody.ReadAsync(context.Request, NodesJsonContext.Default.LeaderMove, Invalid);
         await changes.MoveLeaderAsync(context.Request, wanted.Node, context.RequestAborted);
-        ReplicaStatus status = node.Loop.Status;
+        ReplicaStatus status = loop.Status;
         var answer = new LeaderAnswer
         {
             Leader = status.Leader?.Value ?? throw new ProblemException(Problem.NoLeader()),

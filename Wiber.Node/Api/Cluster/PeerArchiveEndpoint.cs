@@ -1,11 +1,15 @@
 using System.Globalization;
 using Wiber.Node.Background.Archiving;
+using Wiber.Node.Background.Digests;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Cluster;
 
 /// <summary><c>POST /raft/v1/archive</c>: returns an <see cref="ArchivePage"/> to a node that lacks archived messages.</summary>
-internal sealed class PeerArchiveEndpoint(NodeContext node)
+internal sealed class PeerArchiveEndpoint(NodeId self, MessageBroker broker, Archiver archiver, DigestJob digests)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -13,7 +17,7 @@ internal sealed class PeerArchiveEndpoint(NodeContext node)
         int bytes = await context.Request.Body.ReadAtLeastAsync(body, body.Length, throwOnEndOfStream: false, context.RequestAborted);
 
         // A node of another cluster may have taken over the address, and its log has the same indexes.
-        if (context.Request.Headers[PeerProtocol.ToDiskHeader] != node.Self.Disk.ToString(CultureInfo.InvariantCulture))
+        if (context.Request.Headers[PeerProtocol.ToDiskHeader] != self.Disk.ToString(CultureInfo.InvariantCulture))
         {
             context.Response.StatusCode = StatusCodes.Status421MisdirectedRequest;
         }
@@ -21,8 +25,8 @@ internal sealed class PeerArchiveEndpoint(NodeContext node)
         {
             context.Response.StatusCode = StatusCodes.Status400BadRequest;
         }
-        else if (node.Digests.IsInDoubt
-            || !ArchivePage.TryServe(node.Broker, node.Archiver.Status.View, request, ArchivePage.TargetBytes, context.Response.Body))
+        else if (digests.IsInDoubt
+            || !ArchivePage.TryServe(broker, archiver.Status.View, request, ArchivePage.TargetBytes, context.Response.Body))
         {
             context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
         }

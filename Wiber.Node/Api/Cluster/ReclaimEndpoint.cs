@@ -1,4 +1,6 @@
 using Wiber.Client.Api;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Background.Retention;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
@@ -9,22 +11,22 @@ namespace Wiber.Node.Api.Cluster;
 /// <c>POST /v1/reclaim</c>: commits a <see cref="Reclaim"/> and returns its index. Each node reports in its status when it has
 /// finished.
 /// </summary>
-internal sealed class ReclaimEndpoint(NodeContext node)
+internal sealed class ReclaimEndpoint(MessageBroker broker, Leadership leadership, LogProposer proposer, ExpiryClock expiryClock)
 {
     public async Task HandleAsync(HttpContext context)
     {
-        node.Leadership.Require(context.Request);
-        foreach (BrokerCommand compaction in node.Broker.PlanReclaim(FindExpired))
+        leadership.Require(context.Request);
+        foreach (BrokerCommand compaction in broker.PlanReclaim(FindExpired))
         {
-            await node.Proposer.ProposeAsync(compaction, context.Request);
+            await proposer.ProposeAsync(compaction, context.Request);
         }
 
-        ApplyOutcome outcome = await node.Proposer.ProposeAsync(new Reclaim(), context.Request);
+        ApplyOutcome outcome = await proposer.ProposeAsync(new Reclaim(), context.Request);
         await context.Response.WriteAsJsonAsync(
             new ReclaimResponse((long)outcome.Entry.Index.Value),
             WiberJsonContext.Default.ReclaimResponse,
             cancellationToken: context.RequestAborted);
     }
 
-    private Timestamp FindExpired(long ageMs) => new((node.ExpiryClock.Read(ageMs).TimeUs ?? 0) - (ageMs * 1_000));
+    private Timestamp FindExpired(long ageMs) => new((expiryClock.Read(ageMs).TimeUs ?? 0) - (ageMs * 1_000));
 }

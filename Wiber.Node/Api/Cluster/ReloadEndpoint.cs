@@ -50,7 +50,9 @@ internal sealed class ReloadEndpoint(NodeId self, LiveSettings settings, ILogger
 /// have. One backup at a time is taken from a node. A backup that cannot be finished is cut off, and has no end. Errors: 400
 /// invalid_argument, 503 no_leader, not_ready, overloaded.
 /// </remarks>
-internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger logger)
+internal sealed class BackupEndpoint(
+    NodeId self, NodeConfig nodeConfig, ReplicaLoop loop, BackupSource backups, OwnedDisk dataFolder, ReadGate gate,
+    ILogger logger, CancellationToken stopping)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -76,28 +78,28 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
         catch (BackupException exception)
         {
             // It is too late for a status. The hold is already released, so the client can retry immediately.
-            logger.LogWarning("[{Node}] BACKUP -> aborted: {Reason}", node.Self, exception.Message);
+            logger.LogWarning("[{Node}] BACKUP -> aborted: {Reason}", self, exception.Message);
             context.Abort();
         }
     }
 
     private async Task SendAsync(HttpContext context, bool isConfirmed, bool isSalvage)
     {
-        using IDisposable held = node.Backups.Hold.TryTake() ?? throw new ProblemException(
+        using IDisposable held = backups.Hold.TryTake() ?? throw new ProblemException(
             Problem.Overloaded() with { Detail = "a backup of this node is already in progress; retry later, or back up another node" });
         using CancellationTokenSource ended =
-            CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, node.Stopping);
-        string folder = node.Node.DataDirectory;
-        using BackupContent taken = await PrepareAsync(() => node.Backups.Take(isConfirmed, allowsCorruption: isSalvage), ended.Token);
+            CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
+        string folder = nodeConfig.DataDirectory;
+        using BackupContent taken = await PrepareAsync(() => backups.Take(isConfirmed, allowsCorruption: isSalvage), ended.Token);
         using Salvage? salvage =
-            isSalvage ? await SalvageAsync(() => node.Backups.StartSalvage(folder, ended.Token), ended.Token) : null;
+            isSalvage ? await SalvageAsync(() => backups.StartSalvage(folder, ended.Token), ended.Token) : null;
         BackupContent content = salvage is null ? taken : await SalvageAsync(() => salvage.OfNode(folder, taken, isConfirmed), ended.Token);
         logger.LogInformation(
             "[{Node}] BACKUP -> entries {First} to {Last} to {Client}",
-            node.Self, taken.First, taken.Last, context.Connection.RemoteIpAddress);
+            self, taken.First, taken.Last, context.Connection.RemoteIpAddress);
         var writer = new BackupWriter((bytes, token) => PacedBody.WriteAsync(context.Response, bytes, token));
         await writer.WriteAsync(content, ended.Token);
-        if (content.Manifest.Lost is null or [] && node.Folder.TryVerify())
+        if (content.Manifest.Lost is null or [] && dataFolder.TryVerify())
         {
             LastBackup.Record(folder, logger);
         }
@@ -138,7 +140,7 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
 
     private void RequireUsableCopy()
     {
-        if (node.Loop.Status.ReplicaHealth is var health && !health.ServesCopies())
+        if (loop.Status.ReplicaHealth is var health && !health.ServesCopies())
         {
             throw new ProblemException(Problem.NotReady(
                 $"{health.Describe()}; back up another node; if no node has an intact copy, stop this one and add --offline --salvage"));

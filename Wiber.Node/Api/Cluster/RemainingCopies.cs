@@ -1,4 +1,5 @@
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background.Archiving;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 
@@ -8,7 +9,8 @@ namespace Wiber.Node.Api.Cluster;
 /// Checks that a majority of the voters that remain after a removal has all archived messages. Raft counts a voter that has the
 /// log, and does not know that one of its archive files is lost.
 /// </summary>
-internal sealed class RemainingCopies(NodeContext node, PeerClient peers)
+internal sealed class RemainingCopies(
+    NodeId self, NodeAddresses addresses, PeerNetwork network, Archiver archiver, PeerClient peers)
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
 
@@ -27,17 +29,17 @@ internal sealed class RemainingCopies(NodeContext node, PeerClient peers)
     /// <summary>Returns null if the voter does not respond.</summary>
     private async Task<bool?> IsCompleteAsync(Member voter, CancellationToken aborted)
     {
-        if (voter.Id == node.Self)
+        if (voter.Id == self)
         {
-            return node.Archiver.Status.IsComplete;
+            return archiver.Status.IsComplete;
         }
 
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         timeout.CancelAfter(ResponseTimeout);
         try
         {
-            return node.Peers.IsConnected(voter.Id)
-                ? await peers.GetDiskAsync(node.Addresses.PeerUri(voter), timeout.Token) is not { IsArchiveIncomplete: true }
+            return network.IsConnected(voter.Id)
+                ? await peers.GetDiskAsync(addresses.PeerUri(voter), timeout.Token) is not { IsArchiveIncomplete: true }
                 : null;
         }
         catch (Exception exception) when (exception is PeerAnswerException or OperationCanceledException)

@@ -2,31 +2,38 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Tokens;
+using Wiber.Node.Background.Consumers;
+using Wiber.Node.Background.Leases;
+using Wiber.Node.Background.Retention;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Cluster;
 
 /// <summary>Lists the problems of the status that a caller may see. An error can quote its message, so it requires the right to read.</summary>
-internal sealed class WorkProblemReader(NodeContext node, Caller caller)
+internal sealed class WorkProblemReader(
+    MessageBroker broker, FailingWorkers failingWorkers, ConsumerWatch consumers, GapRiskWatch gapRisks,
+    Authenticator? authenticator, Caller caller)
 {
     public WorkProblem[] List(int perKindMax)
     {
-        QueueFailures[] queues = Array.FindAll(node.Broker.Groups.ListFailing(), each => MaySee(each.Queue));
+        QueueFailures[] queues = Array.FindAll(broker.Groups.ListFailing(), each => MaySee(each.Queue));
         IEnumerable<WorkProblem>[] kinds =
         [
             queues.Where(each => each.Dead.Count > 0).Select(each => Describe(WorkProblem.DeadJobs, each.Queue, each.Dead)),
             queues.Where(each => each.Failing.Count > 0).Select(each => Describe(WorkProblem.FailingJobs, each.Queue, each.Failing)),
-            node.FailingWorkers.List().Where(worker => MaySee(worker.Queue)).Select(worker => new WorkProblem
+            failingWorkers.List().Where(worker => MaySee(worker.Queue)).Select(worker => new WorkProblem
             {
                 Kind = WorkProblem.FailingWorker,
                 Name = worker.Queue,
                 Count = worker.Failures,
                 Worker = WorkerName.Of(worker.Member, worker.Client.Length > 0 ? worker.Client : null),
             }),
-            node.Consumers.StalledGroups.Where(MaySee).Select(group => new WorkProblem { Kind = WorkProblem.StalledGroup, Name = group }),
-            node.GapRisks.Groups.Where(risk => MaySee(risk.Group))
+            consumers.StalledGroups.Where(MaySee).Select(group => new WorkProblem { Kind = WorkProblem.StalledGroup, Name = group }),
+            gapRisks.Groups.Where(risk => MaySee(risk.Group))
                 .Select(risk => new WorkProblem { Kind = WorkProblem.ExpiringWork, Name = risk.Group, Count = risk.Count }),
-            ExpiringTokens.List(node).Where(token => Authorization.MaySeeOwner(caller.Grant, token.Name))
+            ExpiringTokens.List(broker, authenticator).Where(token => Authorization.MaySeeOwner(caller.Grant, token.Name))
                 .Select(token => new WorkProblem { Kind = WorkProblem.ExpiringToken, Name = token.Name, ExpiresAt = token.ExpiresAt }),
         ];
         return [.. kinds.SelectMany(problems => problems.Take(perKindMax))];

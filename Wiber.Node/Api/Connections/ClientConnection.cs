@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 
 namespace Wiber.Node.Api.Connections;
@@ -153,9 +154,7 @@ internal sealed class ClientConnection : IDisposable
 }
 
 /// <summary>Serves the connections of a port that has a protocol of its own.</summary>
-/// <param name="node">Stopped where serving finds it damaged.</param>
-/// <param name="open">Begins the session of a connection.</param>
-internal sealed class ConnectionServer(NodeContext node, Func<ClientConnection, ClientSession> open)
+internal sealed class ConnectionServer(FatalErrors fatal, Func<ClientConnection, ClientSession> open)
 {
     public async Task HandleAsync(ConnectionContext connection)
     {
@@ -167,7 +166,7 @@ internal sealed class ConnectionServer(NodeContext node, Func<ClientConnection, 
         }
         catch (Exception exception)
         {
-            node.StopIfDamaged(exception);
+            fatal.StopIfCorrupt(exception);
             throw;
         }
     }

@@ -1,9 +1,17 @@
 using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
+using Wiber.Node.Api.Tokens;
+using Wiber.Node.Background.Bootstrap;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Clock;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Connections;
 
@@ -16,15 +24,10 @@ internal abstract class ClientSession : IDisposable
     private readonly CancellationTokenSource _ended;
     private readonly List<Task> _pushes = [];
 
-    /// <param name="connection">The connection.</param>
-    /// <param name="node">The node.</param>
-    /// <param name="gate">Whether it can be read from.</param>
-    /// <param name="howToShowToken">What a client is told that has shown no token where one is needed.</param>
-    protected ClientSession(ClientConnection connection, NodeContext node, ReadGate gate, string howToShowToken)
+    protected ClientSession(ClientConnection connection, SessionServices node, string howToShowToken)
     {
         Connection = connection;
         Node = node;
-        Gate = gate;
         _ended = CancellationTokenSource.CreateLinkedTokenSource(node.Stopping, node.Retirement.Token);
         Ended = _ended.Token;
         Access = new SessionAccess(node.Tokens, howToShowToken, _ended.Cancel, connection.Client) { Admit = AdmitLogin };
@@ -32,10 +35,10 @@ internal abstract class ClientSession : IDisposable
 
     protected ClientConnection Connection { get; }
 
-    protected NodeContext Node { get; }
+    protected SessionServices Node { get; }
 
     /// <summary>Whether this node can be read from.</summary>
-    protected ReadGate Gate { get; }
+    protected ReadGate Gate => Node.Gate;
 
     /// <summary>What the client may do.</summary>
     protected SessionAccess Access { get; }
@@ -178,3 +181,8 @@ internal abstract class ClientSession : IDisposable
         }
     }
 }
+
+/// <summary>The services that every <see cref="ClientSession"/> uses.</summary>
+internal sealed record SessionServices(
+    MessageBroker Broker, AdmissionControl Admission, NodeLimits Limits, ReadGate Gate, VersionGate VersionGate, StallWatch Stall,
+    Retirement Retirement, SynchronizedClock Clock, FatalErrors Fatal, CancellationToken Stopping, Authenticator? Tokens = null);

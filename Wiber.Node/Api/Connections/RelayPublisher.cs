@@ -1,5 +1,6 @@
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Configuration;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -9,6 +10,7 @@ using Wiber.Node.Api.Security;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
 using PublishAnswer = Wiber.Client.Api.PublishAnswer;
 using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
@@ -19,13 +21,15 @@ namespace Wiber.Node.Api.Connections;
 /// Stores messages of protocols that know no redirect: here if this node leads, else through the leader. Always on the disks of a
 /// majority, whatever acks the topic has.
 /// </summary>
-internal sealed class RelayPublisher(NodeContext node, Publisher publisher, ReadGate gate) : IDisposable
+internal sealed class RelayPublisher(
+    ClusterConfig clusterConfig, ReplicaLoop loop, Leadership leadership, NodeLimits limits, PeerNetwork network,
+    Publisher publisher, ReadGate gate) : IDisposable
 {
     private static readonly TimeSpan ForwardTimeout = TimeSpan.FromSeconds(5);
 
     // Who asks shows a token; this node has none of its own. Most nodes never forward, and start faster without.
     private readonly Lazy<WiberClient> _others = new(
-        () => new WiberClient(node.Cluster, new WiberClientOptions { Token = "", Proxy = "" }.WithIdleTimeout(ForwardTimeout)));
+        () => new WiberClient(clusterConfig, new WiberClientOptions { Token = "", Proxy = "" }.WithIdleTimeout(ForwardTimeout)));
 
     /// <summary>Stores a message.</summary>
     /// <param name="topic">Its topic.</param>
@@ -42,14 +46,14 @@ internal sealed class RelayPublisher(NodeContext node, Publisher publisher, Read
             return new RelayOutcome(isDuplicate, IsForwarded: false);
         }
 
-        PeerIsolation isolation = node.Peers.Isolation;
-        if (isolation.IsAny && (node.Loop.Status.Leader is not { } leader || isolation.IsFrom(leader)))
+        PeerIsolation isolation = network.Isolation;
+        if (isolation.IsAny && (loop.Status.Leader is not { } leader || isolation.IsFrom(leader)))
         {
             // The way to another node leads through the network that this one is cut off from.
             throw new ProblemException(Problem.NoLeader());
         }
 
-        using LimitUse use = node.Limits.OpenForwarded(sender.Caller);
+        using LimitUse use = limits.OpenForwarded(sender.Caller);
         WiberClient client = sender.Token is { } token ? _others.Value.WithToken(token) : _others.Value;
         PublishAnswer answer = await client.PublishAsync(topic, message, Acks.Quorum, cancellationToken: cancellationToken);
         return new RelayOutcome(answer.Duplicate, IsForwarded: true);
@@ -66,7 +70,7 @@ internal sealed class RelayPublisher(NodeContext node, Publisher publisher, Read
     /// <summary>Stores it here and tells whether it was there before; nothing if another node leads, or took over.</summary>
     private async Task<bool?> TryStoreAsync(Caller caller, string topic, OutgoingMessage message)
     {
-        if (node.Loop.Status.Role != Role.Leader)
+        if (loop.Status.Role != Role.Leader)
         {
             return null;
         }
@@ -86,7 +90,7 @@ internal sealed class RelayPublisher(NodeContext node, Publisher publisher, Read
         gate.RequireState();
         TopicDescription topic = await publisher.FindTopicAsync(name, caller);
         PublishResult result = await publisher.StoreAsync(caller, topic, message.ToContent());
-        IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(node.Leadership, result);
+        IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result);
         PublishProblems.RequireStored(outcomes);
         return outcomes[0][0].Duplicate;
     }

@@ -1,6 +1,10 @@
 using System.Globalization;
+using Wiber.Client.Configuration;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
@@ -10,7 +14,8 @@ namespace Wiber.Node.Api.Forwarding;
 /// Rejects a request that is meant for another cluster, and describes this cluster in the response headers. Only requests with
 /// <see cref="IdHeader"/> are affected.
 /// </summary>
-internal sealed class ClusterGate(NodeContext node)
+internal sealed class ClusterGate(
+    NodeId self, ClusterConfig clusterConfig, MessageBroker broker, ReplicaLoop loop, NodeAddresses addresses)
 {
     /// <summary>The cluster that a request is meant for, or that a response comes from.</summary>
     public const string IdHeader = "Wiber-Cluster-Id";
@@ -28,9 +33,9 @@ internal sealed class ClusterGate(NodeContext node)
     private volatile CachedMembers? _members;
 
     /// <summary>The cluster's name and the id of its history, or null until this node has applied the entry that begins it.</summary>
-    public string? Id => node.Broker.HistoryId is not { } history ? null
+    public string? Id => broker.HistoryId is not { } history ? null
         : _id is { } cached && cached.History == history ? cached.Text
-        : (_id = new CachedId(history, $"{Uri.EscapeDataString(node.Cluster.Name)}/{history:x16}")).Text;
+        : (_id = new CachedId(history, $"{Uri.EscapeDataString(clusterConfig.Name)}/{history:x16}")).Text;
 
     public bool IsOtherCluster(string? id) => id is not (null or UnknownId) && Id is { } own && id != own;
 
@@ -46,7 +51,7 @@ internal sealed class ClusterGate(NodeContext node)
         context.Response.OnStarting(() =>
         {
             context.Response.Headers[IdHeader] = Id ?? UnknownId;
-            context.Response.Headers.TryAdd(ForwardRule.NodeHeader, node.Self.Value);
+            context.Response.Headers.TryAdd(ForwardRule.NodeHeader, self.Value);
             return Task.CompletedTask;
         });
         return IsOtherCluster(expected)
@@ -75,7 +80,7 @@ internal sealed class ClusterGate(NodeContext node)
 
     private string DescribeMembers()
     {
-        ReplicaStatus status = node.Loop.Status;
+        ReplicaStatus status = loop.Status;
         long now = Environment.TickCount64;
         if (_members is { } cached && cached.Index == status.MembershipIndex && now < cached.Expiry)
         {
@@ -84,7 +89,7 @@ internal sealed class ClusterGate(NodeContext node)
 
         IEnumerable<string> members =
             from member in status.Membership.Members
-            let address = node.Addresses.ClientUri(member)
+            let address = addresses.ClientUri(member)
             select $"{member.Id.Value}={JsonText.BaseAddress(new UriBuilder(address) { Host = address.IdnHost }.Uri)}";
         string text = string.Join(' ', members.Prepend(status.MembershipIndex.Value.ToString(CultureInfo.InvariantCulture)));
         _members = new CachedMembers(status.MembershipIndex, now + MembersCacheMs, text);

@@ -5,7 +5,9 @@ using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Security;
+using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 using WiberHeaders = Wiber.Client.Api.WiberHeaders;
 
 namespace Wiber.Node.Api.Forwarding;
@@ -14,7 +16,9 @@ namespace Wiber.Node.Api.Forwarding;
 /// Takes requests that only the leader can answer to it, for clients that would lose their token on the way there, see
 /// <see cref="ForwardRule"/>. A request goes to another node only after one has said that it did nothing, because it does not lead.
 /// </summary>
-internal sealed class LeaderForwarder(NodeContext node, ClusterGate cluster) : IDisposable
+internal sealed class LeaderForwarder(
+    NodeId self, ReplicaLoop loop, Applier applier, Leadership leadership, NodeLimits limits, NodeAddresses addresses,
+    PeerNetwork network, ClusterGate cluster, CancellationToken stopping) : IDisposable
 {
     /// <summary>Nodes that may be taken for the leader, one after the other, for one request.</summary>
     private const int LeadersMax = 3;
@@ -25,17 +29,18 @@ internal sealed class LeaderForwarder(NodeContext node, ClusterGate cluster) : I
     private static readonly TimeSpan StatusPoll = TimeSpan.FromMilliseconds(10);
 
     // Most nodes never forward, and start faster without.
-    private readonly Lazy<LeaderExchange> _exchange = new(() => new LeaderExchange(node.Self.Value, node.Peers.Connector, () => cluster.Id));
+    private readonly Lazy<LeaderExchange> _exchange = new(() => new LeaderExchange(self.Value, network.Connector, () => cluster.Id));
 
     /// <summary>An endpoint whose requests, or some of them, only the leader can answer.</summary>
     public RequestDelegate ToLeader(RequestDelegate handle) => context =>
         ForwardRule.IsForwarded(context.Request) ? HandleAsync(context, handle) : handle(context);
 
     /// <summary>Creates a forwarder that shares this one's connections.</summary>
-    public MemberForwarder ToMembers() => new(node, cluster, _exchange);
+    public MemberForwarder ToMembers() => new(
+        self, loop, limits, addresses, network, cluster, _exchange, stopping);
 
     /// <summary>Creates a reporter that shares this forwarder's connections.</summary>
-    public ProgressReporter CreateProgressReporter() => new(node, _exchange);
+    public ProgressReporter CreateProgressReporter() => new(self, loop, applier, leadership, _exchange);
 
     public void Dispose()
     {
@@ -48,8 +53,8 @@ internal sealed class LeaderForwarder(NodeContext node, ClusterGate cluster) : I
     private async Task HandleAsync(HttpContext context, RequestDelegate handle)
     {
         HttpRequest request = context.Request;
-        await node.Leadership.WaitAsync(request);
-        bool isFollowing = node.Loop.Status is { Role: not Role.Leader, Leader: not null };
+        await leadership.WaitAsync(request);
+        bool isFollowing = loop.Status is { Role: not Role.Leader, Leader: not null };
 
         // Of reads only some are for the leader, and the endpoint knows which.
         if (!isFollowing || LeaderExchange.IsRead(request))
@@ -68,7 +73,7 @@ internal sealed class LeaderForwarder(NodeContext node, ClusterGate cluster) : I
             }
         }
 
-        using LimitUse use = node.Limits.OpenForwarded(Caller.Of(context.Request));
+        using LimitUse use = limits.OpenForwarded(Caller.Of(context.Request));
         await ForwardAsync(context);
     }
 
@@ -78,9 +83,9 @@ internal sealed class LeaderForwarder(NodeContext node, ClusterGate cluster) : I
         for (int i = 0; i < LeadersMax; i++)
         {
             NodeId leader = await FindLeaderAsync(asked, context.RequestAborted);
-            Uri address = node.Leadership.ClientUri(leader) ?? throw new ProblemException(Problem.NoLeader());
-            CancellationToken changed = node.Loop.LeaderChanged;
-            CancellationToken replaced = node.Loop.Status.Leader == leader ? changed : new CancellationToken(canceled: true);
+            Uri address = leadership.ClientUri(leader) ?? throw new ProblemException(Problem.NoLeader());
+            CancellationToken changed = loop.LeaderChanged;
+            CancellationToken replaced = loop.Status.Leader == leader ? changed : new CancellationToken(canceled: true);
             if (await _exchange.Value.TryAskAsync(context, new ForwardTarget(leader.Value, address, cluster.Id), replaced))
             {
                 return;
@@ -99,7 +104,7 @@ internal sealed class LeaderForwarder(NodeContext node, ClusterGate cluster) : I
         long deadline = Environment.TickCount64 + (asked is null ? 0 : (long)NextLeaderTime.TotalMilliseconds);
         while (true)
         {
-            if (node.Loop.Status.Leader is { } leader && leader != asked && !node.Peers.Isolation.IsFrom(leader))
+            if (loop.Status.Leader is { } leader && leader != asked && !network.Isolation.IsFrom(leader))
             {
                 return leader;
             }

@@ -3,7 +3,9 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Forwarding;
 
@@ -11,7 +13,9 @@ namespace Wiber.Node.Api.Forwarding;
 /// Forwards any request to the member that <see cref="ForwardRule.NodeHeader"/> names, so that a client reaches every node through
 /// one address. This is client traffic, which a simulated partition does not affect.
 /// </summary>
-internal sealed class MemberForwarder(NodeContext node, ClusterGate cluster, Lazy<LeaderExchange> exchange)
+internal sealed class MemberForwarder(
+    NodeId self, ReplicaLoop loop, NodeLimits limits, NodeAddresses addresses, PeerNetwork network, ClusterGate cluster,
+    Lazy<LeaderExchange> exchange, CancellationToken stopping)
 {
     /// <summary>Marks a request that did not reach the member: <c>down</c> if it is not running, otherwise <c>unknown</c>.</summary>
     private const string UnreachableHeader = "Wiber-Unreachable";
@@ -22,7 +26,7 @@ internal sealed class MemberForwarder(NodeContext node, ClusterGate cluster, Laz
     public Task HandleAsync(HttpContext context, RequestDelegate next)
     {
         string? id = context.Request.Headers[ForwardRule.NodeHeader];
-        return id is null or ForwardRule.AnyNode || id == node.Self.Value || context.Request.Headers.ContainsKey(ForwardRule.ForwardedBy)
+        return id is null or ForwardRule.AnyNode || id == self.Value || context.Request.Headers.ContainsKey(ForwardRule.ForwardedBy)
             ? next(context)
             : ForwardAsync(context, id);
     }
@@ -31,20 +35,20 @@ internal sealed class MemberForwarder(NodeContext node, ClusterGate cluster, Laz
     {
         // The member sees this node as the caller, and may be on the same machine.
         IsolationEndpoint.RequireThisMachineForFaults(context);
-        Member? member = node.Loop.Status.Membership.Members.FirstOrDefault(each => each.Id.Value == id);
+        Member? member = loop.Status.Membership.Members.FirstOrDefault(each => each.Id.Value == id);
         if (member is null)
         {
-            await RejectAsync(context, $"{node.Self.Value} knows no member \"{id}\"", isDown: false);
+            await RejectAsync(context, $"{self.Value} knows no member \"{id}\"", isDown: false);
             return;
         }
 
         bool isApi = context.Request.Path.StartsWithSegments("/v1");
         using LimitUse use = isApi
-            ? node.Limits.OpenForwarded(Caller.Of(context.Request))
+            ? limits.OpenForwarded(Caller.Of(context.Request))
             : LimitUse.TryOf(_checks, 1) ?? throw new ProblemException(Problem.Overloaded());
-        Uri address = node.Addresses.ClientUri(member);
-        string failure = $"{node.Self.Value} cannot reach {id}" + (isApi ? $" at {address.Authority}" : "");
-        if (!node.Peers.IsConnected(member.Id))
+        Uri address = addresses.ClientUri(member);
+        string failure = $"{self.Value} cannot reach {id}" + (isApi ? $" at {address.Authority}" : "");
+        if (!network.IsConnected(member.Id))
         {
             // Only this node can tell the client whether the member is down or silent.
             NodeCheck check = await exchange.Value.Checks.RunAsync(address).WaitAsync(context.RequestAborted);
@@ -56,8 +60,8 @@ internal sealed class MemberForwarder(NodeContext node, ClusterGate cluster, Laz
         }
 
         // A stream would keep this node from stopping.
-        CancellationToken stopping = LeaderExchange.IsRead(context.Request) ? node.Stopping : CancellationToken.None;
-        await using CancellationTokenRegistration abort = stopping.Register(context.Abort);
+        CancellationToken ended = LeaderExchange.IsRead(context.Request) ? stopping : CancellationToken.None;
+        await using CancellationTokenRegistration abort = ended.Register(context.Abort);
         try
         {
             await exchange.Value.TryAskAsync(context, new ForwardTarget(id, address, cluster.Id, IsNamed: true));

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Connections.Features;
 using Wiber.Node.Api.Connections;
+using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using WiberHeaders = Wiber.Client.Api.WiberHeaders;
 
@@ -9,7 +10,8 @@ namespace Wiber.Node.Api.Forwarding;
 /// Adds <see cref="WiberHeaders.Progress"/> to the health checks that ask for it. A follower reports for its leader, which holds the
 /// writes that it forwards.
 /// </summary>
-internal sealed class ProgressReporter(NodeContext node, Lazy<LeaderExchange> exchange)
+internal sealed class ProgressReporter(
+    NodeId self, ReplicaLoop loop, Applier applier, Leadership leadership, Lazy<LeaderExchange> exchange)
 {
     /// <summary>A smaller body arrives within a client's timeout on any usable link.</summary>
     private const int UploadBytesMin = 16 * 1024;
@@ -54,14 +56,14 @@ internal sealed class ProgressReporter(NodeContext node, Lazy<LeaderExchange> ex
 
     private async Task ReportAsync(HttpContext context, RequestDelegate next)
     {
-        ReplicaStatus status = node.Loop.Status;
-        if (status.Leader == node.Self)
+        ReplicaStatus status = loop.Status;
+        if (status.Leader == self)
         {
-            var log = new LogSample(Environment.TickCount64, status.LastIndex.Value, node.Applier.AppliedIndex.Value, status.ProgressCount);
+            var log = new LogSample(Environment.TickCount64, status.LastIndex.Value, applier.AppliedIndex.Value, status.ProgressCount);
             context.Response.Headers[WiberHeaders.Progress] =
                 _backlog.FindAges(log) is var (write, entry) ? FormattableString.Invariant($"{write} {entry}") : null;
         }
-        else if (status.Leader is { } leader && node.Leadership.ClientUri(leader) is { } address
+        else if (status.Leader is { } leader && leadership.ClientUri(leader) is { } address
             && !context.Request.Headers.ContainsKey(ForwardRule.ForwardedBy))
         {
             if (_leaderReport is not { } recent || Environment.TickCount64 - recent.Time >= LeaderReportMsMin)

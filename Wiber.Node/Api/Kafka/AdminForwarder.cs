@@ -11,7 +11,8 @@ namespace Wiber.Node.Api.Kafka;
 /// Forwards admin requests from a follower to the leader, as Kafka's brokers forward them to the controller. They travel over the
 /// peer port with the client's token, so the leader authorizes the client, not the follower.
 /// </summary>
-internal sealed class AdminForwarder(NodeContext node, ReadGate gate, PeerClient peers) : IDisposable
+internal sealed class AdminForwarder(
+    ReplicaLoop loop, Leadership leadership, NodeAddresses addresses, ReadGate gate, PeerClient peers) : IDisposable
 {
     /// <summary>Each request occupies one of the leader's peer connections.</summary>
     private const int InFlightMax = 4;
@@ -34,11 +35,11 @@ internal sealed class AdminForwarder(NodeContext node, ReadGate gate, PeerClient
     /// </summary>
     public async Task<byte[]?> TryForwardAsync(short key, Action<KafkaWriter, short> writeRequest, KafkaCall call)
     {
-        await node.Leadership.WaitAsync(LeaderWaitMs, call.Ended);
+        await leadership.WaitAsync(LeaderWaitMs, call.Ended);
 
         // A silent leader must not hold the request past the next election.
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(call.Ended, node.Loop.LeaderChanged);
-        ReplicaStatus status = node.Loop.Status;
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(call.Ended, loop.LeaderChanged);
+        ReplicaStatus status = loop.Status;
         if (call.IsForwarded || status.Role == Role.Leader || status.Leader is not { } id
             || status.Membership.Find(id) is not { } leader)
         {
@@ -50,7 +51,7 @@ internal sealed class AdminForwarder(NodeContext node, ReadGate gate, PeerClient
         writeRequest(writer, call.Version);
         try
         {
-            byte[] response = await SendAsync(node.Addresses.PeerUri(leader), writer.Written, call.Access.Token, waiting.Token);
+            byte[] response = await SendAsync(addresses.PeerUri(leader), writer.Written, call.Access.Token, waiting.Token);
             call.Memory.ReserveResponse(items: 0, response.Length);
 
             // The client's next request on this connection must see the change.

@@ -5,14 +5,20 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Background;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Replica;
 using Result = Wiber.Node.Api.Kafka.Protocol.DescribeConfigsResponse.DescribeConfigsResult;
 using Setting = Wiber.Node.Api.Kafka.Protocol.DescribeConfigsResponse.DescribeConfigsResourceResult;
 
 namespace Wiber.Node.Api.Kafka;
 
 /// <summary>Shows and changes settings of topics, and shows those of nodes, under the names that they have in Kafka.</summary>
-internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, TopicChanges topics)
+internal sealed class ConfigsAnswer(
+    ClusterConfig clusterConfig, LiveSettings liveSettings, MessageBroker broker, ReplicaLoop loop, KafkaCluster cluster,
+    TopicChanges topics)
 {
     private const sbyte OfTopic = 2;
     private const sbyte OfNode = 4;
@@ -20,7 +26,7 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
     private const sbyte SetInFile = 4;
     private const sbyte ByDefault = 5;
 
-    private readonly TopicConfigEdit _edit = new(node);
+    private readonly TopicConfigEdit _edit = new(broker, loop);
 
     public async ValueTask<DescribeConfigsResponse> DescribeAsync(DescribeConfigsRequest request, KafkaCall call)
     {
@@ -114,7 +120,7 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
         {
             ResourceType = resource.ResourceType, ResourceName = resource.ResourceName, ErrorMessage = null,
         };
-        TopicConfig? topic = resource.ResourceType == OfTopic ? node.Broker.FindConfig(resource.ResourceName) : null;
+        TopicConfig? topic = resource.ResourceType == OfTopic ? broker.FindConfig(resource.ResourceName) : null;
         IEnumerable<Setting> settings = [];
         if (resource.ResourceType == OfTopic && !call.May(ClientAction.DescribeSettings, resource.ResourceName))
         {
@@ -161,9 +167,9 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
 
     private IEnumerable<Setting> OfANode()
     {
-        string members = node.Loop.Status.Membership.Members.Count.ToString(CultureInfo.InvariantCulture);
-        TopicOptions made = node.Settings.Topics;
-        LimitOptions limits = node.Cluster.Limits;
+        string members = loop.Status.Membership.Members.Count.ToString(CultureInfo.InvariantCulture);
+        TopicOptions made = liveSettings.Topics;
+        LimitOptions limits = clusterConfig.Limits;
         (string Name, string Value, SettingType Type)[] all =
         [
             ("auto.create.topics.enable", made.AutoCreate ? "true" : "false", SettingType.Boolean),

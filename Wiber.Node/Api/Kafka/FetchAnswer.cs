@@ -5,6 +5,8 @@ using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Replica;
 using Wiber.Node.Storage.Archive;
 using PartitionAnswer = Wiber.Node.Api.Kafka.Protocol.FetchResponse.PartitionData;
 
@@ -14,7 +16,7 @@ namespace Wiber.Node.Api.Kafka;
 /// Returns messages to Kafka consumers, and waits if there are none. Only the first batch of a response may exceed the consumer's
 /// byte limits, so that the consumer always makes progress.
 /// </summary>
-internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
+internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLimits limits, KafkaCluster cluster)
 {
     /// <summary>A consumer may ask for all there is; it gets so much at a time.</summary>
     private const int BytesMax = 16 * 1024 * 1024;
@@ -43,11 +45,11 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(call.Ended);
 
         // A request that is larger than any consumer needs gets its response at once, so that it cannot hold the node's memory.
-        bool mayWait = call.Memory.Reserved <= (node.Broker.PartitionCount + 16L) * RequestBytesPerPartition;
+        bool mayWait = call.Memory.Reserved <= (broker.PartitionCount + 16L) * RequestBytesPerPartition;
         waiting.CancelAfter(mayWait ? Math.Clamp(request.MaxWaitMs, 0, ApiLimits.WaitMsMax) : 0);
         while (true)
         {
-            CancellationToken leaderChanged = node.Loop.LeaderChanged;
+            CancellationToken leaderChanged = loop.LeaderChanged;
             var pass = new FetchPass(request, call, cluster.Leader);
             call.ResponseBuffers = pass;
             await ReadAsync(pass);
@@ -138,11 +140,11 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         using BatchReadResult read = ReadBatches(topic, asked.Partition, asked.FetchOffset, Math.Max(bytesMax, 1));
         var writer = new RecordBatchWriter(read.Batches.Sum(batch => batch.Bytes));
         pass.Writers.Add(writer);
-        bool hasLogTimestamps = node.Broker.FindConfig(topic)?.Kafka.IsLogAppendTime ?? false;
+        bool hasLogTimestamps = broker.FindConfig(topic)?.Kafka.IsLogAppendTime ?? false;
 
         // A fetch does not name its group, so all Kafka clients get the retries of a group that has moved to Kafka clients.
         MessageFilter.Condition isHidden = (in message) =>
-            SentBackMark.FindAddressee(message, topic) is { } group && !node.Broker.Groups.IsOfKafka(group);
+            SentBackMark.FindAddressee(message, topic) is { } group && !broker.Groups.IsOfKafka(group);
         foreach (StoredBatch batch in read.Batches)
         {
             bool isFirst = pass.Bytes + writer.Bytes == 0;
@@ -180,7 +182,7 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
     {
         while (true)
         {
-            BatchReadResult read = node.Broker.ReadBatches(topic, partition, offset, bytesMax);
+            BatchReadResult read = broker.ReadBatches(topic, partition, offset, bytesMax);
             if (read.Batches.Count > 0 || read.IsComplete || read.NextOffset <= offset)
             {
                 return read;
@@ -194,7 +196,7 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
     /// <summary>While the node's responses are at their limit, a consumer gets what was read so far, or waits.</summary>
     private bool HasRoom(FetchPass pass)
     {
-        pass.IsThrottled = pass.IsThrottled || !node.Limits.AnswerBytes.HasRoom(pass.Caller.Grant?.Name);
+        pass.IsThrottled = pass.IsThrottled || !limits.AnswerBytes.HasRoom(pass.Caller.Grant?.Name);
         return !pass.IsThrottled;
     }
 
@@ -208,7 +210,7 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
             return (error, default);
         }
 
-        PartitionBounds? bounds = node.Broker.FindBounds(topic, partition);
+        PartitionBounds? bounds = broker.FindBounds(topic, partition);
         if ((bounds is null || offset > bounds.Value.HighWatermark) && !pass.IsConfirmed)
         {
             error = await cluster.ConfirmAsync(pass.Call.Ended);
@@ -218,7 +220,7 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
             }
 
             pass.IsConfirmed = true;
-            bounds = node.Broker.FindBounds(topic, partition);
+            bounds = broker.FindBounds(topic, partition);
         }
 
         return bounds is not { } found ? (KafkaError.UnknownTopicOrPartition, default)
@@ -245,7 +247,7 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         Task[] waits =
         [
             .. (pass.Waits.Count > 1 ? pass.Waits.Distinct() : pass.Waits)
-                .Select(each => node.Broker.WaitForMessagesAsync(each.Topic, each.Partition, each.End, anyCame.Token)),
+                .Select(each => broker.WaitForMessagesAsync(each.Topic, each.Partition, each.End, anyCame.Token)),
         ];
         if (waits.Length == 0)
         {

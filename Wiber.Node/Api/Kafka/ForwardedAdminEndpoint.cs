@@ -1,6 +1,8 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Security;
+using Wiber.Node.Api.Tokens;
 using Wiber.Node.Peers;
 
 namespace Wiber.Node.Api.Kafka;
@@ -8,22 +10,23 @@ namespace Wiber.Node.Api.Kafka;
 /// <summary>
 /// <c>POST /raft/v1/kafka</c>: handles a request from an <see cref="AdminForwarder"/>, and returns the body of its response.
 /// </summary>
-internal sealed class ForwardedAdminEndpoint(NodeContext node, KafkaRouter router)
+internal sealed class ForwardedAdminEndpoint(
+    AdmissionControl admission, NodeLimits limits, KafkaRouter router, Authenticator? authenticator = null)
 {
     public async Task HandleAsync(HttpContext context)
     {
         using var request = new MemoryStream();
         await context.Request.Body.CopyToAsync(request, context.RequestAborted);
-        using var access = new SessionAccess(node.Tokens, KafkaSession.HowToLogIn, static () => { });
+        using var access = new SessionAccess(authenticator, KafkaSession.HowToLogIn, static () => { });
         await access.LogInAsync(context.Request.Headers[PeerProtocol.ClientTokenHeader], context.RequestAborted);
-        node.Admission.Require(new Operation(access.Caller, ClientAction.DescribeCluster));
+        admission.Require(new Operation(access.Caller, ClientAction.DescribeCluster));
         try
         {
             (KafkaRequestHeader header, KafkaApi api, ReadOnlyMemory<byte> body) = Read(request.ToArray());
             using var call = new KafkaCall(
                 new KafkaClient(header.ClientId ?? "", ""), header.ApiVersion, access, new ProducerRuns(), context.RequestAborted)
             {
-                Admission = node.Admission, Action = api.Action, Memory = new KafkaMemory(node.Limits), IsForwarded = true,
+                Admission = admission, Action = api.Action, Memory = new KafkaMemory(limits), IsForwarded = true,
             };
             var writer = new KafkaWriter();
             (await await api.BeginAsync(body, call))!(writer);

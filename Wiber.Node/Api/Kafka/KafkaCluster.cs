@@ -5,13 +5,17 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Kafka;
 
 /// <summary>The cluster as Kafka's clients see it: nodes and topics with numbers, and one leader of everything.</summary>
-internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEviction eviction)
+internal sealed class KafkaCluster(
+    NodeId self, MessageBroker broker, ReplicaLoop loop, Leadership leadership, NodeAddresses addresses, PeerNetwork network,
+    ReadGate gate, KafkaEviction eviction)
 {
     /// <summary>Stands for no node.</summary>
     public const int NoNode = -1;
@@ -27,13 +31,13 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
     private uint _referrals;
 
     /// <summary>The members that Kafka clients can reach.</summary>
-    public IReadOnlyList<KafkaAddress> Nodes => AddressesOf(node.Loop.Status.Membership.Members);
+    public IReadOnlyList<KafkaAddress> Nodes => AddressesOf(loop.Status.Membership.Members);
 
     /// <summary>Those of them that this node can reach.</summary>
     public IReadOnlyList<int> InSync =>
     [
         .. AddressesOf(
-            node.Loop.Status.Membership.Members.Where(member => member.Id == node.Self || node.Peers.IsConnected(member.Id)))
+            loop.Status.Membership.Members.Where(member => member.Id == self || network.IsConnected(member.Id)))
             .Select(each => each.NodeId),
     ];
 
@@ -57,9 +61,9 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
         get
         {
             // One status says both: the leader of another term must not be named with this one.
-            ReplicaStatus status = node.Loop.Status;
+            ReplicaStatus status = loop.Status;
             return new KafkaLeader(
-                FindLeader(status)?.NodeId ?? NoNode, node.Broker.History.EpochOf(status.Term), status.Role == Role.Leader);
+                FindLeader(status)?.NodeId ?? NoNode, broker.History.EpochOf(status.Term), status.Role == Role.Leader);
         }
     }
 
@@ -67,7 +71,7 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
     /// Where clients reach the leader; nothing if nobody is known to lead, or while there are nodes that do not know what Kafka's clients
     /// store.
     /// </summary>
-    public KafkaAddress? FindLeader() => FindLeader(node.Loop.Status);
+    public KafkaAddress? FindLeader() => FindLeader(loop.Status);
 
     /// <summary>
     /// Waits for a leader as long as an election should take: a client that is given none may not request metadata again for a minute.
@@ -89,7 +93,7 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
                 return null;
             }
 
-            await node.Leadership.WaitAsync(TurnMs, ended);
+            await leadership.WaitAsync(TurnMs, ended);
             await Task.Delay(TurnMs / 2, ended);
         }
     }
@@ -132,7 +136,7 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
     }
 
     /// <summary>The name of the topic with an id; nothing if there is none, or not any more.</summary>
-    public string? FindTopic(Guid id) => TopicNumber(id) is { } number ? node.Broker.FindTopicName(number) : null;
+    public string? FindTopic(Guid id) => TopicNumber(id) is { } number ? broker.FindTopicName(number) : null;
 
     /// <summary>The inverse of <see cref="TopicId"/>, or null for an id of another form.</summary>
     public static int? TopicNumber(Guid id)
@@ -160,13 +164,13 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
         : KafkaError.UnknownLeaderEpoch;
 
     private KafkaAddress? FindLeader(ReplicaStatus status) =>
-        status.Leader is { } id && node.Broker.Supports(ClusterFeature.KafkaClients)
-            ? node.Addresses.KafkaAddressOf(id.Value)
+        status.Leader is { } id && broker.Supports(ClusterFeature.KafkaClients)
+            ? addresses.KafkaAddressOf(id.Value)
             : null;
 
     private KafkaAddress[] AddressesOf(IEnumerable<Member> members) =>
     [
-        .. members.Select(member => node.Addresses.KafkaAddressOf(member.Id.Value)).OfType<KafkaAddress>()
+        .. members.Select(member => addresses.KafkaAddressOf(member.Id.Value)).OfType<KafkaAddress>()
             .DistinctBy(each => each.NodeId).OrderBy(each => each.NodeId),
     ];
 }

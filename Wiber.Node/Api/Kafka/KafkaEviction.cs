@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Wiber.Client.Configuration;
 using Wiber.Client.Transport;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
@@ -18,7 +19,8 @@ namespace Wiber.Node.Api.Kafka;
 /// Neither happens if the other nodes that accept connections are too few to form a majority. Clients have nowhere to go then, and
 /// some, such as kcat, exit when all brokers are down.
 /// </remarks>
-internal sealed class KafkaEviction(NodeContext node)
+internal sealed class KafkaEviction(
+    NodeId self, ReplicaLoop loop, Leadership leadership, NodeAddresses nodeAddresses, PeerNetwork network, StallWatch stall)
 {
     private const int CheckIntervalMs = 1_000;
     private const int ResolveTimeoutMs = 1_500;
@@ -45,14 +47,14 @@ internal sealed class KafkaEviction(NodeContext node)
 
     public static bool CanRefer(short metadataVersion) => metadataVersion < MetadataWithEpochs;
 
-    public async ValueTask<bool> MustCloseAsync() => node.Stall.IsStalled && (await CheckAsync()).Length > 0 && node.Stall.IsStalled;
+    public async ValueTask<bool> MustCloseAsync() => stall.IsStalled && (await CheckAsync()).Length > 0 && stall.IsStalled;
 
     /// <summary>Calls <paramref name="close"/> when the client has to use another node. Returns then, or when the connection ends.</summary>
     public async Task WatchAsync(Action close, CancellationToken ended)
     {
         while (true)
         {
-            using (var waiting = CancellationTokenSource.CreateLinkedTokenSource(ended, node.Stall.Token))
+            using (var waiting = CancellationTokenSource.CreateLinkedTokenSource(ended, stall.Token))
             {
                 await Task.Delay(Timeout.Infinite, waiting.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -73,11 +75,11 @@ internal sealed class KafkaEviction(NodeContext node)
     }
 
     /// <summary>Returns the nodes that clients should use instead of this one; none if they should stay.</summary>
-    public async ValueTask<KafkaAddress[]> FindReferralAsync() => node.Stall.IsStalled || IsIsolated() ? await CheckAsync() : [];
+    public async ValueTask<KafkaAddress[]> FindReferralAsync() => stall.IsStalled || IsIsolated() ? await CheckAsync() : [];
 
     /// <summary>A referral disconnects no client, so a node that cannot learn of a leader need not wait until it stalls.</summary>
-    private bool IsIsolated() => node.Loop.Status is { Leader: null, Membership.Voters: { Count: > 0 } voters }
-        && voters.Count(id => id == node.Self || node.Peers.IsConnected(id)) < Quorum.Size(voters.Count);
+    private bool IsIsolated() => loop.Status is { Leader: null, Membership.Voters: { Count: > 0 } voters }
+        && voters.Count(id => id == self || network.IsConnected(id)) < Quorum.Size(voters.Count);
 
     /// <summary>All connections share one check per interval.</summary>
     private Task<KafkaAddress[]> CheckAsync()
@@ -97,10 +99,10 @@ internal sealed class KafkaEviction(NodeContext node)
     /// <summary>Returns the other voters that may be running, if they can form a majority.</summary>
     private async Task<KafkaAddress[]> FindOtherMajorityAsync()
     {
-        IReadOnlyList<NodeId> voters = node.Loop.Status.Membership.Voters;
-        NodeId[] others = [.. voters.Where(id => id != node.Self)];
+        IReadOnlyList<NodeId> voters = loop.Status.Membership.Voters;
+        NodeId[] others = [.. voters.Where(id => id != self)];
         bool[] areDown = await Task.WhenAll(
-            others.Select(id => node.Leadership.ClientUri(id) is { } address ? IsDownAsync(id, address) : Task.FromResult(true)));
+            others.Select(id => leadership.ClientUri(id) is { } address ? IsDownAsync(id, address) : Task.FromResult(true)));
         string[] running = [.. others.Where((_, index) => !areDown[index]).Select(id => id.Value)];
         if (voters.Count == 0 || running.Length < Quorum.Size(voters.Count))
         {
@@ -109,7 +111,7 @@ internal sealed class KafkaEviction(NodeContext node)
 
         return Environment.TickCount64 < _keepUntil
             ? []
-            : [.. running.Select(node.Addresses.KafkaAddressOf).OfType<KafkaAddress>()];
+            : [.. running.Select(nodeAddresses.KafkaAddressOf).OfType<KafkaAddress>()];
     }
 
     private async Task<bool> IsDownAsync(NodeId peer, Uri address)
@@ -129,7 +131,7 @@ internal sealed class KafkaEviction(NodeContext node)
         catch (Exception exception) when (exception is SocketException or OperationCanceledException)
         {
             return exception is SocketException { SocketErrorCode: SocketError.ConnectionRefused }
-                || node.Peers.FindLink(peer) is { IsPresumedDown: true };
+                || network.FindLink(peer) is { IsPresumedDown: true };
         }
     }
 }

@@ -1,3 +1,4 @@
+using Wiber.Client.Configuration;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka.Acls;
@@ -8,7 +9,10 @@ using Wiber.Node.Api.Kafka.Transactions;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -20,44 +24,42 @@ internal sealed class KafkaPort : IAsyncDisposable
     private readonly AdminForwarder _forwarder;
 
     public KafkaPort(
-        NodeContext node, Publisher publisher, TopicChanges topicChanges, PeerClient peers, ReadGate gate, ILogger logger)
+        IServiceProvider services, MessageBroker broker, ClusterConfig config, SessionServices sessions, ReplicaLoop loop, ILogger logger)
     {
-        LogProposer proposer = node.Proposer;
-        _coordinator = new GroupCoordinator(node.Broker, node.Loop, proposer, gate, node.OnFatal);
-        _forwarder = new AdminForwarder(node, gate, peers);
+        _coordinator = services.Create<GroupCoordinator>();
+        _forwarder = services.Create<AdminForwarder>();
         var router = new KafkaRouter(_forwarder);
-        Forwarded = new ForwardedAdminEndpoint(node, router);
-        var eviction = new KafkaEviction(node);
-        var cluster = new KafkaCluster(node, gate, eviction);
-        _metadata = new MetadataAnswer(node, cluster, publisher, logger);
-        router.Add(VersionsAnswer.Of(router, node.Broker));
+        Forwarded = services.Create<ForwardedAdminEndpoint>(router);
+        var eviction = services.Create<KafkaEviction>();
+        var cluster = services.Create<KafkaCluster>(eviction);
+        _metadata = services.Create<MetadataAnswer>(cluster);
+        router.Add(VersionsAnswer.Of(router, broker));
         SaslLogin.AddTo(router);
-        new ScramCredentialsHandler(node.TokenChanges, hasTokens: node.Tokens is not null).AddTo(router);
-        new AclHandler(node).AddTo(router);
+        services.Create<ScramCredentialsHandler>(sessions.Tokens is not null).AddTo(router);
+        services.Create<AclHandler>().AddTo(router);
 
         // Version 12 and below have topics by their names. Where ids would only add work, the versions end there.
         router.Add<MetadataRequest, MetadataResponse>(
             MetadataRequest.ApiKey, (0, 12), ClientAction.DescribeCluster, _metadata.AnswerAsync);
-        router.Add(new ProduceAnswer(node, cluster).Api);
+        router.Add(services.Create<ProduceAnswer>(cluster).Api);
         router.Add<FetchRequest, FetchResponse>(
-            FetchRequest.ApiKey, (4, 16), ClientAction.ReadTopic, new FetchAnswer(node, cluster).AnswerAsync);
-        var offsets = new OffsetsAnswer(node, cluster);
+            FetchRequest.ApiKey, (4, 16), ClientAction.ReadTopic, services.Create<FetchAnswer>(cluster).AnswerAsync);
+        var offsets = services.Create<OffsetsAnswer>(cluster);
         router.Add<ListOffsetsRequest, ListOffsetsResponse>(
             ListOffsetsRequest.ApiKey, (1, 7), ClientAction.DescribeTopic, offsets.AnswerAsync);
-        var configs = new ConfigsAnswer(node, cluster, topicChanges);
+        var configs = services.Create<ConfigsAnswer>(cluster);
         AddTools(router, offsets, configs);
         router.Add<DescribeLogDirsRequest, DescribeLogDirsResponse>(
-            DescribeLogDirsRequest.ApiKey, (1, 4), ClientAction.DescribeCluster, new LogDirsHandler(node).DescribeAsync);
-        AddTopics(router, new TopicsAnswer(node, cluster, topicChanges, proposer));
-        AddMembership(router, new MembershipAnswer(_coordinator, node.Cluster.Limits));
-        AddGroups(
-            router,
-            new GroupOffsetsAnswer(node.Broker, _coordinator, proposer),
-            new GroupsAnswer(node.Broker.Groups, _coordinator, proposer, cluster.FindCoordinatorAsync));
-        AddTransactions(router, node, cluster, new GroupOffsetsAnswer(node.Broker, _coordinator, proposer));
-        AddConsumerProtocol(router, node, logger);
+            DescribeLogDirsRequest.ApiKey, (1, 4), ClientAction.DescribeCluster, services.Create<LogDirsHandler>().DescribeAsync);
+        AddTopics(router, services.Create<TopicsAnswer>(cluster));
+        AddMembership(router, new MembershipAnswer(_coordinator, config.Limits));
+        var groupOffsets = services.Create<GroupOffsetsAnswer>(_coordinator);
+        LogProposer proposer = services.GetRequiredService<LogProposer>();
+        AddGroups(router, groupOffsets, new GroupsAnswer(broker.Groups, _coordinator, proposer, cluster.FindCoordinatorAsync));
+        AddTransactions(router, services, cluster, groupOffsets);
+        AddConsumerProtocol(router, services.Create<ConsumerHeartbeatHandler>(_coordinator), new(broker.Groups, _coordinator));
         Meters = [.. router.Apis.Select(api => api.Meter)];
-        Connections = new ConnectionServer(node, client => new KafkaSession(client, node, gate, router, eviction, logger));
+        Connections = new ConnectionServer(sessions.Fatal, client => new KafkaSession(client, sessions, loop, router, eviction, logger));
     }
 
     /// <summary>Serves the connections of the port.</summary>
@@ -105,12 +107,12 @@ internal sealed class KafkaPort : IAsyncDisposable
             DeleteRecordsRequest.ApiKey, (0, 2), ClientAction.ManageTopic, topics.DeleteRecordsAsync);
     }
 
-    private void AddTransactions(KafkaRouter router, NodeContext node, KafkaCluster cluster, GroupOffsetsAnswer offsets)
+    private void AddTransactions(KafkaRouter router, IServiceProvider services, KafkaCluster cluster, GroupOffsetsAnswer offsets)
     {
-        var handler = new TransactionHandler(node, _coordinator, offsets);
-        var tools = new TransactionTools(node, cluster, _coordinator);
+        var handler = services.Create<TransactionHandler>(_coordinator, offsets);
+        var tools = services.Create<TransactionTools>(cluster, _coordinator);
         router.Add<InitProducerIdRequest, InitProducerIdResponse>(
-            InitProducerIdRequest.ApiKey, (0, 5), ClientAction.Publish, new ProducerAnswer(node.ProducerIds, handler).AnswerAsync);
+            InitProducerIdRequest.ApiKey, (0, 5), ClientAction.Publish, services.Create<ProducerAnswer>(handler).AnswerAsync);
         router.Add<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>(
             AddPartitionsToTxnRequest.ApiKey, (0, 3), ClientAction.Transact, handler.AddPartitionsAsync);
         router.Add<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>(
@@ -126,10 +128,8 @@ internal sealed class KafkaPort : IAsyncDisposable
             ListTransactionsRequest.ApiKey, (0, 1), ClientAction.DescribeCluster, tools.ListAsync);
     }
 
-    private void AddConsumerProtocol(KafkaRouter router, NodeContext node, ILogger logger)
+    private static void AddConsumerProtocol(KafkaRouter router, ConsumerHeartbeatHandler heartbeats, ConsumerDescribeHandler descriptions)
     {
-        var heartbeats = new ConsumerHeartbeatHandler(node, _coordinator, logger);
-        var descriptions = new ConsumerDescribeHandler(node.Broker.Groups, _coordinator);
         router.Add<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>(
             ConsumerGroupHeartbeatRequest.ApiKey, (0, 1), ClientAction.Consume, heartbeats.HandleAsync);
         router.Add<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>(

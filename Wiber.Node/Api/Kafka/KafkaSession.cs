@@ -8,6 +8,7 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Sasl;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -63,15 +64,15 @@ internal sealed class KafkaSession : ClientSession
     private bool _hasSentProbe;
 
     public KafkaSession(
-        ClientConnection connection, NodeContext node, ReadGate gate, KafkaRouter router, KafkaEviction eviction, ILogger logger)
-        : base(connection, node, gate, HowToLogIn)
+        ClientConnection connection, SessionServices node, ReplicaLoop loop, KafkaRouter router, KafkaEviction eviction, ILogger logger)
+        : base(connection, node, HowToLogIn)
     {
         Access.FollowsRights = true;
         _router = router;
         _eviction = eviction;
         _logger = logger;
         _close = Close;
-        _throttle = new ProduceThrottle(connection, node, SendProbeAsync);
+        _throttle = new ProduceThrottle(connection, loop, node.Admission, node.Limits, SendProbeAsync);
         _client = connection.Client;
         _login = new SaslLogin(node.Tokens, Access, node.Admission.Audit);
         _host = (connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "";
@@ -307,7 +308,7 @@ internal sealed class KafkaSession : ClientSession
         catch (Exception exception) when (exception is not (OperationCanceledException or IOException))
         {
             // Nobody may be waiting for this task. The client hears by the end of its connection.
-            Node.StopIfDamaged(exception);
+            Node.Fatal.StopIfCorrupt(exception);
             Close(exception.Message);
         }
         finally

@@ -1,6 +1,9 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Background.DiskSpace;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using LogDirPartition = Wiber.Node.Api.Kafka.Protocol.DescribeLogDirsResponse.DescribeLogDirsPartition;
 using LogDirTopic = Wiber.Node.Api.Kafka.Protocol.DescribeLogDirsResponse.DescribeLogDirsTopic;
 
@@ -9,7 +12,7 @@ namespace Wiber.Node.Api.Kafka;
 /// <summary>
 /// Handles DescribeLogDirs: a node has one directory, with a replica of every partition that the caller may describe.
 /// </summary>
-internal sealed class LogDirsHandler(NodeContext node)
+internal sealed class LogDirsHandler(MessageBroker broker, DiskWatch diskWatch)
 {
     /// <summary>The real path is not disclosed to every reader.</summary>
     private const string Directory = "/wiber";
@@ -18,11 +21,11 @@ internal sealed class LogDirsHandler(NodeContext node)
     {
         IEnumerable<(string Name, IEnumerable<int> Partitions)> wanted =
             request.Topics?.Select(topic => (topic.Topic, topic.Partitions.Distinct()))
-            ?? node.Broker.ListTopics().Select(topic => (topic.Name, PartitionsOf(topic)));
+            ?? broker.ListTopics().Select(topic => (topic.Name, PartitionsOf(topic)));
         var directory = new DescribeLogDirsResponse.DescribeLogDirsResult
         {
             LogDir = Directory,
-            UsableBytes = Math.Max(node.Disk.Space.Measure()?.HeadroomBytes ?? 0, 0),
+            UsableBytes = Math.Max(diskWatch.Space.Measure()?.HeadroomBytes ?? 0, 0),
             Topics =
             [
                 .. wanted.Where(topic => call.May(ClientAction.DescribeTopic, topic.Name))
@@ -40,7 +43,7 @@ internal sealed class LogDirsHandler(NodeContext node)
         LogDirPartition[] found =
         [
             .. from partition in partitions
-               let bytes = node.Broker.FindPartitionBytes(topic, partition)
+               let bytes = broker.FindPartitionBytes(topic, partition)
                where bytes is not null
                select new LogDirPartition { PartitionIndex = partition, PartitionSize = bytes.Value },
         ];

@@ -6,6 +6,10 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Background;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Replica;
 using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Kafka;
@@ -14,7 +18,9 @@ namespace Wiber.Node.Api.Kafka;
 /// Tells clients the nodes, the topics and who leads them. A node responds from its own state, but catches up before it omits a topic.
 /// A missing topic is created if both the client and the cluster's configuration allow that.
 /// </summary>
-internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Publisher publisher, ILogger logger) : IDisposable
+internal sealed class MetadataAnswer(
+    ClusterConfig clusterConfig, LiveSettings settings, MessageBroker broker, ReplicaLoop loop, Applier applier,
+    AdmissionControl admission, KafkaCluster cluster, Publisher publisher, ILogger logger) : IDisposable
 {
     /// <summary>The operations on a topic: read, write, create, delete, alter, describe, and both on configs.</summary>
     private const int TopicOperations = 3576;
@@ -31,7 +37,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
 
     // Most nodes never ask the leader to make a topic, and start faster without.
     private readonly Lazy<WiberClient> _leader = new(
-        () => new WiberClient(node.Cluster, new WiberClientOptions { CallTimeout = LeaderTimeout, Token = "", Proxy = "" }));
+        () => new WiberClient(clusterConfig, new WiberClientOptions { CallTimeout = LeaderTimeout, Token = "", Proxy = "" }));
 
     private long _limitLogDueMs;
 
@@ -56,7 +62,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
                 throw new ProblemException(Problems.Problem.NotReady("this node is catching up, and cannot list the topics yet"));
             }
 
-            topics.AddRange(node.Broker.ListTopics()
+            topics.AddRange(broker.ListTopics()
                 .Where(topic => call.May(ClientAction.DescribeTopic, topic.Name))
                 .Select(topic => Describe(topic, leader)));
         }
@@ -80,7 +86,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
                     NodeId = each.NodeId, Host = each.Host, Port = each.Port,
                 }),
             ],
-            ClusterId = node.Cluster.Name,
+            ClusterId = clusterConfig.Name,
             ControllerId = leader.NodeId,
             Topics = topics,
             ClusterAuthorizedOperations = request.IncludeClusterAuthorizedOperations ? OperationsOnCluster(call) : int.MinValue,
@@ -94,7 +100,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
     public ValueTask<DescribeClusterResponse> DescribeAsync(DescribeClusterRequest request, KafkaCall call) =>
         new(new DescribeClusterResponse
         {
-            ClusterId = node.Cluster.Name,
+            ClusterId = clusterConfig.Name,
             ControllerId = cluster.Leader.NodeId,
             Brokers =
             [
@@ -117,12 +123,12 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
     private static int OperationsOnCluster(KafkaCall call) =>
         call.OperationsOn(ResourceKind.Cluster, AccessRule.Wildcard, ClusterOperations);
 
-    private bool HasNoState() => node.Applier.AppliedIndex == default || node.Loop.Status.AwaitsSnapshot;
+    private bool HasNoState() => applier.AppliedIndex == default || loop.Status.AwaitsSnapshot;
 
-    private bool IsBehind() => node.Applier.AppliedIndex < node.Loop.Status.KnownCommitIndex;
+    private bool IsBehind() => applier.AppliedIndex < loop.Status.KnownCommitIndex;
 
     private bool IsMissing(MetadataRequest.MetadataRequestTopic asked, KafkaCall call) =>
-        FindName(asked) is not { } name || (call.May(ClientAction.DescribeTopic, name) && node.Broker.FindConfig(name) is null);
+        FindName(asked) is not { } name || (call.May(ClientAction.DescribeTopic, name) && broker.FindConfig(name) is null);
 
     /// <summary>The Java client sends an empty name with an id.</summary>
     private string? FindName(MetadataRequest.MetadataRequestTopic asked) =>
@@ -146,8 +152,8 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
         bool mayMake = request.AllowAutoTopicCreation && !InternalTopics.Contains(name);
         try
         {
-            TopicDescription? topic = node.Broker.FindTopic(name);
-            if (topic is null && mayMake && node.Settings.Topics.AutoCreate)
+            TopicDescription? topic = broker.FindTopic(name);
+            if (topic is null && mayMake && settings.Topics.AutoCreate)
             {
                 topic = await MakeAsync(name, call);
             }
@@ -157,7 +163,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
                 return Write(call, topic, leader, request.IncludeTopicAuthorizedOperations);
             }
 
-            error = !isComplete || (mayMake && node.Settings.Topics.AutoCreate)
+            error = !isComplete || (mayMake && settings.Topics.AutoCreate)
                 ? KafkaError.LeaderNotAvailable
                 : KafkaError.UnknownTopicOrPartition;
         }
@@ -203,7 +209,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
     /// <summary>Makes a topic here, if this node leads, or through the leader: then it may come to this node a moment later.</summary>
     private async ValueTask<TopicDescription?> MakeAsync(string name, KafkaCall call)
     {
-        node.Admission.Require(new Operation(call.Access.Caller, ClientAction.AutoCreateTopic, name));
+        admission.Require(new Operation(call.Access.Caller, ClientAction.AutoCreateTopic, name));
         if (cluster.Leader.IsHere)
         {
             return await publisher.FindTopicAsync(name, call.Access.Caller);
@@ -211,7 +217,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
 
         WiberClient client = call.Access.Token is { } token ? _leader.Value.WithToken(token) : _leader.Value;
         await client.CreateTopicAsync(new NewTopic { Topic = name }, call.Ended);
-        return node.Broker.FindTopic(name);
+        return broker.FindTopic(name);
     }
 
     private MetadataResponse.MetadataResponseTopic Write(KafkaCall call, TopicDescription topic, KafkaLeader leader, bool withOperations)

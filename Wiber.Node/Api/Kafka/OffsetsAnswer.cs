@@ -6,13 +6,14 @@ using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Storage.Archive;
 using PartitionAnswer = Wiber.Node.Api.Kafka.Protocol.ListOffsetsResponse.ListOffsetsPartitionResponse;
 
 namespace Wiber.Node.Api.Kafka;
 
 /// <summary>Finds the offsets at which partitions begin and end, or those of a time.</summary>
-internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
+internal sealed class OffsetsAnswer(MessageBroker broker, KafkaCluster cluster)
 {
     private const long Latest = -1;
     private const long Earliest = -2;
@@ -86,17 +87,17 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
     {
         var answer = new OffsetForLeaderEpochResponse.EpochEndOffset { Partition = asked.Partition };
         refusal = refusal == KafkaError.None ? KafkaCluster.CheckLeader(leader, asked.CurrentLeaderEpoch) : refusal;
-        PartitionBounds? bounds = node.Broker.FindBounds(topic, asked.Partition);
+        PartitionBounds? bounds = broker.FindBounds(topic, asked.Partition);
         if (refusal != KafkaError.None || bounds is null)
         {
             answer.ErrorCode = (short)(refusal == KafkaError.None ? KafkaError.UnknownTopicOrPartition : refusal);
         }
         else if (asked.LeaderEpoch <= leader.Epoch)
         {
-            ClusterHistory history = node.Broker.History;
+            ClusterHistory history = broker.History;
             try
             {
-                answer.EndOffset = history.IsParentEpoch(asked.LeaderEpoch) ? node.Broker.FindRestoredEnd(topic, asked.Partition)
+                answer.EndOffset = history.IsParentEpoch(asked.LeaderEpoch) ? broker.FindRestoredEnd(topic, asked.Partition)
                     : history.IsLostEpoch(asked.LeaderEpoch) ? bounds.Value.FirstOffset
                     : bounds.Value.HighWatermark;
                 answer.LeaderEpoch = asked.LeaderEpoch;
@@ -120,7 +121,7 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
     {
         var answer = new PartitionAnswer { PartitionIndex = asked.PartitionIndex, LeaderEpoch = leader.Epoch };
         refusal = refusal == KafkaError.None ? KafkaCluster.CheckLeader(leader, asked.CurrentLeaderEpoch) : refusal;
-        if (refusal == KafkaError.None && node.Broker.FindBounds(topic, asked.PartitionIndex) is { } bounds)
+        if (refusal == KafkaError.None && broker.FindBounds(topic, asked.PartitionIndex) is { } bounds)
         {
             try
             {
@@ -148,7 +149,7 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
     /// <summary>The first message with the highest timestamp; -1 if there is none.</summary>
     private (long Offset, long TimestampMs) FindHighest(string topic, int partition, CancellationToken ended)
     {
-        TopicCursor ends = node.Broker.FindEnd(topic, partition);
+        TopicCursor ends = broker.FindEnd(topic, partition);
         if (ends.TopicNumber is not { } number)
         {
             return (-1, -1);
@@ -158,13 +159,13 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
         bool hasLogTimestamps = HasLogTimestamps(topic);
         if (!_highest.TryGetValue((number, partition), out HighestSearch known)
             || known.HasLogTimestamps != hasLogTimestamps
-            || node.Broker.FindMessage(topic, partition, known.Found.Offset) is null)
+            || broker.FindMessage(topic, partition, known.Found.Offset) is null)
         {
             known = new HighestSearch((-1, -1), End: 0, hasLogTimestamps);
         }
 
         // The highest timestamp is at least that of the last message, which limits the search.
-        long lastMs = node.Broker.ReadLast(topic, partition, 1, 1).Messages is [var last] && last.Offset < end
+        long lastMs = broker.ReadLast(topic, partition, 1, 1).Messages is [var last] && last.Offset < end
             ? StoredRecords.TimestampMs(last.Open(), last.TimestampUs, hasLogTimestamps)
             : 0;
         (long Offset, long TimestampMs) found = Scan(topic, partition, lastMs, (known.End, end), ended)
@@ -193,7 +194,7 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
     /// <summary>Returns the messages with at least this timestamp in a range of offsets.</summary>
     private IEnumerable<(long Offset, long TimestampMs)> Scan(
         string topic, int partition, long timestampMs, (long From, long To) within, CancellationToken ended) =>
-        node.Broker.FindSearchRanges(topic, partition, timestampMs * UsPerMs).SelectMany(range => ScanRange(
+        broker.FindSearchRanges(topic, partition, timestampMs * UsPerMs).SelectMany(range => ScanRange(
             topic, partition, timestampMs, (Math.Max(range.From, within.From), Math.Min(range.To, within.To)), ended));
 
     private IEnumerable<(long Offset, long TimestampMs)> ScanRange(
@@ -204,7 +205,7 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
         while (next < end)
         {
             ended.ThrowIfCancellationRequested();
-            using BatchReadResult read = node.Broker.ReadBatches(topic, partition, next, ScanBytes);
+            using BatchReadResult read = broker.ReadBatches(topic, partition, next, ScanBytes);
             foreach ((long Offset, long TimestampMs) found
                 in read.Batches.SelectMany(batch => ReadTimes(batch, hasLogTimestamps)))
             {
@@ -218,7 +219,7 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
         }
     }
 
-    private bool HasLogTimestamps(string topic) => node.Broker.FindConfig(topic)?.Kafka.IsLogAppendTime ?? false;
+    private bool HasLogTimestamps(string topic) => broker.FindConfig(topic)?.Kafka.IsLogAppendTime ?? false;
 
     private static List<(long Offset, long TimestampMs)> ReadTimes(StoredBatch stored, bool hasLogTimestamps)
     {

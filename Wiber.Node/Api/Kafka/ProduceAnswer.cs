@@ -6,6 +6,7 @@ using Wiber.Node.Api.Kafka.Transactions;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
 using PartitionAnswer = Wiber.Node.Api.Kafka.Protocol.ProduceResponse.PartitionProduceResponse;
 using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
@@ -16,7 +17,9 @@ namespace Wiber.Node.Api.Kafka;
 /// Stores what Kafka's producers send, always on the disks of a majority, as an offset is given only there. The batches of a request, and
 /// of those behind it on the same connection, are proposed in their order and replicated together.
 /// </summary>
-internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
+internal sealed class ProduceAnswer(
+    MessageBroker broker, ReplicaLoop loop, Leadership leadership, LogProposer proposer, AdmissionControl admission,
+    KafkaCluster cluster)
 {
     /// <summary>What a client calls "all": every replica that keeps up.</summary>
     private const short AcksOfAll = -1;
@@ -34,7 +37,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
     {
         await call.Throttle!.WaitAsync(request, call);
         KafkaError requestError = await FindRefusalAsync(request, call);
-        TransactionalProduce transaction = await TransactionalProduce.FindAsync(request, call, node.Broker, cluster);
+        TransactionalProduce transaction = await TransactionalProduce.FindAsync(request, call, broker, cluster);
         var parts = new List<ProducedPart>();
         var proposals = new List<PendingBatch>();
         int bytesLeft = KafkaRequestReader.BytesMax;
@@ -69,9 +72,9 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
                 else if (part.Batches.Count > 1)
                 {
                     // The parts of one record batch must get consecutive offsets.
-                    node.Proposer.ProposeEach(proposals);
+                    proposer.ProposeEach(proposals);
                     proposals.Clear();
-                    node.Proposer.ProposeTogether(part.Batches);
+                    proposer.ProposeTogether(part.Batches);
                 }
 
                 // A rejected batch counts too, or a small request could keep the node decompressing for minutes.
@@ -83,7 +86,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
 
         if (proposals.Count > 0)
         {
-            node.Proposer.ProposeEach(proposals);
+            proposer.ProposeEach(proposals);
         }
 
         Task<KafkaAnswer?> answer = EndAsync(request, call.Version, parts, call.Throttle.Promise());
@@ -114,21 +117,21 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
         }
 
         // A request that comes during an election is held, and not sent away to look for a leader that there is not.
-        await node.Leadership.WaitAsync((ulong)Math.Max(request.TimeoutMs, 0), call.Ended);
-        return !cluster.Leader.IsHere || !node.Broker.Supports(ClusterFeature.KafkaClients)
+        await leadership.WaitAsync((ulong)Math.Max(request.TimeoutMs, 0), call.Ended);
+        return !cluster.Leader.IsHere || !broker.Supports(ClusterFeature.KafkaClients)
             ? KafkaError.NotLeaderOrFollower
             : KafkaError.None;
     }
 
     private async ValueTask<(TopicDescription? Topic, KafkaError Error)> FindTopicAsync(string name, KafkaCall call)
     {
-        if (node.Broker.FindDestination(name) is { } known)
+        if (broker.FindDestination(name) is { } known)
         {
             return (known, KafkaError.None);
         }
 
         KafkaError error = await cluster.ConfirmAsync(call.Ended);
-        return (error == KafkaError.None ? node.Broker.FindTopic(name) : null, error);
+        return (error == KafkaError.None ? broker.FindTopic(name) : null, error);
     }
 
     /// <summary>The topic's number, if it has the partition.</summary>
@@ -153,7 +156,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             name,
             data.Index,
             FindPartition(topic, data.Index) ?? ProducerRuns.NoTopic,
-            node.Loop.Status.Term,
+            loop.Status.Term,
             numbered.Numbers,
             numbered.Count);
         return numbers is not null;
@@ -183,9 +186,9 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             List<PendingBatch> batches = BatchEncoder
                 .Encode(
                     topic, data.Index, transaction.Mark(batch, numbers), batch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
-                    node.Broker.Supports(ClusterFeature.OverflowHeaders))
+                    broker.Supports(ClusterFeature.OverflowHeaders))
                 .ConvertAll(encoded =>
-                    new PendingBatch(AdmittedBatch.Admit(node.Admission, caller, topic, encoded))
+                    new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, encoded))
                     {
                         IsAnsweredAtOnce = true,
                     });
@@ -257,7 +260,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             if (i == 0 && result.Outcome is { IsStored: true } outcome)
             {
                 answer.BaseOffset = outcome[0].Offset;
-                answer.LogStartOffset = node.Broker.FindBounds(outcome.Topic, outcome.Partition)?.FirstOffset ?? -1;
+                answer.LogStartOffset = broker.FindBounds(outcome.Topic, outcome.Partition)?.FirstOffset ?? -1;
                 answer.LogAppendTimeMs = part.HasLogTimestamps ? outcome.Entry.Header.TimestampUs / 1_000 : -1;
             }
             else if (result.Outcome is { IsStored: true } later

@@ -1,11 +1,13 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Quotas;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -14,10 +16,9 @@ namespace Wiber.Node.Api.Kafka;
 /// response announces how long the next one waits. It never rejects a batch, because the next one could overtake the retry.
 /// Not thread-safe.
 /// </summary>
-/// <param name="connection">The connection.</param>
-/// <param name="node">The node.</param>
-/// <param name="sendProbe">Sends the earlier responses, and the first byte of the next one.</param>
-internal sealed class ProduceThrottle(ClientConnection connection, NodeContext node, Func<Task> sendProbe)
+/// <remarks><c>sendProbe</c> sends the earlier responses, and the first byte of the next one.</remarks>
+internal sealed class ProduceThrottle(
+    ClientConnection connection, ReplicaLoop loop, AdmissionControl admission, NodeLimits limits, Func<Task> sendProbe)
 {
     /// <summary>A raised quota, a producer that has finished, and a closed connection end a wait early.</summary>
     private const int PollMs = 250;
@@ -48,17 +49,17 @@ internal sealed class ProduceThrottle(ClientConnection connection, NodeContext n
         (_memory, _isAdmitted, _hasWaitedUnread) = (null, false, false);
         connection.ResumeInput();
         if (owner is null || await PeekProduceBytesAsync(idle.Token) is not { } bytes
-            || node.Admission.Quotas.Usage.MeterOf(owner).Quota is null)
+            || admission.Quotas.Usage.MeterOf(owner).Quota is null)
         {
             return;
         }
 
         Connect(owner, client);
-        FairMemory memory = node.Limits.ThrottledBytes;
+        FairMemory memory = limits.ThrottledBytes;
         while (!memory.HasRoom(owner) && !IsClosed)
         {
             // Equal debts end together, and reading all those requests at once would reach the memory limit.
-            int delayMs = node.Limits.RequestBytes.Used > node.Limits.RequestBytes.Max / 4 * 3 ? PollMs : FindDelayMs(bytes);
+            int delayMs = limits.RequestBytes.Used > limits.RequestBytes.Max / 4 * 3 ? PollMs : FindDelayMs(bytes);
             if (delayMs == 0)
             {
                 _isAdmitted = true;
@@ -67,7 +68,7 @@ internal sealed class ProduceThrottle(ClientConnection connection, NodeContext n
 
             connection.PauseInput();
             _hasWaitedUnread = true;
-            idle.CancelAfter(node.Limits.KafkaIdleTimeout);
+            idle.CancelAfter(limits.KafkaIdleTimeout);
             await Task.Delay(delayMs, ended);
         }
 
@@ -117,7 +118,7 @@ internal sealed class ProduceThrottle(ClientConnection connection, NodeContext n
 
     private void Connect(string? owner, KafkaClient client)
     {
-        if (owner is not null && node.Admission.Quotas.Usage.MeterOf(owner) is var meter && meter != _meter)
+        if (owner is not null && admission.Quotas.Usage.MeterOf(owner) is var meter && meter != _meter)
         {
             Disconnect();
             (_meter, Key) = (meter, meter.Connect(client));
@@ -125,7 +126,7 @@ internal sealed class ProduceThrottle(ClientConnection connection, NodeContext n
     }
 
     private int FindDelayMs(int bytes) =>
-        !_isAdmitted && _meter?.FindDelayMs(Key, bytes) is > 0 and int delayMs && node.Loop.Status.Role == Role.Leader
+        !_isAdmitted && _meter?.FindDelayMs(Key, bytes) is > 0 and int delayMs && loop.Status.Role == Role.Leader
             ? Math.Min(delayMs, PollMs)
             : 0;
 

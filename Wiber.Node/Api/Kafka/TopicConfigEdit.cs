@@ -5,6 +5,8 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -21,10 +23,10 @@ internal enum ConfigOperation : sbyte
 internal readonly record struct ConfigChange(string Name, string? Value, ConfigOperation Operation = ConfigOperation.Set);
 
 /// <summary>Applies Kafka's topic configs to a <see cref="TopicConfig"/>, and reads them from it.</summary>
-internal sealed class TopicConfigEdit(NodeContext node)
+internal sealed class TopicConfigEdit(MessageBroker broker, ReplicaLoop loop)
 {
     /// <summary>The value of <c>min.insync.replicas</c> unless a lower one is set.</summary>
-    public int Majority => (node.Loop.Status.Membership.Members.Count / 2) + 1;
+    public int Majority => (loop.Status.Membership.Members.Count / 2) + 1;
 
     /// <exception cref="KafkaException">A change is invalid.</exception>
     public TopicConfig Apply(TopicConfig config, IReadOnlyList<ConfigChange> changes)
@@ -47,7 +49,7 @@ internal sealed class TopicConfigEdit(NodeContext node)
             settings = setting.Change?.Invoke(settings, value ?? setting.Default) ?? settings;
 
             // Until all nodes can store them, configs without effect are accepted and forgotten.
-            specified = !node.Broker.Supports(ClusterFeature.TopicOptions) && !setting.MustBeStored(value)
+            specified = !broker.Supports(ClusterFeature.TopicOptions) && !setting.MustBeStored(value)
                 ? specified
                 : specified.With(setting.Name, value);
         }

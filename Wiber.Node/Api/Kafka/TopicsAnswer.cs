@@ -2,21 +2,26 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Background;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Kafka;
 
 /// <summary>Creates, grows and deletes topics, and deletes their first messages, on the leader.</summary>
-internal sealed class TopicsAnswer(NodeContext node, KafkaCluster cluster, TopicChanges topics, LogProposer proposer)
+internal sealed class TopicsAnswer(
+    LiveSettings settings, MessageBroker broker, ReplicaLoop loop, KafkaCluster cluster, TopicChanges topics,
+    LogProposer proposer)
 {
     private const int ByDefault = -1;
     private const long ToTheEnd = -1;
     private const sbyte SetForTopic = 1;
     private const sbyte DefaultConfig = 5;
 
-    private readonly TopicConfigEdit _edit = new(node);
+    private readonly TopicConfigEdit _edit = new(broker, loop);
 
     public async ValueTask<CreateTopicsResponse> CreateAsync(CreateTopicsRequest request, KafkaCall call)
     {
@@ -38,7 +43,7 @@ internal sealed class TopicsAnswer(NodeContext node, KafkaCluster cluster, Topic
 
                 result.TopicId = created is null ? Guid.Empty : KafkaCluster.TopicId(created.Number);
                 result.NumPartitions = config.Partitions;
-                result.ReplicationFactor = (short)node.Loop.Status.Membership.Members.Count;
+                result.ReplicationFactor = (short)loop.Status.Membership.Members.Count;
                 result.Configs = Describe(config);
                 call.Memory.ReserveResponse(TopicSetting.All.Count);
             });
@@ -130,7 +135,7 @@ internal sealed class TopicsAnswer(NodeContext node, KafkaCluster cluster, Topic
             throw new KafkaException(refusal, "this node is not the leader, or has not yet confirmed its leadership; retry shortly");
         }
 
-        if (node.Broker.FindTopic(topic) is not { } known || node.Broker.FindBounds(topic, partition) is not { } bounds)
+        if (broker.FindTopic(topic) is not { } known || broker.FindBounds(topic, partition) is not { } bounds)
         {
             throw new KafkaException(KafkaError.UnknownTopicOrPartition, $"partition {partition} of topic \"{topic}\" does not exist");
         }
@@ -156,12 +161,12 @@ internal sealed class TopicsAnswer(NodeContext node, KafkaCluster cluster, Topic
         }
 
         await proposer.ProposeAsync(new TrimPartitions([new PartitionBeginning(known.Number, partition, first)]), call.Access.Caller);
-        return node.Broker.FindBounds(topic, partition)?.FirstOffset ?? first;
+        return broker.FindBounds(topic, partition)?.FirstOffset ?? first;
     }
 
     private TopicConfig Read(CreateTopicsRequest.CreatableTopic topic)
     {
-        int members = node.Loop.Status.Membership.Members.Count;
+        int members = loop.Status.Membership.Members.Count;
         if (topic.ReplicationFactor is 0 or < ByDefault || topic.ReplicationFactor > members)
         {
             throw new KafkaException(
@@ -171,7 +176,7 @@ internal sealed class TopicsAnswer(NodeContext node, KafkaCluster cluster, Topic
         }
 
         int partitions = topic.Assignments.Count > 0 ? topic.Assignments.Count : topic.NumPartitions;
-        partitions = partitions == ByDefault ? node.Settings.Topics.Partitions : partitions;
+        partitions = partitions == ByDefault ? settings.Topics.Partitions : partitions;
         RequirePartitions(partitions, min: 1);
         if (!topic.Assignments.Select(each => each.PartitionIndex).Order()
             .SequenceEqual(Enumerable.Range(0, topic.Assignments.Count)))

@@ -3,7 +3,10 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Ordering;
 
@@ -14,14 +17,15 @@ namespace Wiber.Node.Api.Ordering;
 /// Answers <c>{"messages": [...], "cursor", "complete", "held"}</c>; go on with <c>cursor</c>. <c>held</c> says how many messages
 /// wait for their window; <c>complete</c> that everything in the topic was looked at.
 /// </remarks>
-internal sealed class OrderedFetch(NodeContext node, OrderedReads reads)
+internal sealed class OrderedFetch(
+    MessageBroker broker, NodeLimits limits, StallWatch stall, OrderedReads reads, CancellationToken stopping)
 {
     /// <summary>Reads of the log for one answer; the first that finds nothing ends it.</summary>
     private const int ReadsMax = 64;
 
     public async Task HandleAsync(HttpContext context, FetchQuery query, OrderQuery order, ulong? history)
     {
-        if (node.Broker.FindTopic(query.Topic) is null && query.WaitMs == 0)
+        if (broker.FindTopic(query.Topic) is null && query.WaitMs == 0)
         {
             throw new ProblemException(Problem.UnknownTopic(query.Topic));
         }
@@ -31,22 +35,22 @@ internal sealed class OrderedFetch(NodeContext node, OrderedReads reads)
             Topic = query.Topic,
             Partition = query.Partition,
             Filter = query.Filter,
-            SkipsCopy = SentBackRule.Choose(context.Request, node.Broker),
+            SkipsCopy = SentBackRule.Choose(context.Request, broker),
             MessagesMax = ApiLimits.StreamMessagesMax,
             BytesMax = ApiLimits.StreamBytesMax,
         };
         OrderedStart start = order.Cursor is { } cursor
             ? OrderedStart.At(cursor)
-            : OrderedStart.At(query.Start.Find(node.Broker, query.Topic, query.Partition));
-        using var feed = new OrderedFeed(node.Broker, node.Limits, reads, read, order.Limits, start);
-        CancellationToken stalled = StalledReads.BeginLongPoll(context, node.Stall, query.WaitMs);
+            : OrderedStart.At(query.Start.Find(broker, query.Topic, query.Partition));
+        using var feed = new OrderedFeed(broker, limits, reads, read, order.Limits, start);
+        CancellationToken stalled = StalledReads.BeginLongPoll(context, stall, query.WaitMs);
         List<OrderedMessage> messages = await ReadAsync(feed, query, stalled, context.RequestAborted);
         if (messages.Count == 0 && feed.IsCaughtUp)
         {
             StalledReads.RejectIfStalled(context, stalled);
         }
 
-        if (node.Broker.FindTopic(query.Topic) is null)
+        if (broker.FindTopic(query.Topic) is null)
         {
             throw new ProblemException(Problem.UnknownTopic(query.Topic));
         }
@@ -56,7 +60,7 @@ internal sealed class OrderedFetch(NodeContext node, OrderedReads reads)
         int held = feed.Status.Held;
         bool isComplete = feed.IsCaughtUp;
         feed.Dispose();
-        using MemoryUse answer = node.Limits.HoldAnswer(Caller.Of(context.Request), messages.Select(each => each.Message));
+        using MemoryUse answer = limits.HoldAnswer(Caller.Of(context.Request), messages.Select(each => each.Message));
         await MessageListAnswer.WriteAsync(
             context.Response,
             messages,
@@ -76,7 +80,7 @@ internal sealed class OrderedFetch(NodeContext node, OrderedReads reads)
         OrderedFeed feed, FetchQuery query, CancellationToken stalled, CancellationToken aborted)
     {
         var messages = new List<OrderedMessage>();
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(aborted, node.Stopping, stalled);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping, stalled);
         long deadline = Environment.TickCount64 + query.WaitMs;
         int readsLeft = ReadsMax;
         while (!TryFill(feed, messages, query) && readsLeft > 0)

@@ -7,7 +7,7 @@ using Wiber.Node.Storage.Archive;
 namespace Wiber.Node.Api.Problems;
 
 /// <summary>Sees to it that every error leaves as problem details, whatever raised it.</summary>
-internal sealed class ProblemMiddleware(RequestDelegate next, NodeContext node, ILogger<ProblemMiddleware> logger)
+internal sealed class ProblemMiddleware(RequestDelegate next, FatalErrors fatal, ILogger<ProblemMiddleware> logger)
 {
     public async Task InvokeAsync(HttpContext context)
     {
@@ -41,7 +41,7 @@ internal sealed class ProblemMiddleware(RequestDelegate next, NodeContext node, 
 #pragma warning restore CA1031
         {
             logger.LogError(exception, "{Method} {Path} failed", context.Request.Method, context.Request.Path);
-            node.StopIfDamaged(exception);
+            fatal.StopIfCorrupt(exception);
             await AnswerAsync(context, InternalError);
         }
     }

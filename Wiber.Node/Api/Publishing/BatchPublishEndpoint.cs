@@ -23,7 +23,9 @@ namespace Wiber.Node.Api.Publishing;
 /// another one. Errors: 307 not_leader, 400 invalid_message, invalid_argument, 404 unknown_topic, unknown_partition, 413
 /// too_large, 415 unsupported_content_type, 503 no_leader, overloaded, 504 outcome_unknown.
 /// </remarks>
-internal sealed class BatchPublishEndpoint(NodeContext node, Publisher publisher)
+internal sealed class BatchPublishEndpoint(
+    MessageBroker broker, Leadership leadership, LogProposer proposer, AdmissionControl admission, NodeLimits limits,
+    Publisher publisher)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -31,8 +33,8 @@ internal sealed class BatchPublishEndpoint(NodeContext node, Publisher publisher
         Query.AllowOnly(request, "acks");
         RequestContentType.Require(request.ContentType, BatchFrame.MediaType);
         _ = AcksText.TryParse(Query.Choice(request, "acks", AcksText.All), out TopicAcks acks);
-        await node.Leadership.RequireAsync(request);
-        using RequestBody body = await RequestBody.ReadAsync(request, node.Limits.RequestBytes, context.RequestAborted);
+        await leadership.RequireAsync(request);
+        using RequestBody body = await RequestBody.ReadAsync(request, limits.RequestBytes, context.RequestAborted);
         List<BatchTarget> targets = ReadTargets(body.Span);
         body.ReturnBuffer();
         var caller = Caller.Of(request);
@@ -61,10 +63,10 @@ internal sealed class BatchPublishEndpoint(NodeContext node, Publisher publisher
         for (int i = 0; i < batches.Length; i++)
         {
             TopicDescription topic = topics[targets[i].Topic];
-            batches[i] = new PendingBatch(AdmittedBatch.Admit(node.Admission, caller, topic, targets[i].Batch), AcksText.ForProposal(acks));
+            batches[i] = new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, targets[i].Batch), AcksText.ForProposal(acks));
         }
 
-        PublishResult result = await node.Proposer.ProposeAsync(batches);
+        PublishResult result = await proposer.ProposeAsync(batches);
         if (result.Status == ProposalStatus.Accepted)
         {
             context.Response.StatusCode = StatusCodes.Status202Accepted;
@@ -72,8 +74,8 @@ internal sealed class BatchPublishEndpoint(NodeContext node, Publisher publisher
             return;
         }
 
-        IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(node.Leadership, result, request);
-        await JsonAnswer.WriteAsync(context.Response, json => BatchAnswer.Write(json, node.Broker, outcomes));
+        IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result, request);
+        await JsonAnswer.WriteAsync(context.Response, json => BatchAnswer.Write(json, broker, outcomes));
     }
 
     /// <summary>Copies every batch into a record of its own; that is the only time its bytes are copied.</summary>
@@ -109,7 +111,7 @@ internal sealed class BatchPublishEndpoint(NodeContext node, Publisher publisher
         };
         foreach (int i in topic)
         {
-            if (node.Admission.CheckBatch(caller, destination, targets[i].Batch) is { } problem)
+            if (admission.CheckBatch(caller, destination, targets[i].Batch) is { } problem)
             {
                 throw new ProblemException(problem with { Detail = $"batch {i}: {problem.Detail}" });
             }

@@ -20,7 +20,9 @@ namespace Wiber.Node.Api.Publishing;
 /// <summary>
 /// <c>GET /v1/publish</c> with <c>Upgrade: wiber-publish</c>: single messages over one connection, see <see cref="PublishFrame"/>.
 /// </summary>
-internal sealed class PublishConnectionEndpoint(NodeContext node, Publisher publisher, RequestKind kind)
+internal sealed class PublishConnectionEndpoint(
+    MessageBroker broker, ReplicaLoop loop, Leadership leadership, LogProposer proposer, AdmissionControl admission,
+    NodeLimits limits, FatalErrors fatal, Publisher publisher, RequestKind kind, CancellationToken stopping)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -38,11 +40,13 @@ internal sealed class PublishConnectionEndpoint(NodeContext node, Publisher publ
 
         context.Response.Headers.Upgrade = PublishFrame.Protocol;
         Stream stream = await upgrade.UpgradeAsync();
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, node.Stopping);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
 
         // A redirect to the leader must not name the path of the upgrade request.
         Caller caller = Caller.Of(context.Request) with { Request = null };
-        var connection = new PublishConnection(node, publisher, caller, kind, new GatheredOutput(context, stream, ended.Token));
+        var connection = new PublishConnection(
+            broker, loop, leadership, proposer, admission, limits, fatal, publisher, caller, kind,
+            new GatheredOutput(context, stream, ended.Token));
         try
         {
             await connection.RunAsync(stream, ended.Token);
@@ -58,7 +62,9 @@ internal sealed class PublishConnectionEndpoint(NodeContext node, Publisher publ
 /// A connection on which a client publishes without waiting. Its messages are proposed together as they came, and answered by the
 /// thread that applied them.
 /// </summary>
-internal sealed class PublishConnection(NodeContext node, Publisher publisher, Caller caller, RequestKind kind, GatheredOutput output)
+internal sealed class PublishConnection(
+    MessageBroker broker, ReplicaLoop loop, Leadership leadership, LogProposer proposer, AdmissionControl admission,
+    NodeLimits limits, FatalErrors fatal, Publisher publisher, Caller caller, RequestKind kind, GatheredOutput output)
 {
     private const int InputBytes = 16 * 1024;
 
@@ -72,7 +78,7 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
     public async Task RunAsync(Stream stream, CancellationToken ended)
     {
         PipeReader input = PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: InputBytes, useZeroByteReads: true));
-        var reader = new PublishRequestReader(input, RequestTimeout, node.Limits.RequestBytes);
+        var reader = new PublishRequestReader(input, RequestTimeout, limits.RequestBytes);
         while (await reader.ReadAsync(ended) is { } requests)
         {
             output.Expect(requests.All.Count);
@@ -118,7 +124,7 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
         {
             Refuse(message.Number, result.Outcome is { } refused
                 ? PublishProblems.Of(refused)!
-                : PublishProblems.Of(node.Leadership, new PublishResult(result.Status, [], result.Leader), null), message);
+                : PublishProblems.Of(leadership, new PublishResult(result.Status, [], result.Leader), null), message);
         }
     }
 
@@ -138,20 +144,20 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
     private void Publish(IReadOnlyList<PipelinedRequest> requests, CancellationToken ended)
     {
         var proposals = new List<PendingBatch>(requests.Count);
-        bool isLeader = node.Loop.Status.Role == Role.Leader;
+        bool isLeader = loop.Status.Role == Role.Leader;
         foreach (PipelinedRequest request in requests)
         {
             // Before the topic is looked up, so that no error reveals anything about another token's topic.
             if (!caller.May(ClientAction.Publish, request.Topic)
-                && node.Admission.Admit(new Operation(caller, ClientAction.Publish, request.Topic)) is { } denied)
+                && admission.Admit(new Operation(caller, ClientAction.Publish, request.Topic)) is { } denied)
             {
                 Refuse(request.Header.Number, denied, null);
             }
-            else if (LimitUse.TryOf(node.Limits.RequestBytes, request.Frame.Length) is not { } held)
+            else if (LimitUse.TryOf(limits.RequestBytes, request.Frame.Length) is not { } held)
             {
                 Refuse(request.Header.Number, Problem.Overloaded(), null);
             }
-            else if (isLeader && _later.IsCompleted && node.Broker.FindDestination(request.Topic) is { } topic)
+            else if (isLeader && _later.IsCompleted && broker.FindDestination(request.Topic) is { } topic)
             {
                 if (TryPlace(request, topic, held) is { } message)
                 {
@@ -166,7 +172,7 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
 
         if (proposals.Count > 0)
         {
-            node.Proposer.ProposeEach(proposals);
+            proposer.ProposeEach(proposals);
         }
 
         output.Flush();
@@ -198,12 +204,12 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
         await before;
         try
         {
-            await node.Leadership.WaitAsync((ulong)request.Header.LeaderWaitMs, ended);
-            node.Leadership.Require(null);
+            await leadership.WaitAsync((ulong)request.Header.LeaderWaitMs, ended);
+            leadership.Require(null);
             TopicDescription topic = await publisher.FindTopicAsync(request.Topic, caller);
             if (TryPlace(request, topic, held) is { } message)
             {
-                node.Proposer.ProposeEach([message]);
+                proposer.ProposeEach([message]);
             }
 
             output.Flush();
@@ -223,7 +229,7 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
         catch (Exception exception)
 #pragma warning restore CA1031
         {
-            node.StopIfDamaged(exception);
+            fatal.StopIfCorrupt(exception);
             problem = ProblemMiddleware.InternalError;
         }
 
@@ -238,7 +244,7 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
         bool payloadDiffers = false;
         try
         {
-            var originals = Originals.Of(node.Broker, [outcome]);
+            var originals = Originals.Of(broker, [outcome]);
             timestampUs = originals.FindTime(outcome, outcome[0]);
             payloadDiffers = originals.PayloadDiffers(0, 0) && caller.May(ClientAction.ReadTopic, outcome.Topic);
         }
@@ -246,7 +252,7 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
         catch (Exception exception)
 #pragma warning restore CA1031
         {
-            node.StopIfDamaged(exception);
+            fatal.StopIfCorrupt(exception);
         }
 
         AnswerStored(message, outcome, timestampUs, payloadDiffers);
@@ -255,7 +261,7 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
 
     private void AnswerStored(PipelinedMessage message, ApplyOutcome outcome, long? timestampUs, bool payloadDiffers = false)
     {
-        bool isCancelled = node.Broker.RepeatsCancelledJob(outcome.Topic, outcome[0]);
+        bool isCancelled = broker.RepeatsCancelledJob(outcome.Topic, outcome[0]);
         output.Add((message, outcome, timestampUs, isCancelled, payloadDiffers), static (target, told) =>
         {
             MessageOutcome place = told.outcome[0];

@@ -12,7 +12,10 @@ using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Watching;
+using Wiber.Node.Background;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
@@ -23,7 +26,9 @@ namespace Wiber.Node.Api.Publishing;
 /// (docs/internals/tuning.md). It handles a <see cref="PlainPost"/> that can be stored immediately. Every request that needs an error, a lookup
 /// or a wait goes to Kestrel and <see cref="PublishEndpoint"/>.
 /// </summary>
-internal sealed class PublishFastPath(NodeContext node, ClusterGate cluster, Publisher publisher, RequestKind kind) : IFastPath
+internal sealed class PublishFastPath(
+    NodeId self, LiveSettings settings, MessageBroker broker, ReplicaLoop loop, Leadership leadership, LogProposer proposer,
+    AdmissionControl admission, NodeLimits limits, ClusterGate cluster, Publisher publisher, RequestKind kind) : IFastPath
 {
     private const int HeadBytesMax = 256;
 
@@ -33,13 +38,13 @@ internal sealed class PublishFastPath(NodeContext node, ClusterGate cluster, Pub
     {
         if (!PlainPost.TryRead(received, out PlainPost post)
             || NodeActivities.AreWanted
-            || node.Loop.Status.Role != Role.Leader
+            || loop.Status.Role != Role.Leader
             || !(post.ClusterId.IsEmpty || Ascii.Equals(post.ClusterId, cluster.Id))
-            || !(post.Node.IsEmpty || Ascii.Equals(post.Node, ForwardRule.AnyNode) || Ascii.Equals(post.Node, node.Self.Value))
-            || !node.Settings.AnswersTo(new HostString(Encoding.ASCII.GetString(post.Host)).Host)
-            || node.Broker.FindDestination(Encoding.ASCII.GetString(post.Topic)) is not { } topic
+            || !(post.Node.IsEmpty || Ascii.Equals(post.Node, ForwardRule.AnyNode) || Ascii.Equals(post.Node, self.Value))
+            || !settings.AnswersTo(new HostString(Encoding.ASCII.GetString(post.Host)).Host)
+            || broker.FindDestination(Encoding.ASCII.GetString(post.Topic)) is not { } topic
             || !(post.AsksQuorum || topic.Config.Acks == TopicAcks.Quorum)
-            || LimitUse.TryOf(node.Limits.RequestBytes, post.Body.Length) is not { } held)
+            || LimitUse.TryOf(limits.RequestBytes, post.Body.Length) is not { } held)
         {
             return false;
         }
@@ -50,7 +55,7 @@ internal sealed class PublishFastPath(NodeContext node, ClusterGate cluster, Pub
             return false;
         }
 
-        node.Proposer.ProposeEach([new FastPathProposal(this, connection, batch, held)]);
+        proposer.ProposeEach([new FastPathProposal(this, connection, batch, held)]);
         return true;
     }
 
@@ -63,7 +68,7 @@ internal sealed class PublishFastPath(NodeContext node, ClusterGate cluster, Pub
         }
         else if (result.Status == ProposalStatus.OutcomeUnknown)
         {
-            Problem problem = PublishProblems.Of(node.Leadership, new PublishResult(result.Status, []), null);
+            Problem problem = PublishProblems.Of(leadership, new PublishResult(result.Status, []), null);
             Respond(connection, problem.Status, ProblemWriter.ContentType, json => ProblemWriter.Write(json, problem), arrived);
         }
         else
@@ -85,7 +90,7 @@ internal sealed class PublishFastPath(NodeContext node, ClusterGate cluster, Pub
             }
 
             // The fast path reads no token, so its caller is anonymous.
-            return AdmittedBatch.Admit(node.Admission, default, topic, batch.Seal(0));
+            return AdmittedBatch.Admit(admission, default, topic, batch.Seal(0));
         }
         catch (ProblemException)
         {

@@ -2,16 +2,19 @@ using Wiber.Client.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Quotas;
 
 /// <summary>On the leader, deletes the replicated resources of one owner. A retry continues with those that remain.</summary>
-internal sealed class OwnerRelease(NodeContext node, TopicChanges topics, Caller caller, string owner)
+internal sealed class OwnerRelease(
+    MessageBroker broker, LogProposer proposer, DelayedDelivery delays, TopicChanges topics, Caller caller, string owner)
 {
     private const int CommandsInFlightMax = 1_000;
     private const int PageBytesMax = 4 * 1024 * 1024;
@@ -32,7 +35,7 @@ internal sealed class OwnerRelease(NodeContext node, TopicChanges topics, Caller
             {
                 OwnedResource.TransactionalIds => ProposeAsync([new ReleaseTransactions(owner)], aborted),
                 OwnedResource.Schedules => ProposeAsync(
-                    node.Broker.Schedules.ToArray().Where(each => each.Definition.Owner == owner)
+                    broker.Schedules.ToArray().Where(each => each.Definition.Owner == owner)
                         .Select(each => new RemoveSchedule(each.Name, each.Version)),
                     aborted),
                 OwnedResource.DelayedMessages => CancelDelayedAsync(aborted),
@@ -49,24 +52,24 @@ internal sealed class OwnerRelease(NodeContext node, TopicChanges topics, Caller
     }
 
     private bool Owns(OwnedResource resource, string? name) =>
-        name is not null && node.Broker.Owners.Find(resource, name)?.Owner == owner;
+        name is not null && broker.Owners.Find(resource, name)?.Owner == owner;
 
     /// <summary>Lazy, so that a resource is skipped if it gets another owner during the release.</summary>
     private IEnumerable<string> List(OwnedResource resource) =>
-        node.Broker.Owners.List(owner, resource).Where(name => Owns(resource, name));
+        broker.Owners.List(owner, resource).Where(name => Owns(resource, name));
 
     private async Task ProposeAsync(IEnumerable<BrokerCommand> commands, CancellationToken aborted)
     {
         foreach (BrokerCommand[] chunk in commands.Chunk(CommandsInFlightMax))
         {
             aborted.ThrowIfCancellationRequested();
-            await Task.WhenAll(chunk.Select(command => node.Proposer.ProposeAsync(command, caller)));
+            await Task.WhenAll(chunk.Select(command => proposer.ProposeAsync(command, caller)));
         }
     }
 
     private async Task CancelDelayedAsync(CancellationToken aborted)
     {
-        if (node.Broker.FindTopic(PlannedDelivery.WaitingTopic) is not { } waiting)
+        if (broker.FindTopic(PlannedDelivery.WaitingTopic) is not { } waiting)
         {
             return;
         }
@@ -75,8 +78,8 @@ internal sealed class OwnerRelease(NodeContext node, TopicChanges topics, Caller
         for (long offset = -1; offset < next && next < waiting.Partitions[0].EndOffset;)
         {
             // The hold is taken for each page, so that other teams' messages are delivered in between.
-            using IDisposable held = await node.Delays.HoldAsync(aborted);
-            ReadResult page = node.Broker.Read(waiting.Name, 0, next, CommandsInFlightMax, PageBytesMax);
+            using IDisposable held = await delays.HoldAsync(aborted);
+            ReadResult page = broker.Read(waiting.Name, 0, next, CommandsInFlightMax, PageBytesMax);
             (offset, next) = (next, page.NextOffset);
             await ProposeAsync(
                 page.Messages.Where(each => Owns(OwnedResource.Topics, Authorization.FindTarget(each.Open())))
@@ -88,7 +91,7 @@ internal sealed class OwnerRelease(NodeContext node, TopicChanges topics, Caller
     private async Task DeleteTopicsAsync(CancellationToken aborted)
     {
         foreach (string topic in List(OwnedResource.Topics).Where(
-            each => (ClaimKind?)node.Broker.Owners.Find(OwnedResource.Topics, each)?.Value is ClaimKind.Creation or ClaimKind.Transfer))
+            each => (ClaimKind?)broker.Owners.Find(OwnedResource.Topics, each)?.Value is ClaimKind.Creation or ClaimKind.Transfer))
         {
             aborted.ThrowIfCancellationRequested();
             try
@@ -102,7 +105,7 @@ internal sealed class OwnerRelease(NodeContext node, TopicChanges topics, Caller
         }
     }
 
-    private Problem? FindLeftover(OwnedResource resource) => (resource, node.Broker.Owners.List(owner, resource)) switch
+    private Problem? FindLeftover(OwnedResource resource) => (resource, broker.Owners.List(owner, resource)) switch
     {
         (OwnedResource.Topics, [var first, ..] left) => new Problem(
             StatusCodes.Status409Conflict,
@@ -114,7 +117,7 @@ internal sealed class OwnerRelease(NodeContext node, TopicChanges topics, Caller
             ProblemCode.GroupActive,
             $"kept the groups that are in use ({left.Length}, such as \"{first}\"); "
                 + "stop their consumers or revoke the token, and retry after their sessions have expired"),
-        (OwnedResource.Schedules, _) when node.Broker.Schedules.CountByOwner().ContainsKey(owner) =>
+        (OwnedResource.Schedules, _) when broker.Schedules.CountByOwner().ContainsKey(owner) =>
             Problem.NotReady("a schedule was changed during the release; retry"),
         _ => null,
     };

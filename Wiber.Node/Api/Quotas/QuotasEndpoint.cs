@@ -1,26 +1,32 @@
 using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Quotas;
 
 /// <summary><c>GET /v1/quotas</c>, <c>PATCH /v1/quotas/{name}</c> and <c>POST /v1/quotas/{name}/release</c>.</summary>
-internal sealed class QuotasEndpoint(NodeContext node, ReadGate gate, TopicChanges topics)
+internal sealed class QuotasEndpoint(
+    MessageBroker broker, Leadership leadership, LogProposer proposer, AdmissionControl admission, DelayedDelivery delays,
+    ConnectedClients clients, TokenPeers tokenPeers, TokenChanges tokenChanges, ReadGate gate, TopicChanges topics,
+    Authenticator? authenticator = null)
 {
     public const string Path = "/v1/quotas";
 
-    private OwnerUsage Usage => node.Admission.Quotas.Usage;
+    private OwnerUsage Usage => admission.Quotas.Usage;
 
     /// <summary>Any node serves it, even without a majority.</summary>
     public async Task HandleListAsync(HttpContext context)
@@ -41,16 +47,16 @@ internal sealed class QuotasEndpoint(NodeContext node, ReadGate gate, TopicChang
             .. (change.Topics ?? []).Select(topic => ToClaim(owner, topic)),
             new SetQuotas(owner, [.. (change.Quotas ?? []).Select(each => ToQuota(each.Key, each.Value))]),
         ];
-        node.Proposer.Validate(commands[^1], Caller.Of(context.Request));
+        proposer.Validate(commands[^1], Caller.Of(context.Request));
         foreach (OwnerCommand command in commands)
         {
-            await node.Proposer.ProposeAsync(command, context.Request);
+            await proposer.ProposeAsync(command, context.Request);
         }
 
         Audit(context, $"set quotas of {owner}: " + string.Join(", ", (change.Quotas ?? [])
             .Select(each => each.Value is { } max ? $"{each.Key}={max}" : $"{each.Key}=none")
             .Concat((change.Topics ?? []).Select(topic => $"topic {topic}"))));
-        await RespondAsync(context, owner, new PeerTokensRequest(node.Broker.AppliedIndex.Value, WantsState: false));
+        await RespondAsync(context, owner, new PeerTokensRequest(broker.AppliedIndex.Value, WantsState: false));
     }
 
     public async Task HandleReleaseAsync(HttpContext context)
@@ -64,12 +70,13 @@ internal sealed class QuotasEndpoint(NodeContext node, ReadGate gate, TopicChang
         bool disconnects = resources.Contains(OwnedResource.Connections);
         if (disconnects)
         {
-            node.Clients.Close(owner);
+            clients.Close(owner);
         }
 
         NodeTokens[] peers = await AskPeersAsync(
             new PeerTokensRequest(0, WantsState: false) { Disconnects = disconnects ? owner : null }, context.RequestAborted);
-        await new OwnerRelease(node, topics, Caller.Of(context.Request), owner).RunAsync(resources, context.RequestAborted);
+        await new OwnerRelease(
+            broker, proposer, delays, topics, Caller.Of(context.Request), owner).RunAsync(resources, context.RequestAborted);
         await WriteAsync(context, owner, peers);
     }
 
@@ -89,7 +96,7 @@ internal sealed class QuotasEndpoint(NodeContext node, ReadGate gate, TopicChang
     }
 
     private ClaimResource ToClaim(string owner, string? topic) =>
-        topic is null || !node.Broker.Contains(OwnedResource.Topics, topic)
+        topic is null || !broker.Contains(OwnedResource.Topics, topic)
             ? throw new ProblemException(Problem.UnknownTopic(topic ?? ""))
         : SharedTopics.Contains(topic)
             ? throw new ProblemException(Problem.InvalidArgument($"topic \"{topic}\" is used by Wiber itself and has no owner"))
@@ -97,32 +104,32 @@ internal sealed class QuotasEndpoint(NodeContext node, ReadGate gate, TopicChang
 
     private void RequireTokens()
     {
-        if (node.Tokens is null)
+        if (authenticator is null)
         {
             throw new ProblemException(TokenProblems.Disabled());
         }
     }
 
     private void Audit(HttpContext context, string change) =>
-        node.Admission.Audit.Action(change, Caller.Of(context.Request).Grant!.Name);
+        admission.Audit.Action(change, Caller.Of(context.Request).Grant!.Name);
 
     /// <summary>Rejects a misspelled name, which would leave the intended token without its quota.</summary>
     private async Task<string> FindOwnerAsync(HttpContext context)
     {
         RequireTokens();
-        await node.Leadership.RequireAsync(context.Request);
+        await leadership.RequireAsync(context.Request);
         await gate.ConfirmAsync(context.RequestAborted);
         string owner = (string)context.Request.RouteValues["name"]!;
-        return !node.Broker.Supports(ClusterFeature.Owners) ? throw new ProblemException(QuotaProblems.NotUpgraded())
+        return !broker.Supports(ClusterFeature.Owners) ? throw new ProblemException(QuotaProblems.NotUpgraded())
             : Usage.ListOwners().Contains(owner)
-                || node.Tokens!.Store.Entries.Any(token => token.Name == owner)
-                || node.Broker.Tokens.Revoked.Any(token => token.Name == owner)
-                || (await node.TokenChanges.ListAsync(context.RequestAborted)).Tokens.Any(token => token.Name == owner) ? owner
+                || authenticator!.Store.Entries.Any(token => token.Name == owner)
+                || broker.Tokens.Revoked.Any(token => token.Name == owner)
+                || (await tokenChanges.ListAsync(context.RequestAborted)).Tokens.Any(token => token.Name == owner) ? owner
             : throw new ProblemException(TokenProblems.Unknown(AuditLog.Clean(owner)));
     }
 
     private Task<NodeTokens[]> AskPeersAsync(PeerTokensRequest request, CancellationToken aborted) =>
-        node.TokenPeers.AskAsync(node.TokenPeers.Members, request with { WantsUsage = true }, aborted);
+        tokenPeers.AskAsync(tokenPeers.Members, request with { WantsUsage = true }, aborted);
 
     private async Task RespondAsync(HttpContext context, string? owner, PeerTokensRequest request) =>
         await WriteAsync(context, owner, await AskPeersAsync(request, context.RequestAborted));
@@ -150,10 +157,10 @@ internal sealed class QuotasEndpoint(NodeContext node, ReadGate gate, TopicChang
             Resource = resource.Label(),
             Used = remote[name].Where(each => each.Resource == resource.Label()).Select(each => each.Used)
                 .Append(Usage.Measure(name, resource)).Max(),
-            Max = node.Broker.Owners.FindQuota(name, resource),
+            Max = broker.Owners.FindQuota(name, resource),
             Names = resource != OwnedResource.Topics ? null :
             [
-                .. node.Broker.Owners.List(name, resource)
+                .. broker.Owners.List(name, resource)
                     .Where(topic => caller.May(ClientAction.DescribeTopic, topic)).Order(StringComparer.Ordinal),
             ],
         };

@@ -10,6 +10,8 @@ using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Reading;
@@ -24,14 +26,15 @@ namespace Wiber.Node.Api.Reading;
 /// <c>Wiber-Next-Offset</c>, where to go on, and <c>Wiber-End-Offset</c>. Errors: 307 not_leader (with consistency=leader), 400
 /// invalid_topic, invalid_argument, 404 unknown_topic, unknown_partition, 503 no_leader, overloaded, not_ready.
 /// </remarks>
-internal sealed class BatchFetchEndpoint(NodeContext node, ReadGate gate)
+internal sealed class BatchFetchEndpoint(
+    MessageBroker broker, NodeLimits limits, StallWatch stall, ReadGate gate, CancellationToken stopping)
 {
     public async Task HandleAsync(HttpContext context)
     {
         BatchFetchQuery query = BatchFetchQuery.Read(context);
-        node.Limits.RequireAnswerRoom(Caller.Of(context.Request));
+        limits.RequireAnswerRoom(Caller.Of(context.Request));
         await gate.PassAsync(context, query.Consistency);
-        if (node.Broker.FindBounds(query.Topic, query.Partition ?? 0) is null)
+        if (broker.FindBounds(query.Topic, query.Partition ?? 0) is null)
         {
             await gate.ConfirmAbsenceAsync(context.RequestAborted);
         }
@@ -48,7 +51,7 @@ internal sealed class BatchFetchEndpoint(NodeContext node, ReadGate gate)
         }
 
         using MemoryUse held =
-            node.Limits.AnswerBytes.Hold(Caller.Of(context.Request).Grant?.Name, result.Batches.Sum(batch => (long)batch.Bytes));
+            limits.AnswerBytes.Hold(Caller.Of(context.Request).Grant?.Name, result.Batches.Sum(batch => (long)batch.Bytes));
         await BatchFetchAnswer.WriteAsync(context.Response, result);
     }
 
@@ -61,14 +64,14 @@ internal sealed class BatchFetchEndpoint(NodeContext node, ReadGate gate)
     {
         long offset = query.Offset;
         BatchReadResult result = Read(query, offset);
-        CancellationToken stalled = StalledReads.BeginLongPoll(context, node.Stall, query.WaitMs);
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, node.Stopping, stalled);
+        CancellationToken stalled = StalledReads.BeginLongPoll(context, stall, query.WaitMs);
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping, stalled);
         waiting.CancelAfter(query.WaitMs);
         while (IsWaitedFor(result) && query.WaitMs > 0)
         {
             // What the reader was to get may have been removed, and he must not wait for it.
             offset = Math.Max(offset, result.NextOffset);
-            Task coming = node.Broker.WaitForMessagesAsync(query.Topic, query.Partition ?? 0, offset, waiting.Token);
+            Task coming = broker.WaitForMessagesAsync(query.Topic, query.Partition ?? 0, offset, waiting.Token);
             if (!await LongPoll.IsCompletedAsync(coming, context.RequestAborted))
             {
                 StalledReads.RejectIfStalled(context, stalled);
@@ -82,11 +85,11 @@ internal sealed class BatchFetchEndpoint(NodeContext node, ReadGate gate)
     }
 
     private BatchReadResult Read(BatchFetchQuery query, long offset) =>
-        node.Broker.ReadBatches(query.Topic, query.Partition ?? RequireOnlyPartition(query.Topic), offset, query.BytesMax);
+        broker.ReadBatches(query.Topic, query.Partition ?? RequireOnlyPartition(query.Topic), offset, query.BytesMax);
 
     private int RequireOnlyPartition(string topic)
     {
-        int count = node.Broker.FindTopic(topic)?.Partitions.Count ?? 0;
+        int count = broker.FindTopic(topic)?.Partitions.Count ?? 0;
         return count <= 1
             ? 0
             : throw new ProblemException(Problem.InvalidArgument(

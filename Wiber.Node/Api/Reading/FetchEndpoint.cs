@@ -9,6 +9,8 @@ using Wiber.Node.Api.Ordering;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Reading;
 
@@ -23,21 +25,22 @@ namespace Wiber.Node.Api.Reading;
 /// except in timestamp order. Errors: 307 not_leader (with consistency=leader), 400 invalid_topic, invalid_argument, 404
 /// unknown_topic, unknown_partition, 410 unknown_position, 503 no_leader, overloaded, not_ready.
 /// </remarks>
-internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedReads ordered)
+internal sealed class FetchEndpoint(
+    MessageBroker broker, NodeLimits limits, StallWatch stall, ReadGate gate, OrderedReads ordered, CancellationToken stopping)
 {
-    private readonly OrderedFetch _orderedFetch = new(node, ordered);
+    private readonly OrderedFetch _orderedFetch = new(broker, limits, stall, ordered, stopping);
 
     public async Task HandleAsync(HttpContext context)
     {
         FetchQuery query = FetchQuery.Read(context);
-        node.Limits.RequireAnswerRoom(Caller.Of(context.Request));
+        limits.RequireAnswerRoom(Caller.Of(context.Request));
         await gate.PassAsync(context, query.Consistency);
 
         // Read before the check, so that a position is never returned with a history that it was not checked against.
-        ulong? history = node.Broker.HistoryId;
+        ulong? history = broker.HistoryId;
         await StartQuery.RequireAsync(
-            context, node.Broker, gate, (query.Topic, query.Partition), query.Start, query.Order?.Cursor);
-        FilterQuery.RequireApplicable(node.Broker, query.Topic, query.Filter);
+            context, broker, gate, (query.Topic, query.Partition), query.Start, query.Order?.Cursor);
+        FilterQuery.RequireApplicable(broker, query.Topic, query.Filter);
         if (query.Order is { } order)
         {
             await _orderedFetch.HandleAsync(context, query, order, history);
@@ -54,7 +57,7 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
                 throw new ProblemException(Problem.UnknownPartition(query.Topic, query.Partition!.Value));
         }
 
-        using MemoryUse held = node.Limits.HoldAnswer(Caller.Of(context.Request), result.Messages);
+        using MemoryUse held = limits.HoldAnswer(Caller.Of(context.Request), result.Messages);
         await WriteAsync(context, query, result, history);
     }
 
@@ -91,7 +94,7 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
             Topic = query.Topic,
             Partition = query.Partition,
             Filter = query.Filter,
-            SkipsCopy = SentBackRule.Choose(context.Request, node.Broker),
+            SkipsCopy = SentBackRule.Choose(context.Request, broker),
             MessagesMax = query.Last ?? query.Limit,
             BytesMax = query.BytesMax,
             Memory = memory,
@@ -99,8 +102,8 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
         if (query.Last is not null)
         {
             return query.Last > 0
-                ? node.Broker.ReadLast(read, query.Before)
-                : node.Broker.ReadLast(read with { MessagesMax = 1, BytesMax = 1 }, query.Before) with
+                ? broker.ReadLast(read, query.Before)
+                : broker.ReadLast(read with { MessagesMax = 1, BytesMax = 1 }, query.Before) with
                 {
                     Messages = [],
                     Before = null,
@@ -108,11 +111,11 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
                 };
         }
 
-        TopicCursor start = query.Start.Find(node.Broker, query.Topic, query.Partition);
-        var source = new MessageSource(node.Broker, node.Limits, read, start.Copy());
+        TopicCursor start = query.Start.Find(broker, query.Topic, query.Partition);
+        var source = new MessageSource(broker, limits, read, start.Copy());
         TopicReadResult result = source.Read();
-        CancellationToken stalled = StalledReads.BeginLongPoll(context, node.Stall, query.WaitMs);
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, node.Stopping, stalled);
+        CancellationToken stalled = StalledReads.BeginLongPoll(context, stall, query.WaitMs);
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping, stalled);
         waiting.CancelAfter(query.WaitMs);
         while (IsWaitedFor(result) && query.WaitMs > 0 && await source.WaitAsync(waiting.Token, context.RequestAborted))
         {

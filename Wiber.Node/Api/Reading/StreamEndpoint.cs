@@ -11,6 +11,8 @@ using Wiber.Node.Api.Ordering;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Reading;
 
@@ -26,7 +28,8 @@ namespace Wiber.Node.Api.Reading;
 /// reader that takes nothing for 10 s is cut off. Errors: 400 invalid_topic, invalid_argument, 410 unknown_position, 503 no_leader,
 /// overloaded, not_ready. The stream ends when the node stalls, see <see cref="StalledReads"/>.
 /// </remarks>
-internal sealed class StreamEndpoint(NodeContext node, ReadGate gate, OrderedReads ordered)
+internal sealed class StreamEndpoint(
+    MessageBroker broker, NodeLimits limits, StallWatch stall, ReadGate gate, OrderedReads ordered, CancellationToken stopping)
 {
     private const string LastEventId = "Last-Event-ID";
 
@@ -43,27 +46,27 @@ internal sealed class StreamEndpoint(NodeContext node, ReadGate gate, OrderedRea
             Topic = topic,
             Partition = partition,
             Filter = FilterQuery.Read(context.Request),
-            SkipsCopy = SentBackRule.Choose(context.Request, node.Broker),
+            SkipsCopy = SentBackRule.Choose(context.Request, broker),
             MessagesMax = ApiLimits.StreamMessagesMax,
             BytesMax = ApiLimits.StreamBytesMax,
         };
         var order = OrderQuery.Read(context.Request, FindCursorText(context.Request));
         StartOffset start = ReadStart(context.Request, partition, order?.Cursor);
         gate.RequireState();
-        CancellationToken stalled = StalledReads.BeginStream(context.Request, node.Stall);
-        await StartQuery.RequireAsync(context, node.Broker, gate, (topic, partition), start, order?.Cursor);
-        using LimitUse stream = node.Limits.OpenStream();
+        CancellationToken stalled = StalledReads.BeginStream(context.Request, stall);
+        await StartQuery.RequireAsync(context, broker, gate, (topic, partition), start, order?.Cursor);
+        using LimitUse stream = limits.OpenStream();
         using IMessageFeed source = CreateFeed(read, start, order, Caller.Of(context.Request).Grant?.Name);
 
         if (context.WebSockets.IsWebSocketRequest)
         {
             source.RequirePartition();
             using WebSocket socket = await context.WebSockets.AcceptWebSocketAsync();
-            await new WebSocketStream(context, socket, source).RunAsync(node.Stopping, stalled);
+            await new WebSocketStream(context, socket, source).RunAsync(stopping, stalled);
         }
         else
         {
-            await new ServerSentEvents(context.Response, source).RunAsync(context.RequestAborted, node.Stopping, stalled);
+            await new ServerSentEvents(context.Response, source).RunAsync(context.RequestAborted, stopping, stalled);
         }
     }
 
@@ -71,13 +74,13 @@ internal sealed class StreamEndpoint(NodeContext node, ReadGate gate, OrderedRea
     {
         if (order is null)
         {
-            return new MessageSource(node.Broker, node.Limits, read, start.Find(node.Broker, read.Topic, read.Partition)) { Owner = owner };
+            return new MessageSource(broker, limits, read, start.Find(broker, read.Topic, read.Partition)) { Owner = owner };
         }
 
         OrderedStart from = order.Cursor is { } cursor
             ? OrderedStart.At(cursor)
-            : OrderedStart.At(start.Find(node.Broker, read.Topic, read.Partition));
-        return new OrderedFeed(node.Broker, node.Limits, ordered, read, order.Limits, from);
+            : OrderedStart.At(start.Find(broker, read.Topic, read.Partition));
+        return new OrderedFeed(broker, limits, ordered, read, order.Limits, from);
     }
 
     /// <summary>

@@ -5,8 +5,11 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Reading;
@@ -14,7 +17,9 @@ namespace Wiber.Node.Api.Reading;
 /// <summary>
 /// <c>POST /v1/wait?waitMs=</c>: one long poll for many reads. Like poll(2), it reports which reads are ready, and returns no messages.
 /// </summary>
-internal sealed class WaitEndpoint(NodeContext node, ReadGate gate)
+internal sealed class WaitEndpoint(
+    MessageBroker broker, AdmissionControl admission, NodeLimits limits, StallWatch stall, ReadGate gate,
+    CancellationToken stopping)
 {
     private const int IdCharsMax = 64;
 
@@ -32,10 +37,10 @@ internal sealed class WaitEndpoint(NodeContext node, ReadGate gate)
         WaitRequest request = await SmallBody.ReadAsync(
             context.Request, WaitJsonContext.Default.WaitRequest, Problem.InvalidArgument, SmallBody.LargeBytesMax);
         Caller caller = Caller.Of(context.Request);
-        var reads = new WaitedReads(node.Broker, Admit(request, caller));
+        var reads = new WaitedReads(broker, Admit(request, caller));
         gate.RequireState();
-        node.Limits.RequireAnswerRoom(caller);
-        using MemoryUse held = node.Limits.AnswerBytes.Hold(caller.Grant?.Name, reads.Bytes);
+        limits.RequireAnswerRoom(caller);
+        using MemoryUse held = limits.AnswerBytes.Hold(caller.Grant?.Name, reads.Bytes);
 
         (string?, string) key = (caller.Grant?.Name, request.Id ?? Guid.NewGuid().ToString());
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -84,7 +89,7 @@ internal sealed class WaitEndpoint(NodeContext node, ReadGate gate)
         // The right to a reply depends only on the length of its correlation id.
         foreach (IGrouping<string, string?> topic in reads.GroupBy(each => each.Topic, each => each.CorrelationId))
         {
-            node.Admission.Require(new Operation(caller, ClientAction.ReadFiltered, topic.Key));
+            admission.Require(new Operation(caller, ClientAction.ReadFiltered, topic.Key));
             string shortest = topic.MinBy(id => Encoding.UTF8.GetByteCount(id ?? "")) ?? "";
             Authorization.Narrow(caller, topic.Key, [new HeaderCondition(CorrelationHeader, Encoding.UTF8.GetBytes(shortest))]);
         }
@@ -100,8 +105,8 @@ internal sealed class WaitEndpoint(NodeContext node, ReadGate gate)
             return ready;
         }
 
-        CancellationToken stalled = node.Stall.Token;
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, node.Stopping, stalled);
+        CancellationToken stalled = stall.Token;
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping, stalled);
         using CancellationTokenRegistration registration = waiting.Token.Register(() => ended.TrySetResult());
         waiting.CancelAfter(waitMs);
         Dictionary<string, Task> changes = [];
@@ -132,13 +137,13 @@ internal sealed class WaitEndpoint(NodeContext node, ReadGate gate)
 
     private void Watch(string[] topics, Dictionary<string, Task> changes, CancellationToken ended)
     {
-        LogIndex seen = node.Broker.AppliedIndex;
+        LogIndex seen = broker.AppliedIndex;
         Task? poll = null;
         foreach (string topic in topics)
         {
-            changes[topic] = node.Broker.FindBounds(topic, 0) is null
+            changes[topic] = broker.FindBounds(topic, 0) is null
                 ? poll ??= Task.Delay(MissingTopicPollMs, ended)
-                : node.Broker.WaitForTopicAsync(topic, seen, ended);
+                : broker.WaitForTopicAsync(topic, seen, ended);
         }
     }
 }

@@ -4,17 +4,25 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Api.Tokens;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Delays;
+using Wiber.Node.Background.DiskSpace;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Schedules;
 
 /// <summary>Writes the schedules that a caller may see. The message requires the right to read the topic.</summary>
-internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
+internal sealed class ScheduleJsonWriter(
+    MessageBroker broker, ReplicaLoop loop, AdmissionControl admission, ClockSynchronizer clocks, DiskWatch diskWatch,
+    SkipWatch skipWatch, DelayedDelivery delays, Caller caller, Authenticator? authenticator = null)
 {
     private const int SchedulesPerFlush = 32;
     private const int BlockedMax = 20;
@@ -33,7 +41,7 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         await using var json = new Utf8JsonWriter(response.Body, JsonText.Options);
         json.WriteStartObject();
         json.WriteStartArray("schedules"u8);
-        foreach (StoredSchedule[] chunk in node.Broker.Schedules.ToArray()
+        foreach (StoredSchedule[] chunk in broker.Schedules.ToArray()
             .Where(each => caller.May(ClientAction.DescribeTopic, each.Definition.Topic))
             .OrderBy(each => each.Name, StringComparer.Ordinal)
             .Chunk(SchedulesPerFlush))
@@ -65,7 +73,7 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         json.WriteBoolean("paused"u8, !schedule.IsActive);
         JsonText.WriteTime(json, "nextRun"u8, schedule.IsActive ? schedule.NextUs : null);
         JsonText.WriteTime(
-            json, "lastRun"u8, schedule.LastUs > 0 ? node.Clocks.FindDate(new Timestamp(schedule.LastUs)).Us : null);
+            json, "lastRun"u8, schedule.LastUs > 0 ? clocks.FindDate(new Timestamp(schedule.LastUs)).Us : null);
         bool showsOwner = definition.Owner == caller.Grant?.Name || caller.May(ClientAction.ManageTopic, definition.Topic);
         json.WriteString("owner"u8, showsOwner && definition.Owner.Length > 0 ? definition.Owner : null);
         json.WriteString("error"u8, FindError(schedule));
@@ -105,8 +113,8 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
     /// <summary>Writes a field of the leader's status. On a lagging follower, every schedule would be late.</summary>
     public void WriteBlocked(Utf8JsonWriter json)
     {
-        StoredSchedule[] all = node.Loop.Status.Role == Role.Leader
-            ? node.Broker.Schedules.FindBlocked(node.Delays.Now, node.Delays.SchedulesAhead, node.Skips.Skipping)
+        StoredSchedule[] all = loop.Status.Role == Role.Leader
+            ? broker.Schedules.FindBlocked(delays.Now, delays.SchedulesAhead, skipWatch.Skipping)
             : [];
         if (all.Where(each => caller.May(ClientAction.DescribeTopic, each.Definition.Topic)).Take(BlockedMax).ToArray() is [_, ..] shown)
         {
@@ -142,7 +150,7 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
         json.WriteStartArray("recentRuns"u8);
         foreach ((string id, long timestampUs, JobId job) in schedule.RecentRuns)
         {
-            (string? queue, JobStatus status) = node.Broker.Groups.ListStates(job)
+            (string? queue, JobStatus status) = broker.Groups.ListStates(job)
                 .Where(each => caller.May(ClientAction.DescribeGroup, each.Queue))
                 .OrderBy(each => Array.IndexOf(WorstFirst, each.Status)).ThenBy(each => each.Queue, StringComparer.Ordinal)
                 .FirstOrDefault();
@@ -150,7 +158,7 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
             var run = new ScheduleRun
             {
                 Id = id,
-                Time = node.Clocks.FindDate(new Timestamp(timestampUs)).Date,
+                Time = clocks.FindDate(new Timestamp(timestampUs)).Date,
                 Job = new() { Topic = schedule.Definition.Topic, TopicNumber = topic, Partition = partition, Offset = job.Offset },
                 Queue = queue,
                 State = queue is null ? null : JobReader.StateNames[(int)status],
@@ -167,18 +175,18 @@ internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
     {
         ScheduleState.TopicDeleted => "its topic was deleted",
         ScheduleState.OwnerRevoked => "the token that created it was revoked",
-        _ when node.Broker.FindConfig(schedule.Definition.Topic) is { } config
+        _ when broker.FindConfig(schedule.Definition.Topic) is { } config
             && ScheduledRun.FindProblem(schedule.Definition, config) is { } problem => problem,
         ScheduleState.Failed => "a run failed; the leader logged the cause",
-        ScheduleState.Active when ScheduleOwner.HasLostAccess(node, schedule.Definition) =>
+        ScheduleState.Active when ScheduleOwner.HasLostAccess(delays, authenticator, schedule.Definition) =>
             "its owner's token has expired or may no longer publish to the topic; renew the token, or create the schedule again with another",
-        ScheduleState.Active when node.Disk.Budget.FullDisk is not null => "the disks are full",
-        ScheduleState.Active when node.Admission.Quotas.IsFull(schedule.Definition.Topic) =>
+        ScheduleState.Active when diskWatch.Budget.FullDisk is not null => "the disks are full",
+        ScheduleState.Active when admission.Quotas.IsFull(schedule.Definition.Topic) =>
             "the owner of its topic has reached its quota of stored bytes",
-        ScheduleState.Active when node.Delays.SchedulesAhead.Contains(schedule) =>
+        ScheduleState.Active when delays.SchedulesAhead.Contains(schedule) =>
             "its next occurrences were published while the clock was ahead; pause and resume the schedule to plan them again. "
                 + "The topic drops those whose messages it still has, so use a new schedule name to run them a second time",
-        ScheduleState.Active when node.Skips.Skipping.TryGetValue(schedule.Name, out long skips) =>
+        ScheduleState.Active when skipWatch.Skipping.TryGetValue(schedule.Name, out long skips) =>
             $"its last run is unfinished, so it has skipped {(skips == 1 ? "an occurrence" : $"{skips} occurrences in a row")}; "
                 + "if that job hangs, cancel it and give the worker a time limit",
         _ => null,

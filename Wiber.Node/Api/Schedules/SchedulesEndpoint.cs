@@ -3,6 +3,7 @@ using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -15,26 +16,29 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Api.Schedules;
 
 /// <summary>Serves <c>/v1/schedules</c> on the leader. Every request can be repeated safely.</summary>
-internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, ReadGate gate)
+internal sealed class SchedulesEndpoint(
+    MessageBroker broker, Leadership leadership, LogProposer proposer, AdmissionControl admission, DelayedDelivery delays,
+    Func<Caller, ScheduleJsonWriter> createScheduleWriter, Publisher publisher, ReadGate gate,
+    Authenticator? authenticator = null)
 {
     private const int RunIdCharsMax = 64;
 
-    private CalendarTime Now => node.Delays.IsTimeAgreed
-        ? node.Delays.Now
+    private CalendarTime Now => delays.IsTimeAgreed
+        ? delays.Now
         : throw new ProblemException(Problem.NotReady("this node cannot plan a run until its clock is synchronized; retry shortly"));
 
     public async Task HandleListAsync(HttpContext context)
     {
-        node.Leadership.Require(context.Request);
+        leadership.Require(context.Request);
         await gate.ConfirmAsync(context.RequestAborted);
-        await new ScheduleJsonWriter(node, Caller.Of(context.Request)).WriteAllAsync(context.Response);
+        await createScheduleWriter(Caller.Of(context.Request)).WriteAllAsync(context.Response);
     }
 
     public async Task HandlePutAsync(HttpContext context)
     {
         var caller = Caller.Of(context.Request);
         ScheduleRequest wanted = await ScheduleRequest.ReadAsync(context.Request);
-        node.Admission.Require(new Operation(caller, ClientAction.Publish, wanted.Topic));
+        admission.Require(new Operation(caller, ClientAction.Publish, wanted.Topic));
         (string name, StoredSchedule? old) = await FindAsync(context);
         ScheduleDefinition definition = wanted.ToDefinition(ChooseOwner(caller, old));
         if (old is not null)
@@ -44,14 +48,14 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
                 throw ScheduleProblems.Exists(name, isVisible: false);
             }
 
-            if (ScheduleOwner.HasLostAccess(node, definition))
+            if (ScheduleOwner.HasLostAccess(delays, authenticator, definition))
             {
                 // The previous owner may not publish to the new topic.
                 definition = definition with { Owner = caller.Grant?.Name ?? "" };
             }
 
             // Authorized first, because the comparison reveals the message.
-            node.Admission.Require(CommandRules.OperationOn(caller, old));
+            admission.Require(CommandRules.OperationOn(caller, old));
             if (!wanted.Replace && !old.Definition.HasEffectOf(definition))
             {
                 throw ScheduleProblems.Exists(name, isVisible: true);
@@ -81,7 +85,7 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
         // A team cannot change a schedule that an admin of the cluster owns.
         bool isAdmin = caller.Grant is { } grant && Authorization.IsAdmin(grant);
         ScheduleDefinition definition = isAdmin ? old.Definition : old.Definition with { Owner = ChooseOwner(caller, old) };
-        if (isAdmin && ScheduleOwner.HasLostAccess(node, definition))
+        if (isAdmin && ScheduleOwner.HasLostAccess(delays, authenticator, definition))
         {
             throw ScheduleProblems.OwnerHasNoAccess(old.Name, definition.Owner);
         }
@@ -112,14 +116,15 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
         var run = new EncodedBatch(
             ScheduledRun.Encode(schedule, topic.Config, Now.Us, ScheduledRun.OnRequest, runId),
             schedule.Definition.OpenMessage().Payload.Length);
-        PublishResult result = await node.Proposer.ProposeAsync([new PendingBatch(AdmittedBatch.Admit(node.Admission, caller, topic, run))]);
-        IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(node.Leadership, result, context.Request);
+        PublishResult result = await proposer.ProposeAsync([new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, run))]);
+        IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result, context.Request);
         ScheduleProblems.RequireDone(schedule.Name, outcomes[0]);
-        await PublishAnswer.WriteAsync(context.Response, node.Broker, outcomes, [new MessagePart(0, 0)], AnswerShape.Single);
+        await PublishAnswer.WriteAsync(context.Response, broker, outcomes, [new MessagePart(0, 0)], AnswerShape.Single);
     }
 
     private string ChooseOwner(Caller caller, StoredSchedule? old) =>
-        old is null || ScheduleOwner.IsRevoked(node, old) || ScheduleOwner.HasLostAccess(node, old.Definition)
+        old is null || ScheduleOwner.IsRevoked(
+            authenticator, old) || ScheduleOwner.HasLostAccess(delays, authenticator, old.Definition)
             ? caller.Grant?.Name ?? ""
             : old.Definition.Owner;
 
@@ -128,11 +133,11 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
     private async Task<(string Name, StoredSchedule? Schedule)> FindAsync(HttpContext context)
     {
         string name = (string)context.Request.RouteValues["schedule"]!;
-        node.Leadership.Require(context.Request);
+        leadership.Require(context.Request);
         await gate.ConfirmAsync(context.RequestAborted);
         return !ScheduleCommand.IsName(name) ? throw ScheduleProblems.InvalidName(name)
-            : !node.Broker.Supports(ClusterFeature.Schedules) ? throw ScheduleProblems.NotUpgraded()
-            : (name, node.Broker.Schedules.Find(name));
+            : !broker.Supports(ClusterFeature.Schedules) ? throw ScheduleProblems.NotUpgraded()
+            : (name, broker.Schedules.Find(name));
     }
 
     /// <summary>Finds a schedule that the caller may change. A denial would name the topic, so a hidden schedule counts as unknown.</summary>
@@ -145,7 +150,7 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
             throw ScheduleProblems.Unknown(name);
         }
 
-        node.Admission.Require(CommandRules.OperationOn(caller, schedule));
+        admission.Require(CommandRules.OperationOn(caller, schedule));
         return schedule;
     }
 
@@ -174,8 +179,8 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
     private async Task PutAsync(HttpContext context, PutSchedule command)
     {
         var caller = Caller.Of(context.Request);
-        node.Proposer.Validate(command, caller);
-        if (command.Definition.SkipsIfUnfinished && !node.Broker.Supports(ClusterFeature.SkippedOccurrences))
+        proposer.Validate(command, caller);
+        if (command.Definition.SkipsIfUnfinished && !broker.Supports(ClusterFeature.SkippedOccurrences))
         {
             throw ScheduleProblems.NotUpgraded("schedules with skipIfUnfinished");
         }
@@ -187,17 +192,17 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
         }
 
         await ProposeAsync(context, command);
-        node.Delays.Wake();
+        delays.Wake();
     }
 
     private async Task ProposeAsync(HttpContext context, ScheduleCommand command) =>
-        ScheduleProblems.RequireDone(command.Name, await node.Proposer.ProposeAsync(command, context.Request));
+        ScheduleProblems.RequireDone(command.Name, await proposer.ProposeAsync(command, context.Request));
 
     private Task RespondAsync(HttpContext context, string name)
     {
         var caller = Caller.Of(context.Request);
-        return node.Broker.Schedules.Find(name) is { } schedule && IsVisible(caller, schedule)
-            ? JsonAnswer.WriteAsync(context.Response, json => new ScheduleJsonWriter(node, caller).Write(json, schedule, hasPreview: true))
+        return broker.Schedules.Find(name) is { } schedule && IsVisible(caller, schedule)
+            ? JsonAnswer.WriteAsync(context.Response, json => createScheduleWriter(caller).Write(json, schedule, hasPreview: true))
             : throw ScheduleProblems.Unknown(name);
     }
 }

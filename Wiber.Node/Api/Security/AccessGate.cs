@@ -14,7 +14,7 @@ namespace Wiber.Node.Api.Security;
 /// Runs between routing and every endpoint of the client API: authenticates the request, submits its operation to
 /// <see cref="AdmissionControl"/>, and aborts the request when its token is revoked.
 /// </summary>
-internal sealed class AccessGate(RequestDelegate next, NodeContext node)
+internal sealed class AccessGate(RequestDelegate next, AdmissionControl admission, Authenticator? authenticator = null)
 {
     private const string Scheme = "Bearer ";
 
@@ -26,7 +26,7 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
         ClientAction action = context.GetEndpoint() is { } endpoint
             ? _actions.GetOrAdd(endpoint, AccessRules.ActionOf)
             : AccessRules.ActionOf(null);
-        if (action == ClientAction.Handshake || node.Tokens is not { } tokens)
+        if (action == ClientAction.Handshake || authenticator is not { } tokens)
         {
             return Run(context, action, null);
         }
@@ -49,8 +49,8 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
     private async Task AuthenticateAsync(HttpContext context, ClientAction action, string? token)
     {
         var origin = new ClientOrigin("http", context.Connection.RemoteIpAddress);
-        Grant? unconfirmed = context.Request.Path == "/metrics" ? await node.Tokens!.FindUnconfirmedAsync(token, context.RequestAborted) : null;
-        await Run(context, action, unconfirmed ?? await node.Tokens!.AuthenticateAsync(token, origin, howTo: null, context.RequestAborted));
+        Grant? unconfirmed = context.Request.Path == "/metrics" ? await authenticator!.FindUnconfirmedAsync(token, context.RequestAborted) : null;
+        await Run(context, action, unconfirmed ?? await authenticator!.AuthenticateAsync(token, origin, howTo: null, context.RequestAborted));
     }
 
     private Task Run(HttpContext context, ClientAction action, Grant? grant)
@@ -59,7 +59,7 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
         if (grant is not null)
         {
             context.Features.Set(grant);
-            context.Features.Set(node.Admission);
+            context.Features.Set(admission);
             AdmitConnection(context, action, grant);
         }
 
@@ -70,7 +70,7 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
             ResourceKind.TransactionalId => request.RouteValues["id"] as string,
             _ => null,
         };
-        node.Admission.Require(new Operation(new Caller { Grant = grant, Request = request }, action, resource));
+        admission.Require(new Operation(new Caller { Grant = grant, Request = request }, action, resource));
         return grant is null || TokensEndpoint.MayEndSecret(request) ? next(context) : RunUntilRevokedAsync(context, grant);
     }
 
@@ -83,7 +83,7 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
         }
 
         client.IsManagingQuotas = Authorization.IsAdmin(grant) && context.Request.Path.StartsWithSegments(QuotasEndpoint.Path);
-        Problem? problem = node.Admission.Quotas.ChargeConnection(client, grant);
+        Problem? problem = admission.Quotas.ChargeConnection(client, grant);
         if (problem is null)
         {
             return;

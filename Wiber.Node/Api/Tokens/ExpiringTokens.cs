@@ -1,4 +1,6 @@
 using Wiber.Client.Security;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Tokens;
 
@@ -8,12 +10,12 @@ internal static class ExpiringTokens
     private static readonly TimeSpan WarningPeriod = TimeSpan.FromDays(7);
 
     /// <summary>The earliest first. A secret that a rotation has replaced is meant to expire.</summary>
-    public static IEnumerable<TokenEntry> List(NodeContext node)
+    public static IEnumerable<TokenEntry> List(MessageBroker broker, Authenticator? authenticator)
     {
         DateTimeOffset limit = DateTimeOffset.UtcNow + WarningPeriod;
-        return (node.Tokens?.Store.Grants ?? [])
+        return (authenticator?.Store.Grants ?? [])
             .Where(grant => grant.Entry.ExpiresAt <= limit && !grant.Entry.IsPrevious)
-            .Where(grant => grant.IsUsed || node.Broker.Schedules.CountByOwner().ContainsKey(grant.Name))
+            .Where(grant => grant.IsUsed || broker.Schedules.CountByOwner().ContainsKey(grant.Name))
             .Select(grant => grant.Entry)
             .OrderBy(token => token.ExpiresAt)
             .DistinctBy(token => token.Name);

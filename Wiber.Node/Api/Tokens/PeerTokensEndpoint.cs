@@ -1,4 +1,6 @@
+using Wiber.Client.Configuration;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
@@ -7,27 +9,31 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Tokens;
 
 /// <summary>The token routes of the peer port.</summary>
-internal sealed class PeerTokensEndpoint(NodeContext node)
+internal sealed class PeerTokensEndpoint(
+    NodeId self, ClusterConfig clusterConfig, MessageBroker broker, ReplicaLoop loop, Applier applier, Leadership leadership,
+    LogProposer proposer, AdmissionControl admission, ConnectedClients clients, CancellationToken stopping,
+    Authenticator? authenticator = null)
 {
     public static readonly TimeSpan ApplyTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly ReadGate _gate = new(node.Loop, node.Leadership, node.Applier, node.Stopping);
+    private readonly ReadGate _gate = new(loop, leadership, applier, stopping);
 
     /// <summary>Waits until this node has applied an entry, for at most <see cref="ApplyTimeout"/>.</summary>
-    public static async Task WaitForAsync(NodeContext node, LogIndex index, CancellationToken aborted)
+    public static async Task WaitForAsync(Applier applier, LogIndex index, CancellationToken aborted, CancellationToken stopping)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted, node.Stopping);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
         timeout.CancelAfter(ApplyTimeout);
-        await node.Applier.Signal.WaitAsync(index, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await applier.Signal.WaitAsync(index, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public async Task HandleReportAsync(HttpContext context)
     {
-        if (node.Tokens is not { } tokens)
+        if (authenticator is not { } tokens)
         {
             context.Response.StatusCode = StatusCodes.Status404NotFound;
             return;
@@ -35,26 +41,26 @@ internal sealed class PeerTokensEndpoint(NodeContext node)
 
         PeerTokensRequest request = await SmallBody.ReadAsync(
             context.Request, PeerTokensJsonContext.Default.PeerTokensRequest, Problem.InvalidArgument);
-        await WaitForAsync(node, new LogIndex(request.AppliedIndexMin), context.RequestAborted);
+        await WaitForAsync(applier, new LogIndex(request.AppliedIndexMin), context.RequestAborted, stopping);
         bool isCurrent = request.WantsState && await _gate.TryConfirmAsync(context.RequestAborted);
 
         // The index is read first, so the state and what is enforced are at least as new.
-        LogIndex applied = node.Broker.AppliedIndex;
+        LogIndex applied = broker.AppliedIndex;
         tokens.Refresh();
         if (request.Disconnects is { } owner)
         {
-            node.Clients.Close(owner);
+            clients.Close(owner);
         }
 
         var report = new PeerTokens(
-            node.Cluster.Name,
-            node.Self.Value,
+            clusterConfig.Name,
+            self.Value,
             applied.Value,
             TokenCodec.Encode(tokens.Store.FileEntries),
-            request.WantsState ? TokenCodec.Encode(node.Broker.Tokens) : [],
+            request.WantsState ? TokenCodec.Encode(broker.Tokens) : [],
             isCurrent)
         {
-            Usage = request.WantsUsage ? node.Admission.Quotas.Usage.ListLocal() : null,
+            Usage = request.WantsUsage ? admission.Quotas.Usage.ListLocal() : null,
         };
         await context.Response.WriteAsJsonAsync(
             report, PeerTokensJsonContext.Default.PeerTokens, cancellationToken: context.RequestAborted);
@@ -72,7 +78,7 @@ internal sealed class PeerTokensEndpoint(NodeContext node)
         PeerTokenOutcome outcome;
         try
         {
-            ApplyOutcome applied = await node.Proposer.ProposeAsync(command, Caller.Cluster);
+            ApplyOutcome applied = await proposer.ProposeAsync(command, Caller.Cluster);
             outcome = new PeerTokenOutcome(applied.Entry.Index.Value, (int)applied.Status, null, null);
         }
         catch (ProblemException error)

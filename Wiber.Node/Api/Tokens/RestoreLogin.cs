@@ -2,7 +2,9 @@ using System.Security.Cryptography;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Tokens;
@@ -18,13 +20,14 @@ internal static class RestoreLogin
     public static string CreateName(LogIndex restoredTo) => PrefixOf(restoredTo) + RandomNumberGenerator.GetHexString(6, lowercase: true);
 
     /// <summary>Completes when the cluster has the token, or at once if there is none.</summary>
-    public static async Task ReplicateAsync(NodeContext node, CancellationToken stop)
+    public static async Task ReplicateAsync(
+        MessageBroker broker, TokenChanges tokenChanges, Authenticator? authenticator, CancellationToken stop)
     {
-        while (node.Broker.RestoredTo > LogIndex.Zero && FindPending(node) is { } login)
+        while (broker.RestoredTo > LogIndex.Zero && FindPending(broker, authenticator) is { } login)
         {
             try
             {
-                await node.TokenChanges.ProposeAsync(new PutToken(login, IsOverlay: false, LogIndex.Zero), Caller.Cluster, stop);
+                await tokenChanges.ProposeAsync(new PutToken(login, IsOverlay: false, LogIndex.Zero), Caller.Cluster, stop);
             }
             catch (ProblemException error) when (error.Problem.Code == TokenProblems.TooMany().Code)
             {
@@ -42,7 +45,9 @@ internal static class RestoreLogin
 
     private static string PrefixOf(LogIndex restoredTo) => $"restore-{restoredTo}-";
 
-    private static TokenEntry? FindPending(NodeContext node) => node.Broker.Tokens.Filter(node.Tokens!.Store.FileEntries).FirstOrDefault(
-        entry => entry.Name.StartsWith(PrefixOf(node.Broker.RestoredTo), StringComparison.Ordinal)
-            && node.Broker.Tokens.Find(entry.Name) is null);
+    private static TokenEntry? FindPending(
+        MessageBroker broker,
+        Authenticator? authenticator) => broker.Tokens.Filter(authenticator!.Store.FileEntries).FirstOrDefault(
+        entry => entry.Name.StartsWith(PrefixOf(broker.RestoredTo), StringComparison.Ordinal)
+            && broker.Tokens.Find(entry.Name) is null);
 }

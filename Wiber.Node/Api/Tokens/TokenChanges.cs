@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker;
@@ -10,6 +11,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Tokens;
@@ -18,7 +20,10 @@ namespace Wiber.Node.Api.Tokens;
 /// Lists and changes tokens on behalf of a client of any node. The node authorizes the client and forwards only the command to
 /// the leader, because the leader may not know a token of this node's file.
 /// </summary>
-internal sealed class TokenChanges(NodeContext node)
+internal sealed class TokenChanges(
+    NodeId self, MessageBroker broker, ReplicaLoop loop, Applier applier, Leadership leadership, LogProposer proposer,
+    AdmissionControl admission, PeerNetwork network, ConnectedClients clients, TokenPeers tokenPeers, CancellationToken stopping,
+    Authenticator? authenticator = null)
 {
     private const int AttemptsMax = 16;
 
@@ -27,11 +32,11 @@ internal sealed class TokenChanges(NodeContext node)
     /// <summary>A new cluster raises its version just after its first election.</summary>
     private static readonly TimeSpan VersionTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly ReadGate _gate = new(node.Loop, node.Leadership, node.Applier, node.Stopping);
+    private readonly ReadGate _gate = new(loop, leadership, applier, stopping);
 
-    private Authenticator Tokens => node.Tokens ?? throw new ProblemException(TokenProblems.Disabled());
+    private Authenticator Tokens => authenticator ?? throw new ProblemException(TokenProblems.Disabled());
 
-    private int MemberCount => node.Loop.Status.Membership.Members.Count;
+    private int MemberCount => loop.Status.Membership.Members.Count;
 
     /// <summary>A user of Kafka's admin API: it has no rights, and a hash that no token matches.</summary>
     /// <exception cref="ProblemException">The name is invalid.</exception>
@@ -134,9 +139,9 @@ internal sealed class TokenChanges(NodeContext node)
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
             NodeTokens[] nodes = await PrepareAsync(aborted);
-            (TokenState state, DateTimeOffset now) = (node.Broker.Tokens, DateTimeOffset.UtcNow);
+            (TokenState state, DateTimeOffset now) = (broker.Tokens, DateTimeOffset.UtcNow);
             RotateToken? command = new RotationPlan(state, [.. nodes.SelectMany(each => each.File)], now).Decide(name, rotation);
-            if ((command is null ? node.Broker.AppliedIndex : await ProposeAsync(command, caller, aborted)) is not { } index)
+            if ((command is null ? broker.AppliedIndex : await ProposeAsync(command, caller, aborted)) is not { } index)
             {
                 continue;
             }
@@ -162,14 +167,14 @@ internal sealed class TokenChanges(NodeContext node)
     public async Task<TokenChange> RevokeAsync(Caller caller, string name, string? fileHash, CancellationToken aborted)
     {
         NodeTokens[] nodes = await PrepareAsync(aborted);
-        TokenChange report = RevocationReport.Of(node, name, nodes);
-        TokenState state = node.Broker.Tokens;
+        TokenChange report = RevocationReport.Of(broker, clients, name, nodes);
+        TokenState state = broker.Tokens;
         string[] hashes =
         [
             .. nodes.SelectMany(each => each.File).Where(entry => entry.Name == name).Select(TokenState.HashOf)
                 .Append(fileHash).OfType<string>().Distinct(),
         ];
-        LogIndex index = node.Broker.AppliedIndex;
+        LogIndex index = broker.AppliedIndex;
         if (state.Find(name) is not null || hashes.Any(hash => state.FindRevoked(hash) is not { IsOfFile: true }))
         {
             index = await ProposeAsync(new RevokeToken(name, hashes), caller, aborted) ?? throw new UnreachableException();
@@ -182,13 +187,13 @@ internal sealed class TokenChanges(NodeContext node)
 
         nodes = await SurveyAsync(index, aborted);
         UnconfirmedNode[] unconfirmed = NodeTokens.Unconfirmed(nodes.Select(
-            each => each.Problem is null && node.Broker.Tokens.Filter(each.File).Any(entry => entry.Name == name)
+            each => each.Problem is null && broker.Tokens.Filter(each.File).Any(entry => entry.Name == name)
                 ? each with { Problem = "has another token of this name in its token file" }
                 : each));
-        return report with { Unconfirmed = unconfirmed, PausedSchedules = RevocationReport.ListPaused(node, name) };
+        return report with { Unconfirmed = unconfirmed, PausedSchedules = RevocationReport.ListPaused(broker, name) };
     }
 
-    private void Audit(Caller caller, string change) => node.Admission.Audit.Action(change, caller.Grant?.Name ?? "the cluster");
+    private void Audit(Caller caller, string change) => admission.Audit.Action(change, caller.Grant?.Name ?? "the cluster");
 
     private async Task<LogIndex> PutAsync(
         Caller caller, string name, Func<TokenEntry?, TokenEntry> change, CancellationToken aborted)
@@ -196,7 +201,7 @@ internal sealed class TokenChanges(NodeContext node)
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
             NodeTokens[] nodes = await PrepareAsync(aborted);
-            TokenState state = node.Broker.Tokens;
+            TokenState state = broker.Tokens;
             StoredToken? stored = state.Find(name);
             TokenEntry? ofFile = stored is { IsOverlay: false }
                 ? null
@@ -212,7 +217,7 @@ internal sealed class TokenChanges(NodeContext node)
             TokenEntry next = change(existing);
             if (ReferenceEquals(next, existing))
             {
-                return node.Broker.AppliedIndex;
+                return broker.AppliedIndex;
             }
 
             bool hasNewSecret = existing is not null && TokenState.HashOf(existing) != TokenState.HashOf(next);
@@ -244,9 +249,9 @@ internal sealed class TokenChanges(NodeContext node)
         string[] hashes =
         [
             .. nodes.SelectMany(each => each.File).Where(entry => entry.Name == name).Select(TokenState.HashOf)
-                .Where(hash => node.Broker.Tokens.FindRevoked(hash) is null).Distinct(),
+                .Where(hash => broker.Tokens.FindRevoked(hash) is null).Distinct(),
         ];
-        return hashes.Length == 0 || node.Broker.Supports(ClusterFeature.TokenReplacement)
+        return hashes.Length == 0 || broker.Supports(ClusterFeature.TokenReplacement)
             ? hashes
             : throw new ProblemException(TokenProblems.NotUpgraded() with
             {
@@ -268,12 +273,12 @@ internal sealed class TokenChanges(NodeContext node)
         }
 
         long start = Stopwatch.GetTimestamp();
-        while (!node.Broker.Supports(ClusterFeature.ReplicatedTokens) && Stopwatch.GetElapsedTime(start) < VersionTimeout)
+        while (!broker.Supports(ClusterFeature.ReplicatedTokens) && Stopwatch.GetElapsedTime(start) < VersionTimeout)
         {
             await Task.Delay(PollInterval, aborted);
         }
 
-        return !node.Broker.Supports(ClusterFeature.ReplicatedTokens)
+        return !broker.Supports(ClusterFeature.ReplicatedTokens)
             ? throw new ProblemException(TokenProblems.NotUpgraded())
             : nodes;
     }
@@ -283,15 +288,15 @@ internal sealed class TokenChanges(NodeContext node)
     {
         Authenticator tokens = Tokens;
         IEnumerable<string> names = onlyConnected
-            ? node.Loop.Status.Membership.Members.Where(member => node.Peers.IsConnected(member.Id))
+            ? loop.Status.Membership.Members.Where(member => network.IsConnected(member.Id))
                 .Select(member => member.Id.Value)
-            : node.TokenPeers.Members;
+            : tokenPeers.Members;
         Task<NodeTokens[]> others =
-            node.TokenPeers.AskAsync(names, new PeerTokensRequest(index.Value, WantsState: false) { WantsUsage = true }, aborted);
-        await PeerTokensEndpoint.WaitForAsync(node, index, aborted);
-        string? problem = node.Broker.AppliedIndex < index ? "has not applied the change yet" : null;
+            tokenPeers.AskAsync(names, new PeerTokensRequest(index.Value, WantsState: false) { WantsUsage = true }, aborted);
+        await PeerTokensEndpoint.WaitForAsync(applier, index, aborted, stopping);
+        string? problem = broker.AppliedIndex < index ? "has not applied the change yet" : null;
         tokens.Refresh();
-        return [new NodeTokens(node.Self.Value, problem) { File = tokens.Store.FileEntries }, .. await others];
+        return [new NodeTokens(self.Value, problem) { File = tokens.Store.FileEntries }, .. await others];
     }
 
     /// <summary>Returns the index of the applied command, or null if the token has changed in the meantime.</summary>
@@ -317,17 +322,17 @@ internal sealed class TokenChanges(NodeContext node)
     private async Task<(ApplyStatus Status, LogIndex Index)> ApplyAsync(
         TokenCommand command, Caller caller, CancellationToken aborted)
     {
-        if (node.Loop.Status is not { Role: not Role.Leader, Leader: { } id } status
+        if (loop.Status is not { Role: not Role.Leader, Leader: { } id } status
             || status.Membership.Find(id) is not { } leader)
         {
-            ApplyOutcome applied = await node.Proposer.ProposeAsync(command, caller);
+            ApplyOutcome applied = await proposer.ProposeAsync(command, caller);
             return (applied.Status, applied.Entry.Index);
         }
 
-        node.Admission.RequireCommand(caller, command);
+        admission.RequireCommand(caller, command);
         try
         {
-            return await node.TokenPeers.ForwardAsync(leader, command, aborted) switch
+            return await tokenPeers.ForwardAsync(leader, command, aborted) switch
             {
                 null => throw new ProblemException(TokenProblems.NotUpgraded()),
                 { Code: { } code } failed => throw new ProblemException(new Problem(failed.Status, code, failed.Detail ?? code)),

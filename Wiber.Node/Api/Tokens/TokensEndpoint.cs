@@ -12,21 +12,21 @@ namespace Wiber.Node.Api.Tokens;
 /// <summary>
 /// <c>/v1/tokens</c>, and <c>GET /v1/token</c> for the caller's own token. Any node serves them.
 /// </summary>
-internal sealed class TokensEndpoint(NodeContext node)
+internal sealed class TokensEndpoint(TokenChanges tokenChanges, Authenticator? authenticator = null)
 {
     /// <summary>Whether a request revokes or rotates a token. It may be the caller's own, and the caller still needs the response.</summary>
     public static bool MayEndSecret(HttpRequest request) =>
         request.Path.StartsWithSegments("/v1/tokens") && request.RouteValues.ContainsKey("name");
 
     public async Task HandleListAsync(HttpContext context) => await context.Response.WriteAsJsonAsync(
-        await node.TokenChanges.ListAsync(context.RequestAborted),
+        await tokenChanges.ListAsync(context.RequestAborted),
         WiberJsonContext.Default.TokenList,
         cancellationToken: context.RequestAborted);
 
     public Task HandleOwnAsync(HttpContext context)
     {
         TokenEntry entry = Caller.Of(context.Request).Grant?.Entry ?? throw new ProblemException(TokenProblems.Disabled());
-        bool isInCluster = node.Tokens!.State.Find(entry.Name) is { } stored && stored.Replaces(entry);
+        bool isInCluster = authenticator!.State.Find(entry.Name) is { } stored && stored.Replaces(entry);
         return context.Response.WriteAsJsonAsync(
             TokenDescription.Of(entry, isInCluster ? TokenDescription.InCluster : TokenDescription.InFile),
             WiberJsonContext.Default.TokenDescription,
@@ -39,7 +39,7 @@ internal sealed class TokensEndpoint(NodeContext node)
             context.Request, TokensJsonContext.Default.NewToken, Invalid, SmallBody.LargeBytesMax);
         wanted = wanted with { Token = wanted.Token ?? ApiToken.Create() };
         UnconfirmedNode[] unconfirmed =
-            await node.TokenChanges.CreateAsync(Caller.Of(context.Request), ToEntry(wanted), context.RequestAborted);
+            await tokenChanges.CreateAsync(Caller.Of(context.Request), ToEntry(wanted), context.RequestAborted);
         context.Response.StatusCode = StatusCodes.Status201Created;
         context.Response.Headers.CacheControl = "no-store";
         await WriteAsync(
@@ -52,7 +52,7 @@ internal sealed class TokensEndpoint(NodeContext node)
             context.Request,
             TokensJsonContext.Default.TokenRotation,
             detail => Problem.InvalidArgument($"{detail}; expected an object with the optional fields graceMs, expiresAt and token"));
-        RotatedToken rotated = await node.TokenChanges.RotateAsync(
+        RotatedToken rotated = await tokenChanges.RotateAsync(
             Caller.Of(context.Request), ReadName(context), wanted with { Token = wanted.Token ?? ApiToken.Create() }, context.RequestAborted);
         context.Response.Headers.CacheControl = "no-store";
         await context.Response.WriteAsJsonAsync(rotated, RotationJsonContext.Default.RotatedToken, cancellationToken: context.RequestAborted);
@@ -68,7 +68,7 @@ internal sealed class TokensEndpoint(NodeContext node)
             throw new ProblemException(Problem.InvalidArgument("hash must be a SHA-256 hash as 64 hexadecimal digits"));
         }
 
-        await WriteAsync(context, await node.TokenChanges.RevokeAsync(Caller.Of(context.Request), name, hash, context.RequestAborted));
+        await WriteAsync(context, await tokenChanges.RevokeAsync(Caller.Of(context.Request), name, hash, context.RequestAborted));
     }
 
     private static string ReadName(HttpContext context) => context.Request.RouteValues["name"] is string name && !ApiToken.IsWellFormed(name)

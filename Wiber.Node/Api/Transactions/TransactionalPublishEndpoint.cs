@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
@@ -21,7 +22,9 @@ namespace Wiber.Node.Api.Transactions;
 /// <c>POST /v1/transactions/{id}/init</c> takes over a transactional id, and <c>POST /v1/transactions/{id}/commit</c> stores
 /// batches in one transaction. Each commit raises the epoch, so the epoch identifies a resend.
 /// </summary>
-internal sealed class TransactionalPublishEndpoint(NodeContext node, Publisher publisher, ReadGate gate)
+internal sealed class TransactionalPublishEndpoint(
+    MessageBroker broker, Leadership leadership, LogProposer proposer, AdmissionControl admission, NodeLimits limits,
+    Publisher publisher, ReadGate gate)
 {
     /// <summary>A transaction outlasts its request only if the leader fails, and then the client resends it.</summary>
     private const int TimeoutMs = 30_000;
@@ -37,7 +40,7 @@ internal sealed class TransactionalPublishEndpoint(NodeContext node, Publisher p
         HttpRequest request = context.Request;
         (string id, ProducerEpoch producer) = await ReadHolderAsync(request);
         RequestContentType.Require(request.ContentType, BatchFrame.MediaType);
-        using RequestBody body = await RequestBody.ReadAsync(request, node.Limits.RequestBytes, context.RequestAborted);
+        using RequestBody body = await RequestBody.ReadAsync(request, limits.RequestBytes, context.RequestAborted);
         List<BatchTarget> targets = BatchPublishEndpoint.ReadTargets(body.Span);
         body.ReturnBuffer();
         if (producer == ProducerEpoch.None || targets.Count == 0)
@@ -54,7 +57,7 @@ internal sealed class TransactionalPublishEndpoint(NodeContext node, Publisher p
         // With an earlier epoch, the end commits nothing: it only reports what became of that epoch's transaction.
         if (IsCurrent(id, producer) && await StoreAsync(request, producer, targets) is { } problem && IsCurrent(id, producer))
         {
-            await node.Proposer.ProposeAsync(new EndTransaction(id, producer, IsCommit: false, RaisesEpoch: true), request);
+            await proposer.ProposeAsync(new EndTransaction(id, producer, IsCommit: false, RaisesEpoch: true), request);
             throw new ProblemException(problem);
         }
 
@@ -84,13 +87,13 @@ internal sealed class TransactionalPublishEndpoint(NodeContext node, Publisher p
         ProblemCode.TransactionAborted,
         "the transaction was aborted, so nothing was stored; call init with this producerId and epoch, then resend the batches");
 
-    private bool IsCurrent(string id, ProducerEpoch producer) => node.Broker.Transactions.Describe(id)?.Producer == producer;
+    private bool IsCurrent(string id, ProducerEpoch producer) => broker.Transactions.Describe(id)?.Producer == producer;
 
     private async Task<(string Id, ProducerEpoch Producer)> ReadHolderAsync(HttpRequest request)
     {
         Query.AllowOnly(request, "producerId", "epoch");
         string id = (string)request.RouteValues["id"]!;
-        node.Admission.Require(new Operation(Caller.Of(request), ClientAction.Transact, id));
+        admission.Require(new Operation(Caller.Of(request), ClientAction.Transact, id));
         (long? producerId, long? epoch) =
             ((long?)Query.Number(request, "producerId", 0, long.MaxValue), (long?)Query.Number(request, "epoch", 0, short.MaxValue));
         if (!TopicName.TryValidate(id, out _) || (producerId is null) != (epoch is null))
@@ -99,7 +102,7 @@ internal sealed class TransactionalPublishEndpoint(NodeContext node, Publisher p
                 "the transactional id must follow the rules for topic names, and producerId and epoch must be specified together"));
         }
 
-        await node.Leadership.RequireAsync(request);
+        await leadership.RequireAsync(request);
         return (id, producerId is null ? ProducerEpoch.None : new ProducerEpoch(producerId.Value, (short)epoch!.Value));
     }
 
@@ -116,17 +119,17 @@ internal sealed class TransactionalPublishEndpoint(NodeContext node, Publisher p
             sequences[(target.Topic, target.Partition)] = first + target.Count;
             EncodedBatch batch = Mark(target, new RecordNumbers(producer.ProducerId, producer.Epoch, first));
             Broker.Model.TopicDescription topic = await publisher.FindTopicAsync(target.Topic, caller);
-            batches.Add(new PendingBatch(AdmittedBatch.Admit(node.Admission, caller, topic, batch)));
+            batches.Add(new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, batch)));
         }
 
-        return PublishProblems.RequireApplied(node.Leadership, await node.Proposer.ProposeAsync(batches), request)
+        return PublishProblems.RequireApplied(leadership, await proposer.ProposeAsync(batches), request)
             .Select(ProblemOf)
             .FirstOrDefault(problem => problem is not null);
     }
 
     private async Task RespondAsync(HttpContext context, TransactionCommand command)
     {
-        TransactionOutcome outcome = (await node.Proposer.ProposeAsync(command, context.Request)).Transaction!;
+        TransactionOutcome outcome = (await proposer.ProposeAsync(command, context.Request)).Transaction!;
         if (outcome.Status != TransactionStatus.Done)
         {
             throw new ProblemException(outcome.Status switch

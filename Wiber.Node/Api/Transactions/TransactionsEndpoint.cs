@@ -3,7 +3,9 @@ using Wiber.Client.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
@@ -13,12 +15,12 @@ namespace Wiber.Node.Api.Transactions;
 /// <c>GET /v1/transactions</c> lists the open transactions, and <c>DELETE /v1/transactions/{number}</c> aborts one. A number names
 /// one transaction, so a repeated request cannot abort the producer's next one.
 /// </summary>
-internal sealed class TransactionsEndpoint(NodeContext node, ReadGate gate)
+internal sealed class TransactionsEndpoint(MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate)
 {
     public async Task HandleListAsync(HttpContext context)
     {
         var caller = Caller.Of(context.Request);
-        node.Leadership.Require(context.Request);
+        leadership.Require(context.Request);
         await gate.ConfirmAsync(context.RequestAborted);
         var list = new OpenTransactionList { Transactions = [.. FindVisible(caller).Select(each => ToDocument(each, caller))] };
         await context.Response.WriteAsJsonAsync(
@@ -34,11 +36,11 @@ internal sealed class TransactionsEndpoint(NodeContext node, ReadGate gate)
                 $"\"{text}\" is not a transaction number; GET /v1/transactions lists the open transactions and their numbers"));
         }
 
-        node.Leadership.Require(context.Request);
+        leadership.Require(context.Request);
         await gate.ConfirmAsync(context.RequestAborted);
         TransactionDescription? open = FindVisible(Caller.Of(context.Request)).FirstOrDefault(each => each.BeganAt.Value == number);
         if (open is null
-            || (await node.Proposer.ProposeAsync(new AbortTransaction(open.Id, open.BeganAt), context.Request)).Transaction!.Status
+            || (await proposer.ProposeAsync(new AbortTransaction(open.Id, open.BeganAt), context.Request)).Transaction!.Status
                 != TransactionStatus.Done)
         {
             throw new ProblemException(new Problem(
@@ -51,7 +53,7 @@ internal sealed class TransactionsEndpoint(NodeContext node, ReadGate gate)
     }
 
     private IEnumerable<TransactionDescription> FindVisible(Caller caller) =>
-        node.Broker.Transactions.DescribeOpen().Where(each => caller.May(ClientAction.DescribeTransaction, each.Id));
+        broker.Transactions.DescribeOpen().Where(each => caller.May(ClientAction.DescribeTransaction, each.Id));
 
     private OpenTransaction ToDocument(TransactionDescription open, Caller caller) => new()
     {
@@ -62,7 +64,7 @@ internal sealed class TransactionsEndpoint(NodeContext node, ReadGate gate)
         Partitions =
         [
             .. from each in open.Partitions
-               let topic = node.Broker.FindTopicName(each.Partition.Topic)
+               let topic = broker.FindTopicName(each.Partition.Topic)
                where topic is not null && caller.May(ClientAction.DescribeTopic, topic)
                select new TransactionPartition { Topic = topic, Partition = each.Partition.Partition, FirstOffset = each.FirstOffset },
         ],

@@ -1,5 +1,9 @@
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.Bootstrap;
+using Wiber.Node.Background.Health;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
@@ -9,11 +13,11 @@ namespace Wiber.Node.Api.Watching;
 /// <c>/healthz</c>: the process works. <c>/readyz</c>: the node is healthy, and leads or has a working link to the leader. A leader
 /// has also raised the cluster version if it can.
 /// </summary>
-internal sealed class HealthEndpoints(NodeContext node)
+internal sealed class HealthEndpoints(MessageBroker broker, ReplicaLoop loop, PeerNetwork network, NodeHealth nodeHealth)
 {
     public static Task HandleHealthAsync(HttpContext context) => context.Response.WriteAsync("ok\n", context.RequestAborted);
 
-    public Task HandleReadyAsync(HttpContext context) => FindProblem(node.Loop.Status, node.Health) is { } problem
+    public Task HandleReadyAsync(HttpContext context) => FindProblem(loop.Status, nodeHealth.Verdict) is { } problem
         ? ProblemWriter.WriteAsync(context, Problem.NotReady(problem))
         : context.Response.WriteAsync("ready\n", context.RequestAborted);
 
@@ -23,10 +27,10 @@ internal sealed class HealthEndpoints(NodeContext node)
         { Leader: null } => "this node knows no leader; check that a majority of the nodes is running and reachable",
 
         // A follower that receives heartbeats but cannot reply is of no use to the cluster.
-        { Role: not Role.Leader, Leader: { } leader } when !node.Peers.IsConnected(leader) =>
+        { Role: not Role.Leader, Leader: { } leader } when !network.IsConnected(leader) =>
             "this node has no working connection to the leader",
         { KnowsCommitIndex: false } => "this node has not yet learned which entries are committed; retry shortly",
-        { Role: Role.Leader } when node.Broker.ClusterVersion < VersionRaiser.AllowedBy(node.Peers.CommonVersion) =>
+        { Role: Role.Leader } when broker.ClusterVersion < VersionRaiser.AllowedBy(network.CommonVersion) =>
             "this node is raising the cluster version; retry shortly",
         _ => null,
     };

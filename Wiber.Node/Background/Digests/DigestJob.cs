@@ -71,7 +71,7 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
 
     public bool IsPeerDiverged(NodeId voter) => _reports.Find(voter) is { IsDiverged: true };
 
-    public PeerDigests Report(PeerDigestsRequest request)
+    public PeerDigests Report(PeerDigestsRequest request, bool isHealthyAndComplete)
     {
         IEnumerable<PeerDigest> digests = parts.Broker.RecentDigests
             .Append(parts.Broker.TryDigest(new LogIndex(request.Index), request.Turn))
@@ -80,7 +80,7 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
         return new PeerDigests(StateDigest.Version, parts.Self.Disk, [.. digests])
         {
             IsDiverged = IsDiverged,
-            IsGoodCopy = IsConfirmed && parts.IsComplete(),
+            IsGoodCopy = IsConfirmed && isHealthyAndComplete,
         };
     }
 
@@ -194,9 +194,6 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
 internal sealed record DigestParts(NodeId Self, MessageBroker Broker)
 {
     public required Func<ReplicaStatus> Status { get; init; }
-
-    /// <summary>Whether this node is healthy and has all archived messages.</summary>
-    public required Func<bool> IsComplete { get; init; }
 
     public required Func<NodeId, bool> IsConnected { get; init; }
 

@@ -1,6 +1,12 @@
 using Wiber.Node.Api;
 using Wiber.Node.Api.Tokens;
+using Wiber.Node.Background.Backups;
+using Wiber.Node.Background.Consumers;
+using Wiber.Node.Background.Leases;
+using Wiber.Node.Background.Retention;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Metrics;
 
 namespace Wiber.Node.Host.Metrics;
@@ -10,37 +16,39 @@ internal static class ProblemMetrics
 {
     private const int SeriesMax = 100;
 
-    public static IEnumerable<Metric> Of(NodeContext node) =>
+    public static IEnumerable<Metric> Of(
+        MessageBroker broker, FailingWorkers failingWorkers, ConsumerWatch consumers, GapRiskWatch gapRisks,
+        BackupReports backupReports, Authenticator? authenticator) =>
     [
-        Flags("wiber.queue.unattended", "1 for each queue whose jobs have no worker.", "group", () => node.Consumers.UnattendedQueues),
-        Flags("wiber.group.stuck", "1 for each group that does not get past one message.", "group", () => node.Consumers.StuckGroups),
-        Flags("wiber.topic.unclaimed", "1 for each topic that is held back by messages that no group receives.", "topic", node.Broker.ListUnclaimed),
+        Flags("wiber.queue.unattended", "1 for each queue whose jobs have no worker.", "group", () => consumers.UnattendedQueues),
+        Flags("wiber.group.stuck", "1 for each group that does not get past one message.", "group", () => consumers.StuckGroups),
+        Flags("wiber.topic.unclaimed", "1 for each topic that is held back by messages that no group receives.", "topic", broker.ListUnclaimed),
         Flags(
             "wiber.group.expiring",
             "1 for each group whose unfinished messages expire within an hour because of a gap in time.",
             "group",
-            () => node.GapRisks.Groups.Select(risk => risk.Group)),
+            () => gapRisks.Groups.Select(risk => risk.Group)),
         Metric.Gauges(
             "wiber.queue.problem.jobs",
             MetricUnit.Count,
             "Jobs of a failing queue that need an operator, by state: dead or failing.",
-            () => node.Broker.Groups.ListFailing().SelectMany(CountJobs)),
+            () => broker.Groups.ListFailing().SelectMany(CountJobs)),
         Metric.Gauges(
             "wiber.queue.failing.workers",
             MetricUnit.Count,
             "On the leader, the workers of a queue that keep failing while another one succeeds.",
-            () => node.FailingWorkers.List().CountBy(worker => worker.Queue).Take(SeriesMax)
+            () => failingWorkers.List().CountBy(worker => worker.Queue).Take(SeriesMax)
                 .Select(each => MetricSample.Of(each.Value, "group", each.Key))),
         Flags(
             "wiber.token.expiring",
             "1 for each token that is in use and expires within 7 days.",
             "owner",
-            () => ExpiringTokens.List(node).Select(token => token.Name)),
+            () => ExpiringTokens.List(broker, authenticator).Select(token => token.Name)),
         Metric.Gauges(
             "wiber.backup.schedule.timestamp",
             MetricUnit.Seconds,
             "The Unix time of the backup schedule's last report, by its state: ok, failed or removed.",
-            () => node.BackupReports.Last is { } last ? [MetricSample.Of(last.UnixMs / 1_000.0, "state", last.State)] : []),
+            () => backupReports.Last is { } last ? [MetricSample.Of(last.UnixMs / 1_000.0, "state", last.State)] : []),
     ];
 
     private static MetricSample[] CountJobs(QueueFailures queue) =>

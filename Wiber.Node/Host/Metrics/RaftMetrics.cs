@@ -11,10 +11,10 @@ internal static class RaftMetrics
 {
     private const string PeerLabel = "peer";
 
-    public static IEnumerable<Metric> Of(ReplicaLoop loop, Applier applier, PeerNetwork peers, Func<NodeId, bool> isUnreliable) =>
-        [.. Roles(loop, isUnreliable), .. Log(loop, applier), .. Queues(loop, peers), .. Loop(loop)];
+    public static IEnumerable<Metric> Of(ReplicaLoop loop, Applier applier, PeerNetwork peers) =>
+        [.. Roles(loop), .. Log(loop, applier), .. Queues(loop, peers), .. Loop(loop)];
 
-    private static IEnumerable<Metric> Roles(ReplicaLoop loop, Func<NodeId, bool> isUnreliable)
+    private static IEnumerable<Metric> Roles(ReplicaLoop loop)
     {
         ReplicaCounters counters = loop.ReplicaCounters;
         return
@@ -49,22 +49,7 @@ internal static class RaftMetrics
                 () => counters.LeaderChanges),
             Metric.Gauge(
                 "wiber.raft.members", MetricUnit.Count, "Members of the cluster.", () => loop.Status.Membership.Members.Count),
-            Metric.Gauges(
-                "wiber.raft.failure_tolerance",
-                MetricUnit.Count,
-                "On the leader: how many more voters can fail before the cluster loses its majority.",
-                () => FailureTolerance(loop.Status, isUnreliable)),
         ];
-    }
-
-    private static MetricSample[] FailureTolerance(ReplicaStatus status, Func<NodeId, bool> isUnreliable)
-    {
-        IReadOnlyList<NodeId> voters = status.Membership.Voters;
-        int active = voters.Where(id => !isUnreliable(id)).Count(id => id == status.Leader
-            ? status.ReplicaHealth == HealthVerdict.Ok
-            : status.Followers.Any(
-                each => each.Id == id && each is { IsActive: true, SnapshotBytesSent: null } && each.Match >= status.CatchUpIndex));
-        return status.Role == Role.Leader ? [new MetricSample(Math.Max(0, active - Quorum.Size(voters.Count)))] : [];
     }
 
     private static IEnumerable<Metric> Log(ReplicaLoop loop, Applier applier)

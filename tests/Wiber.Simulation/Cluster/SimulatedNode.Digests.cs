@@ -57,7 +57,6 @@ internal sealed partial class SimulatedNode
         var parts = new DigestParts(Id, Broker)
         {
             Status = ReadStatus,
-            IsComplete = () => IsHealthy && _archiver!.Status.IsComplete,
             IsConnected = IsConnected,
             Poll = PollDigests,
             RebuildAllowedAtMs = _lifecycle.RebuildAllowedAtMs,
@@ -74,7 +73,7 @@ internal sealed partial class SimulatedNode
         After(_world.Random.Next(_world.Plan.DelayUsMax), () =>
         {
             Check.That(!Digests.IsDisputed || _world.WasStateAltered || _checker.IsForked, $"{Name} disputes a state although none was altered");
-            PeerDigests? report = Connect(member.Id)?.Digests.Report(request);
+            PeerDigests? report = Connect(member.Id) is { } peer ? peer.Digests.Report(request, peer.IsHealthy && !peer.KnowsOfArchiveLoss) : null;
             _world.Tally.Add("digests reported", report?.Digests.Count ?? 0);
             After(_world.Random.Next(_world.Plan.DelayUsMax), () =>
             {

@@ -28,7 +28,7 @@ public sealed class ClusterHistoryTests : IAsyncLifetime
     {
         await _node.InitializeAsync();
         _client = new WiberClient([_node.Http.BaseAddress!], LongTimeouts.Client);
-        await WaitAsync(() => _node.Context.Broker.HistoryId is not null, "the history to begin");
+        await WaitAsync(() => _node.Broker.HistoryId is not null, "the history to begin");
         await _client.CreateTopicAsync(new NewTopic { Topic = "t", Partitions = 1 });
         await SendAsync("old", 2);
     }
@@ -160,7 +160,7 @@ public sealed class ClusterHistoryTests : IAsyncLifetime
     private Task<BackupSummary> BackupAsync() => _client.BackupAsync(BackupFile.ForNew(Backup, "openapi", DateTimeOffset.UtcNow));
 
     private Task WaitForCommitAsync(long offset) => WaitAsync(
-        () => _node.Context.Broker.Groups.FindOffsets("g")?.Values.Any(each => each.Offset == offset) == true,
+        () => _node.Broker.Groups.FindOffsets("g")?.Values.Any(each => each.Offset == offset) == true,
         $"a commit of {offset}");
 
     private async Task<T> CallAsync<T>(short key, short version, Action<KafkaWriter, short> write)

@@ -1,4 +1,5 @@
 using System.Net.Http.Json;
+using Wiber.Node.Storage;
 using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Api;
@@ -14,14 +15,14 @@ public sealed class HangingDiskTests(SingleNode node) : IClassFixture<SingleNode
             await PublishAsync("leader");
         }
 
-        node.Context.DiskDelay.Milliseconds = 3_600_000;
+        node.Get<DiskDelay>().Milliseconds = 3_600_000;
         try
         {
             await PublishAsync("none").WaitAsync(TimeSpan.FromSeconds(20));
         }
         finally
         {
-            node.Context.DiskDelay.Milliseconds = 0;
+            node.Get<DiskDelay>().Milliseconds = 0;
         }
     }
 

@@ -12,7 +12,7 @@ public sealed class ReadinessTests(SingleNode node) : IClassFixture<SingleNode>
         {
             await node.RestartAsync(keepsData: false);
 
-            Assert.Equal(ClusterVersion.Newest, node.Context.Broker.ClusterVersion);
+            Assert.Equal(ClusterVersion.Newest, node.Broker.ClusterVersion);
         }
     }
 }

@@ -1,5 +1,7 @@
 using System.Net;
+using Wiber.Client.Configuration;
 using Wiber.Node.Api;
+using Wiber.Node.Background.Health;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Testing;
@@ -13,7 +15,7 @@ public sealed class RecoveryHealthTests(SingleNode node) : IClassFixture<SingleN
     [Fact]
     public async Task A_node_with_an_unreliable_disk_stays_ready_and_is_not_margin_until_the_count_is_deleted()
     {
-        string path = Path.Combine(node.Context.Node.DataDirectory, RepairHistory.Path);
+        string path = Path.Combine(node.Get<NodeConfig>().DataDirectory, RepairHistory.Path);
         DirectoryInfo folder = Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         await File.WriteAllLinesAsync(
             path, Enumerable.Range(1, 5).Select(hours => $"{DateTimeOffset.UtcNow.AddHours(-hours).ToUnixTimeMilliseconds()}"));
@@ -23,7 +25,7 @@ public sealed class RecoveryHealthTests(SingleNode node) : IClassFixture<SingleN
         using HttpResponseMessage ready = await node.Http.GetAsync("/readyz");
         Assert.Equal(HttpStatusCode.OK, ready.StatusCode);
         Assert.Contains("wiber_health{verdict=\"disk_unreliable\"} 1", await node.Http.GetStringAsync("/metrics"));
-        Assert.True(node.Context.IsUnreliable(node.Context.Self));
+        Assert.True(node.Get<NodeHealth>().ReportDisk().IsUnreliable);
         folder.Delete(recursive: true);
         await WaitForAsync(HealthVerdict.Ok);
     }
@@ -31,11 +33,11 @@ public sealed class RecoveryHealthTests(SingleNode node) : IClassFixture<SingleN
     [Fact]
     public void A_waiting_node_is_neither_ready_nor_margin()
     {
-        NodeContext waiting = node.Context with { RecoveryWait = () => "entry 7 is corrupt" };
+        NodeHealth waiting = node.Get<NodeHealth>() with { RecoveryWait = () => "entry 7 is corrupt" };
 
-        Assert.Equal(("repairing", false, true), (waiting.Health.Code(), waiting.Health.IsReady(), waiting.IsUnreliable(waiting.Self)));
+        Assert.Equal(("repairing", false, true), (waiting.Verdict.Code(), waiting.Verdict.IsReady(), waiting.ReportDisk().IsUnreliable));
     }
 
     private Task WaitForAsync(HealthVerdict verdict) =>
-        TestCluster.WaitUntilAsync(() => Task.FromResult(node.Context.Health == verdict), $"the verdict {verdict}");
+        TestCluster.WaitUntilAsync(() => Task.FromResult(node.Get<NodeHealth>().Verdict == verdict), $"the verdict {verdict}");
 }

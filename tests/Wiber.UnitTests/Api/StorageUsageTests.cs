@@ -5,6 +5,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Lifecycle;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateMachine;
@@ -53,9 +54,9 @@ public sealed class StorageUsageTests(SingleNode node) : IClassFixture<SingleNod
         var broker = new MessageBroker(new MemoryBrokerStore(), new TestLog());
         var admission = new AdmissionControl(
             needsTokens: false,
-            node.Context.Settings,
+            node.Get<LiveSettings>(),
             broker,
-            node.Context.Admission.Limits,
+            node.Get<AdmissionControl>().Limits,
             new DiskBudget(),
             NullLogger.Instance);
 

@@ -115,7 +115,6 @@ public sealed class DigestJobTests
                 Status = () => new ReplicaStatus(
                     number == 1 ? Role.Leader : Role.Follower, new Term(1), new NodeId("n1", 1), default, default, default, 0, [],
                     new Membership(nodes.Select(node => node._member)), default, AwaitsSnapshot: false),
-                IsComplete = () => Condition != "unhealthy",
                 IsConnected = id => nodes[(int)id.Disk].Condition != "down",
                 Poll = (member, request, onEnd) => nodes[(int)member.Id.Disk].Respond(request, onEnd),
                 RebuildAllowedAtMs = condition == "rebuilt" ? 4_000 : 0,
@@ -152,7 +151,7 @@ public sealed class DigestJobTests
 
         private void Respond(PeerDigestsRequest request, Action<PeerDigests?> onEnd)
         {
-            PeerDigests report = Job.Report(request);
+            PeerDigests report = Job.Report(request, Condition != "unhealthy");
             if (Condition != "silent")
             {
                 onEnd(Condition == "newer" ? report with { Version = 99 } : Condition == "foreign" ? report with { Disk = 99 } : report);

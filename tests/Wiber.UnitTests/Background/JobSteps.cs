@@ -1,23 +1,25 @@
 using Wiber.Node.Api;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Legacy;
+using Wiber.Node.Replica;
+using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Background;
 
 /// <summary>Runs single steps of a job on a real node.</summary>
 internal static class JobSteps
 {
-    public static async Task SubmitAsync(this NodeContext node, params IEnumerable<ProposalBatch> batches)
+    public static async Task SubmitAsync(this SingleNode node, params IEnumerable<ProposalBatch> batches)
     {
         foreach (ProposalBatch batch in batches)
         {
             var resumed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            batch.Submit(node.Loop.TryPropose, resumed.SetResult);
+            batch.Submit(node.Get<ReplicaLoop>().TryPropose, resumed.SetResult);
             await resumed.Task.WaitAsync(TimeSpan.FromSeconds(30));
         }
     }
 
-    public static async Task<bool> RenewDelayedAsync(this NodeContext node)
+    public static async Task<bool> RenewDelayedAsync(this SingleNode node)
     {
         bool isRenewed = false;
         await node.SubmitAsync(new DelayRenewal(node.Broker).Renew(() => isRenewed = true));

@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Consuming;
+using Wiber.Node.Background.Archiving;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Xunit.Abstractions;
@@ -38,7 +39,7 @@ public sealed class QueueRetentionTests(ITestOutputHelper output) : IAsyncLifeti
             if (day % 7 == 0)
             {
                 await WaitAsync(() => (Count("reports"), Count("reports.job-output"), Count("quiet")) == (7 * JobsPerDay, 7 * JobsPerDay, 7));
-                await WaitAsync(() => _node.Context.Archiver.BacklogBytes == 0 && Measure("*.log") <= 4 * LogOptions.SegmentBytesMin);
+                await WaitAsync(() => _node.Get<Archiver>().BacklogBytes == 0 && Measure("*.log") <= 4 * LogOptions.SegmentBytesMin);
                 firstWeek = day == 7 ? MeasureData() : firstWeek;
                 await WaitAsync(() => MeasureData() <= firstWeek * 1.5);
                 output.WriteLine($"day {day}: {Describe()}");
@@ -118,11 +119,11 @@ public sealed class QueueRetentionTests(ITestOutputHelper output) : IAsyncLifeti
         + $"archive {Measure("*.archive")}, checkpoint {Measure("checkpoint")}, state store {Measure("broker.db")}, "
         + $"its write-ahead log {Measure("broker.db-wal")}, folder {Measure("*")}";
 
-    private long Count(string topic) => _node.Context.Broker.FindTopic(topic)?.Partitions.Sum(each => each.MessageCount) ?? 0;
+    private long Count(string topic) => _node.Broker.FindTopic(topic)?.Partitions.Sum(each => each.MessageCount) ?? 0;
 
     /// <summary>The checkpoint stands for the state store, whose write-ahead log is reused only once it is full.</summary>
     private long MeasureData() => Measure("*.log") + Measure("*.archive") + Measure("checkpoint");
 
-    private long Measure(string pattern) => new DirectoryInfo(_node.Context.Cluster.Nodes[0].DataDirectory)
+    private long Measure(string pattern) => new DirectoryInfo(_node.Cluster.Nodes[0].DataDirectory)
         .EnumerateFiles(pattern, SearchOption.AllDirectories).Sum(file => file.Exists ? file.Length : 0);
 }

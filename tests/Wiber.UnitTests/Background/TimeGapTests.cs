@@ -3,6 +3,8 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Diagnostics;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Background.ClockSync;
+using Wiber.Node.Background.Retention;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateMachine;
@@ -21,7 +23,7 @@ public sealed class TimeGapTests : IAsyncLifetime
 
     public TimeGapTests() => _node = new SingleNode { ClockSource = _clock };
 
-    private MessageBroker Broker => _node.Context.Broker;
+    private MessageBroker Broker => _node.Broker;
 
     private (long Messages, bool HasGroup, bool HasId) Kept =>
         (Count("jobs"), Broker.Groups.HasGroup("billing"), Broker.Transactions.Describe("tx") is not null);
@@ -38,8 +40,8 @@ public sealed class TimeGapTests : IAsyncLifetime
         await client.ResetGroupAsync("work", new GroupReset { Topic = "jobs", Offset = 2 });
         await client.ResetGroupAsync("finished", new GroupReset { Topic = "jobs", Offset = 5 });
         var orders = new TopicPartition(Broker.FindTopic("orders")!.Number, 0);
-        await _node.Context.Proposer.ProposeAsync(new CommitClassicOffsets("billing", null, -1, [new(orders, 0)]), Caller.Cluster);
-        await _node.Context.Proposer.ProposeAsync(new InitTransactions("tx", ProducerEpoch.None, 1_000), Caller.Cluster);
+        await _node.Get<LogProposer>().ProposeAsync(new CommitClassicOffsets("billing", null, -1, [new(orders, 0)]), Caller.Cluster);
+        await _node.Get<LogProposer>().ProposeAsync(new InitTransactions("tx", ProducerEpoch.None, 1_000), Caller.Cluster);
     }
 
     public Task DisposeAsync() => _node.DisposeAsync();
@@ -59,7 +61,7 @@ public sealed class TimeGapTests : IAsyncLifetime
         await AssertKeptAfterAsync(TimeSpan.FromMinutes(50));
 
         _clock.Run(_node, TimeSpan.FromMinutes(11));
-        await WaitAsync(() => Kept == (0, false, false) && _node.Context.GapRisks.Groups.Count == 0);
+        await WaitAsync(() => Kept == (0, false, false) && _node.Get<GapRiskWatch>().Groups.Count == 0);
     }
 
     [Theory]
@@ -71,23 +73,23 @@ public sealed class TimeGapTests : IAsyncLifetime
 
         _clock.StepWall(days: -10);
 
-        await WaitAsync(() => _node.Context.GapRisks.Groups.Count == 0);
+        await WaitAsync(() => _node.Get<GapRiskWatch>().Groups.Count == 0);
         await AssertKeptAfterAsync(TimeSpan.FromHours(2));
     }
 
     [Fact]
     public async Task A_step_of_a_year_deletes_nothing()
     {
-        await WaitAsync(() => _node.Context.Clocks.Clock.CalendarStepUs is not null);
+        await WaitAsync(() => _node.Get<ClockSynchronizer>().Clock.CalendarStepUs is not null);
         _clock.StepWall(days: 365);
 
-        await WaitAsync(() => _node.Context.Clocks.Clock.CalendarStepUs > 0);
+        await WaitAsync(() => _node.Get<ClockSynchronizer>().Clock.CalendarStepUs > 0);
         await AssertKeptAfterAsync(TimeSpan.FromHours(2));
     }
 
     private static Task WaitAsync(Func<bool> condition) => TestCluster.WaitUntilAsync(() => Task.FromResult(condition()), "the node's jobs");
 
-    private WiberClient Connect() => new(_node.Context.Cluster, LongTimeouts.Client);
+    private WiberClient Connect() => new(_node.Cluster, LongTimeouts.Client);
 
     private long Count(string topic) => Broker.FindTopic(topic)!.Partitions[0].MessageCount;
 
@@ -99,7 +101,7 @@ public sealed class TimeGapTests : IAsyncLifetime
             await _node.RestartAsync(keepsData: true);
         }
 
-        await WaitAsync(() => _node.Context.GapRisks.Groups is [("work", 3), ("billing", 1)]);
+        await WaitAsync(() => _node.Get<GapRiskWatch>().Groups is [("work", 3), ("billing", 1)]);
     }
 
     private async Task AssertKeptAfterAsync(TimeSpan running)

@@ -11,7 +11,7 @@ public sealed class VersionRaiserTests(SingleNode node) : IClassFixture<SingleNo
 {
     [Fact]
     public async Task A_new_cluster_gets_the_newest_version() => await TestCluster.WaitUntilAsync(
-        () => Task.FromResult(node.Context.Broker.ClusterVersion == ClusterVersion.Newest), "the version to be raised");
+        () => Task.FromResult(node.Broker.ClusterVersion == ClusterVersion.Newest), "the version to be raised");
 
     [Theory]
     [InlineData(MessageVersion.First, ClusterVersion.First)]

@@ -10,8 +10,8 @@ public sealed class RestoredSchedulesTests(SingleNode node) : IClassFixture<Sing
     [Fact]
     public async Task A_restore_names_the_active_schedules_and_pauses_them_on_request()
     {
-        string backup = Path.Combine(Path.GetDirectoryName(node.Context.Cluster.FilePath)!, "schedules.wiberbackup");
-        using (var client = new WiberClient(node.Context.Cluster, LongTimeouts.Client))
+        string backup = Path.Combine(Path.GetDirectoryName(node.Cluster.FilePath)!, "schedules.wiberbackup");
+        using (var client = new WiberClient(node.Cluster, LongTimeouts.Client))
         {
             await client.CreateScheduleAsync("a", "@yearly", "t", "x");
             await client.CreateScheduleAsync("b", "@yearly", "t", "x", new() { Paused = true });
@@ -23,7 +23,7 @@ public sealed class RestoredSchedulesTests(SingleNode node) : IClassFixture<Sing
         {
             await node.RestartAsync(keepsData: false, backup, pauses);
 
-            using var client = new WiberClient(node.Context.Cluster, LongTimeouts.Client);
+            using var client = new WiberClient(node.Cluster, LongTimeouts.Client);
             Assert.Equal([pauses, true, pauses], (await client.GetSchedulesAsync()).Select(each => each.Paused));
             Assert.Matches(pauses ? "has paused .*: a, c;" : "run when .*: a, c;", node.RestoreWarnings[^1]);
         }

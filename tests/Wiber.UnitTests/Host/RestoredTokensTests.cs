@@ -13,7 +13,7 @@ public sealed class RestoredTokensTests(GuardedNode node) : IClassFixture<Guarde
     [Fact]
     public async Task A_restore_names_revived_tokens_and_replaces_only_a_login_that_it_loses()
     {
-        string path = ClientLogin.PathOf(node.Context.Cluster);
+        string path = ClientLogin.PathOf(node.Cluster);
         string folder = Path.GetDirectoryName(path)!;
         string backup = Path.Combine(folder, "tokens.wiberbackup");
         await CreateAsync("leaked");
@@ -30,7 +30,7 @@ public sealed class RestoredTokensTests(GuardedNode node) : IClassFixture<Guarde
         Assert.Equal(later, ApiToken.ReadFile(Assert.Single(Directory.GetFiles(folder, "login.token.before-*"))));
         string login = ApiToken.ReadFile(path);
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(new TokenTable(node.Context.Broker.Tokens.Merge([])).Find(login) is { Role: ApiRole.Admin }),
+            () => Task.FromResult(new TokenTable(node.Broker.Tokens.Merge([])).Find(login) is { Role: ApiRole.Admin }),
             "the login to be replicated");
 
         await node.RestartAsync(keepsData: false, backup);

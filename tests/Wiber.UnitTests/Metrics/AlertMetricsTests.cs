@@ -42,7 +42,7 @@ public sealed partial class AlertMetricsTests(SingleNode node) : IClassFixture<S
         const string Series = "wiber_queue_oldest_lease_age_seconds{group=\"q\"}";
         const string Member = "/v1/groups/q/members/w";
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Context.Broker.ClusterVersion >= ClusterVersion.Archive), "a cluster version with queues");
+            () => Task.FromResult(node.Broker.ClusterVersion >= ClusterVersion.Archive), "a cluster version with queues");
         await SendAsync(HttpMethod.Post, "/v1/topics/jobs/messages", """{"payload":"a"}""");
         JsonElement joined =
             await SendAsync(HttpMethod.Put, Member, """{"topics":["jobs"],"queue":true,"sessionTimeoutMs":300000}""");

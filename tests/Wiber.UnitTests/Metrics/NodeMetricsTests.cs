@@ -94,7 +94,7 @@ public sealed partial class NodeMetricsTests(SingleNode node) : IClassFixture<Si
     [Fact]
     public async Task A_meter_gives_the_same_figures_and_each_duration_while_somebody_listens()
     {
-        using var meter = new NodeMeter(node.Context.Metrics.Metrics, "1.0");
+        using var meter = new NodeMeter(node.Get<MetricRegistry>().Metrics, "1.0");
         var figures = new Dictionary<string, double>();
         int commits = 0;
         using var listener = new MeterListener

@@ -1,3 +1,4 @@
+using Wiber.Client.Configuration;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.UnitTests.Api.OpenApi;
@@ -16,14 +17,14 @@ public sealed class ControlStreamTests(SingleNode node) : IClassFixture<SingleNo
     [Fact]
     public void A_heartbeat_overtakes_entries_that_the_peer_has_not_read()
     {
-        PeerHello hello = _peer.HelloTo(node.Context.Cluster.Name, node.Context.Self, sendsPings: true) with { AcceptsControl = true };
-        Stream stream = _peer.Connect(node.Context.Node.PeerUri, hello);
+        PeerHello hello = _peer.HelloTo(node.Cluster.Name, node.Get<NodeId>(), sendsPings: true) with { AcceptsControl = true };
+        Stream stream = _peer.Connect(node.Get<NodeConfig>().PeerUri, hello);
         _peer.AcceptLink();
         FakePeer.Repeat(() => stream.Write(Ping), until: () => _peer.HasConnection);
         Stream control = _peer.AcceptLink();
         Assert.True(PeerPing.TryRead(FakePeer.Read(control), out _));
 
-        PeerLink link = node.Context.Peers.FindLink(_peer.Id)!;
+        PeerLink link = node.Get<PeerNetwork>().FindLink(_peer.Id)!;
         Term term = Term.Zero.Next;
         LogEntry entry = LogEntry.Seal(Proposal.Of(EntryKind.Command, new byte[512 * 1024]), LogIndex.Zero.Next, term, PeerProtocol.Group, 0);
         for (int i = 0; i < 64; i++)

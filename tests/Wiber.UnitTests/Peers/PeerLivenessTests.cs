@@ -1,9 +1,11 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Client.Configuration;
 using Wiber.Client.Measuring;
 using Wiber.Client.Processes;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Failover;
@@ -192,14 +194,14 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
     public async Task A_follower_that_cannot_reply_to_its_leader_is_not_ready()
     {
         // The peer never accepts the node's link. It raises its term each time, because the node elects itself again.
-        Stream stream = _peer.Connect(node.Context.Node.PeerUri, HelloOf(sendsPings: true));
+        Stream stream = _peer.Connect(node.Get<NodeConfig>().PeerUri, HelloOf(sendsPings: true));
 
         await TestCluster.WaitUntilAsync(
             async () =>
             {
                 // This node has the default read timeout, and closes the stream if a busy machine delays the test.
-                stream = node.Context.Peers.FindLink(_peer.Id) is null ? _peer.Connect(node.Context.Node.PeerUri, HelloOf(sendsPings: true)) : stream;
-                Term term = node.Context.Loop.Status.Term.Next;
+                stream = node.Get<PeerNetwork>().FindLink(_peer.Id) is null ? _peer.Connect(node.Get<NodeConfig>().PeerUri, HelloOf(sendsPings: true)) : stream;
+                Term term = node.Get<ReplicaLoop>().Status.Term.Next;
                 await stream.WriteAsync(FakePeer.Frame(new AppendEntries(term, LogIndex.Zero, Term.Zero, [], LogIndex.Zero, 0)));
                 using HttpResponseMessage response = await node.Http.GetAsync("/readyz");
                 return response.StatusCode == HttpStatusCode.ServiceUnavailable
@@ -208,7 +210,7 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
             "/readyz to report the link");
     }
 
-    private PeerHello HelloOf(bool sendsPings) => _peer.HelloTo(node.Context.Cluster.Name, node.Context.Self, sendsPings);
+    private PeerHello HelloOf(bool sendsPings) => _peer.HelloTo(node.Cluster.Name, node.Get<NodeId>(), sendsPings);
 
     private Stream Connect(bool sendsPings) => _peer.Connect(Listen(Liveness), HelloOf(sendsPings));
 
@@ -224,7 +226,7 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
         int port = FreePorts.Pick(1)[0];
         Network = StartNetwork(liveness);
         var streams = new PeerEndpoint(
-            node.Context.Cluster.Name, PeerProtocol.Group, node.Context.Self, Network, node.Context.Loop, NullLogger.Instance);
+            node.Cluster.Name, PeerProtocol.Group, node.Get<NodeId>(), Network, node.Get<ReplicaLoop>(), NullLogger.Instance);
         _server = new PeerServer(
             new PeerServerOptions([IPAddress.Loopback], port, null, new ResourceLimit(8), _ => true, streams.HandleAsync, streams),
             NullLogger.Instance);
@@ -234,11 +236,11 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
 
     private PeerNetwork StartNetwork(PeerLiveness liveness)
     {
-        NodeId self = node.Context.Self;
+        NodeId self = node.Get<NodeId>();
         var network = new PeerNetwork(
             PeerProtocol.Group,
-            new Member(self, MemberRole.Voter, "127.0.0.1", node.Context.Node.Port, node.Context.Node.PeerPort),
-            new NodeAddresses(node.Context.Cluster),
+            new Member(self, MemberRole.Voter, "127.0.0.1", node.Get<NodeConfig>().Port, node.Get<NodeConfig>().PeerPort),
+            new NodeAddresses(node.Cluster),
             new PeerTraffic(self, new PeerIsolation(), new PeerMessageLog(() => 0, () => 0)),
             new NodeSecurity(),
             liveness,

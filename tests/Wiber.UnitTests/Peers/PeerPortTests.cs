@@ -1,5 +1,7 @@
 using System.Net;
+using Wiber.Client.Configuration;
 using Wiber.Node.Peers;
+using Wiber.Node.Raft;
 using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Peers;
@@ -38,7 +40,7 @@ public sealed class PeerPortTests(SingleNode node) : IClassFixture<SingleNode>
     [Fact]
     public async Task Every_path_rejects_a_retired_member()
     {
-        string claim = $"{node.Context.Cluster.Name} 0123456789abcdef 1 1";
+        string claim = $"{node.Cluster.Name} 0123456789abcdef 1 1";
         foreach (string path in Paths)
         {
             Assert.Equal((path, HttpStatusCode.Gone), (path, await SendAsync(path, PeerProtocol.MembershipHeader, claim)));
@@ -48,7 +50,7 @@ public sealed class PeerPortTests(SingleNode node) : IClassFixture<SingleNode>
     [Fact]
     public async Task A_client_is_directed_to_the_client_port()
     {
-        using HttpResponseMessage response = await node.Http.GetAsync(new Uri(node.Context.Node.PeerUri, "/v1/status"));
+        using HttpResponseMessage response = await node.Http.GetAsync(new Uri(node.Get<NodeConfig>().PeerUri, "/v1/status"));
 
         Assert.Equal((HttpStatusCode.NotFound, "text/plain"), (response.StatusCode, response.Content.Headers.ContentType?.MediaType));
         Assert.EndsWith("connect to the client port\n", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
@@ -57,9 +59,9 @@ public sealed class PeerPortTests(SingleNode node) : IClassFixture<SingleNode>
     private async Task<HttpStatusCode> SendAsync(string path, string header, string value)
     {
         using var request = new HttpRequestMessage(
-            path == PeerProtocol.IdentityPath ? HttpMethod.Get : HttpMethod.Post, new Uri(node.Context.Node.PeerUri, path));
+            path == PeerProtocol.IdentityPath ? HttpMethod.Get : HttpMethod.Post, new Uri(node.Get<NodeConfig>().PeerUri, path));
         request.Headers.Add(PeerProtocol.FromHeader, "n2");
-        request.Headers.Add(PeerProtocol.ToDiskHeader, DiskText.Of(node.Context.Self.Disk));
+        request.Headers.Add(PeerProtocol.ToDiskHeader, DiskText.Of(node.Get<NodeId>().Disk));
         request.Headers.TryAddWithoutValidation(header, value);
         using HttpResponseMessage response = await node.Http.SendAsync(request);
         return response.StatusCode;

@@ -31,7 +31,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     {
         _client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         _config = Path.Combine(_folder, ClusterConfig.DefaultFileName);
-        ClusterConfig cluster = node.Context.Cluster;
+        ClusterConfig cluster = node.Cluster;
         new ClusterConfig(cluster.Name, _config, "data", cluster.Raft, cluster.Nodes).Save();
     }
 
@@ -582,7 +582,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         try
         {
             using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
-            ClusterConfig cluster = node.Context.Cluster;
+            ClusterConfig cluster = node.Cluster;
             File.Delete(_config);
             new ClusterConfig(cluster.Name, _config, "data", cluster.Raft, cluster.Nodes).Save();
             Task<Message> reply = client.RequestAsync("early", "tea", new RequestOptions { Timeout = TimeSpan.FromMinutes(1) });

@@ -25,8 +25,8 @@ internal sealed class ChatSession : ClientSession
     private long _count;
     private string? _name;
 
-    public ChatSession(ClientConnection connection, NodeContext node, ReadGate gate, RelayPublisher relay)
-        : base(connection, node, gate, "add a token field to the login request")
+    public ChatSession(ClientConnection connection, SessionServices node, RelayPublisher relay)
+        : base(connection, node, "add a token field to the login request")
     {
         _relay = relay;
         _input = new ChatReader(connection.Input, ChatLimits.ObjectTimeout, node.Limits.RequestBytes);
@@ -132,7 +132,7 @@ internal sealed class ChatSession : ClientSession
 
     private Task AnswerAsync(string content)
     {
-        long nowUs = Node.Clocks.Clock.Read().TimeUs;
+        long nowUs = Node.Clock.Read().TimeUs;
         return Connection.WriteAsync(
             [content], (output, text) => ChatText.WriteSystem(output, text, nowUs), Ended);
     }

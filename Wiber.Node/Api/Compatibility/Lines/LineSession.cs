@@ -22,8 +22,8 @@ internal sealed class LineSession : ClientSession
     private readonly LinePublisher _publisher;
     private readonly LineReader _input;
 
-    public LineSession(ClientConnection connection, NodeContext node, ReadGate gate, LinePublisher publisher)
-        : base(connection, node, gate, "send AUTH <token> first")
+    public LineSession(ClientConnection connection, SessionServices node, LinePublisher publisher)
+        : base(connection, node, "send AUTH <token> first")
     {
         _publisher = publisher;
         _input = new LineReader(connection.Input, LineLimits.LineTimeout, node.Limits.RequestBytes);
@@ -85,7 +85,7 @@ internal sealed class LineSession : ClientSession
                 await AnswerAsync("PONG");
                 break;
             case LineCommand.TimeSync sync:
-                await AnswerTimeAsync(sync, Node.Clocks.Clock.Read().TimeUs);
+                await AnswerTimeAsync(sync, Node.Clock.Read().TimeUs);
                 break;
             case LineCommand.Quit:
                 await AnswerAsync("OK bye");
@@ -125,7 +125,7 @@ internal sealed class LineSession : ClientSession
     /// <summary>When it came and when the answer leaves, by the synchronized clock.</summary>
     private Task AnswerTimeAsync(LineCommand.TimeSync sync, long receivedUs)
     {
-        double sentUs = Node.Clocks.Clock.Read().TimeUs;
+        double sentUs = Node.Clock.Read().TimeUs;
         return AnswerAsync(string.Create(
             CultureInfo.InvariantCulture,
             $"TIME_SYNC_RESPONSE {sync.SentAt} {receivedUs / UsPerSecond:F6} {sentUs / UsPerSecond:F6}"));

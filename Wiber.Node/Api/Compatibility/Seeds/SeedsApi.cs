@@ -15,17 +15,15 @@ namespace Wiber.Node.Api.Compatibility.Seeds;
 /// </summary>
 internal static class SeedsApi
 {
-    public static void Map(
-        IEndpointRouteBuilder routes, NodeContext node, Publisher publisher, ReadGate gate, OrderedReads ordered, LeaderForwarder forwarder)
+    public static void Map(IEndpointRouteBuilder routes, IServiceProvider services, LeaderForwarder forwarder)
     {
         var latency = new StoreLatency();
-        var send = new SendEndpoint(node, publisher, latency);
-        var read = new SeedsReadEndpoint(node, gate);
-        var status = new SeedsStatusEndpoint(node, latency);
-        var peer = new SeedsPeerEndpoint(node);
-        var corrections = new CorrectionCounts();
-        var time = new SeedsTimeEndpoint(node, corrections, ordered);
-        var ordering = new SeedsOrderingEndpoint(ordered);
+        var send = services.Create<SendEndpoint>(latency);
+        var read = services.Create<SeedsReadEndpoint>();
+        var status = services.Create<SeedsStatusEndpoint>(latency);
+        var peer = services.Create<SeedsPeerEndpoint>();
+        var time = services.Create<SeedsTimeEndpoint>(new CorrectionCounts());
+        var ordering = services.Create<SeedsOrderingEndpoint>();
         (string Method, string Path, RequestDelegate Handler)[] paths =
         [
             (HttpMethods.Post, "/send", forwarder.ToLeader(send.HandleSendAsync)),

@@ -11,6 +11,7 @@ using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Compatibility.Seeds;
 
@@ -18,7 +19,7 @@ namespace Wiber.Node.Api.Compatibility.Seeds;
 /// <c>GET /messages</c> and <c>POST /sync</c>: the messages that this node has applied, in the order of their numbers, which is
 /// the same on every node. One answer has 10,000 messages or 8 MiB at most.
 /// </summary>
-internal sealed class SeedsReadEndpoint(NodeContext node, ReadGate gate)
+internal sealed class SeedsReadEndpoint(MessageBroker broker, NodeLimits limits, ReadGate gate)
 {
     private const int SinceBytesMax = 64 * 1024;
 
@@ -34,7 +35,7 @@ internal sealed class SeedsReadEndpoint(NodeContext node, ReadGate gate)
     public async Task HandleSyncAsync(HttpContext context)
     {
         using RequestBody body = await RequestBody.ReadAsync(
-            context.Request, node.Limits.RequestBytes, context.RequestAborted, SinceBytesMax);
+            context.Request, limits.RequestBytes, context.RequestAborted, SinceBytesMax);
         long since = SeedMessageReader.ReadSince(body.Memory);
         await WriteAsync(context, Read(context, MessageFilter.None, ApiLimits.MessagesMax, since), static _ => { });
     }
@@ -42,7 +43,7 @@ internal sealed class SeedsReadEndpoint(NodeContext node, ReadGate gate)
     private TopicReadResult Read(HttpContext context, MessageFilter filter, int messagesMax, long after)
     {
         gate.RequireState();
-        node.Limits.RequireAnswerRoom(Caller.Of(context.Request));
+        limits.RequireAnswerRoom(Caller.Of(context.Request));
         var read = new TopicRead
         {
             Topic = SeedsTopic.Name,
@@ -54,12 +55,12 @@ internal sealed class SeedsReadEndpoint(NodeContext node, ReadGate gate)
         };
 
         // The message with the number n has the offset n - 1, so behind n begins with offset n.
-        return node.Broker.Read(read, TopicCursor.At(SeedsTopic.Partition, Math.Max(after, 0)));
+        return broker.Read(read, TopicCursor.At(SeedsTopic.Partition, Math.Max(after, 0)));
     }
 
     private async Task WriteAsync(HttpContext context, TopicReadResult result, Action<Utf8JsonWriter> writeEnd)
     {
-        using MemoryUse held = node.Limits.HoldAnswer(Caller.Of(context.Request), result.Messages);
+        using MemoryUse held = limits.HoldAnswer(Caller.Of(context.Request), result.Messages);
         await MessageListAnswer.WriteAsync(context.Response, result.Messages, SeedMessageWriter.Write, writeEnd);
     }
 

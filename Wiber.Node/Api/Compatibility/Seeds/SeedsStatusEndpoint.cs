@@ -1,11 +1,14 @@
 using System.Text.Json;
+using Wiber.Client.Configuration;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Ordering;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -15,7 +18,9 @@ namespace Wiber.Node.Api.Compatibility.Seeds;
 /// <summary>
 /// <c>GET /status</c> and <c>GET /heartbeat</c>. What the seeds measured and this node does not is 0 or null, never made up.
 /// </summary>
-internal sealed class SeedsStatusEndpoint(NodeContext node, StoreLatency latency)
+internal sealed class SeedsStatusEndpoint(
+    NodeId self, NodeConfig nodeConfig, MessageBroker broker, ReplicaLoop loop, Leadership leadership, NodeAddresses addresses,
+    PeerNetwork network, ClockSynchronizer clocks, StoreLatency latency)
 {
     private const int DeliveriesMax = 5;
 
@@ -23,7 +28,7 @@ internal sealed class SeedsStatusEndpoint(NodeContext node, StoreLatency latency
     {
         json.WriteStartObject();
         json.WriteString("status"u8, "ok"u8);
-        json.WriteString("node_id"u8, node.Node.Id);
+        json.WriteString("node_id"u8, nodeConfig.Id);
         json.WriteNumber("time"u8, Now);
         json.WriteEndObject();
     });
@@ -31,51 +36,51 @@ internal sealed class SeedsStatusEndpoint(NodeContext node, StoreLatency latency
     public Task HandleStatusAsync(HttpContext context) =>
         JsonAnswer.WriteAsync(context.Response, json => Write(json, Caller.Of(context.Request)));
 
-    private double Now => SeedsTopic.Seconds(node.Clocks.Clock.Read().TimeUs);
+    private double Now => SeedsTopic.Seconds(clocks.Clock.Read().TimeUs);
 
     private void Write(Utf8JsonWriter json, Caller caller)
     {
-        ReplicaStatus status = node.Loop.Status;
+        ReplicaStatus status = loop.Status;
         string role = Role(status);
         long committed = caller.May(ClientAction.DescribeTopic, SeedsTopic.Name) ? FindCommitted() : 0;
         json.WriteStartObject();
-        json.WriteString("node_id"u8, node.Node.Id);
-        json.WriteString("host"u8, node.Node.Host);
-        json.WriteNumber("port"u8, node.Node.Port);
+        json.WriteString("node_id"u8, nodeConfig.Id);
+        json.WriteString("host"u8, nodeConfig.Host);
+        json.WriteNumber("port"u8, nodeConfig.Port);
         json.WriteString("state"u8, role);
         WritePeers(json, status);
         json.WriteString("replication_mode"u8, "sync_quorum"u8);
         json.WriteNumber("quorum"u8, status.Membership.Voters is { Count: > 0 } voters ? Quorum.Size(voters.Count) : 0);
         json.WriteNumber("committed_seq"u8, committed);
         json.WriteNumber("next_seq"u8, committed + 1);
-        json.WriteNumber("commit_index"u8, Math.Max(status.CommitIndex.Value, node.Broker.AppliedIndex.Value));
+        json.WriteNumber("commit_index"u8, Math.Max(status.CommitIndex.Value, broker.AppliedIndex.Value));
         WriteMetrics(json);
         WriteDeliveries(json, caller.May(ClientAction.ReadTopic, SeedsTopic.Name));
         WriteConsensus(json, status, role);
         json.WritePropertyName("time_sync"u8);
-        SeedsTimeDocument.WriteSync(json, node, node.Clocks.Status);
+        SeedsTimeDocument.WriteSync(json, loop, addresses, clocks.Status);
         json.WriteEndObject();
     }
 
     /// <summary>The number of the last message that is stored for good; 0 if there is none.</summary>
     private long FindCommitted()
     {
-        TopicDescription? topic = node.Broker.FindTopic(SeedsTopic.Name);
+        TopicDescription? topic = broker.FindTopic(SeedsTopic.Name);
         return topic?.Partitions[SeedsTopic.Partition].EndOffset ?? 0;
     }
 
     /// <summary>Leader, Follower or Candidate; a node that does not vote says what it is, also with a capital letter.</summary>
     private string Role(ReplicaStatus status)
     {
-        string role = RoleText.Of(status, node.Self);
+        string role = RoleText.Of(status, self);
         return char.ToUpperInvariant(role[0]) + role[1..];
     }
 
     private void WritePeers(Utf8JsonWriter json, ReplicaStatus status)
     {
         (string Url, bool IsConnected)[] peers = [.. status.Membership.Members
-            .Where(member => member.Id != node.Self)
-            .Select(member => (Url(member), node.Peers.IsConnected(member.Id)))];
+            .Where(member => member.Id != self)
+            .Select(member => (Url(member), network.IsConnected(member.Id)))];
         json.WriteStartArray("peers"u8);
         foreach ((string url, _) in peers)
         {
@@ -104,7 +109,7 @@ internal sealed class SeedsStatusEndpoint(NodeContext node, StoreLatency latency
         json.WriteEndObject();
     }
 
-    private string Url(Member member) => JsonText.BaseAddress(node.Addresses.ClientUri(member));
+    private string Url(Member member) => JsonText.BaseAddress(addresses.ClientUri(member));
 
     private void WriteMetrics(Utf8JsonWriter json)
     {
@@ -125,7 +130,7 @@ internal sealed class SeedsStatusEndpoint(NodeContext node, StoreLatency latency
             BytesMax = ApiLimits.AnswerBytesMax,
         };
         json.WriteStartArray("recent_deliveries"u8);
-        foreach (StoredMessage message in mayRead ? node.Broker.ReadLast(read, LogPlace.End).Messages : [])
+        foreach (StoredMessage message in mayRead ? broker.ReadLast(read, LogPlace.End).Messages : [])
         {
             SeedMessageWriter.WriteDelivery(json, message);
         }
@@ -140,7 +145,7 @@ internal sealed class SeedsStatusEndpoint(NodeContext node, StoreLatency latency
         json.WriteNumber("current_term"u8, status.Term.Value);
         json.WriteString("voted_for"u8, status.VotedFor?.Value);
         json.WriteString("leader_id"u8, status.Leader?.Value);
-        json.WriteString("leader_url"u8, node.Leadership.ClientUri(status.Leader) is { } leader ? JsonText.BaseAddress(leader) : null);
+        json.WriteString("leader_url"u8, leadership.ClientUri(status.Leader) is { } leader ? JsonText.BaseAddress(leader) : null);
         json.WriteEndObject();
     }
 }
@@ -149,7 +154,7 @@ internal sealed class SeedsStatusEndpoint(NodeContext node, StoreLatency latency
 /// <c>POST /request_vote</c> and <c>POST /append_entries</c>: always refused, whatever they say. Anyone can send them, and nodes
 /// talk to each other on a port of their own; so they tell this node's term and change nothing.
 /// </summary>
-internal sealed class SeedsPeerEndpoint(NodeContext node)
+internal sealed class SeedsPeerEndpoint(ReplicaLoop loop)
 {
     public Task HandleRequestVoteAsync(HttpContext context) => JsonAnswer.WriteAsync(context.Response, json =>
     {
@@ -168,7 +173,7 @@ internal sealed class SeedsPeerEndpoint(NodeContext node)
         json.WriteEndObject();
     });
 
-    private Term Term => node.Loop.Status.Term;
+    private Term Term => loop.Status.Term;
 }
 
 /// <summary>

@@ -1,7 +1,9 @@
 using System.Text.Json;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Clock;
+using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Compatibility.Seeds;
 
@@ -15,7 +17,7 @@ internal static class SeedsTimeDocument
     /// "offset_history_size", "last_sync_time", "sync_attempts", "successful_syncs", "success_rate", "peer_offsets",
     /// "peer_delays"}</c>.
     /// </summary>
-    public static void WriteSync(Utf8JsonWriter json, NodeContext node, ClockStatus status)
+    public static void WriteSync(Utf8JsonWriter json, ReplicaLoop loop, NodeAddresses addresses, ClockStatus status)
     {
         json.WriteStartObject();
         json.WriteBoolean("synchronized"u8, status.IsSynchronized);
@@ -29,8 +31,8 @@ internal static class SeedsTimeDocument
         json.WriteNumber("sync_attempts"u8, status.SyncAttempts);
         json.WriteNumber("successful_syncs"u8, status.SuccessfulSyncs);
         json.WriteNumber("success_rate"u8, status.SuccessRate);
-        WritePeers(json, "peer_offsets"u8, node, status, peer => peer.OffsetUs);
-        WritePeers(json, "peer_delays"u8, node, status, peer => peer.DelayUs);
+        WritePeers(json, "peer_offsets"u8, loop, addresses, status, peer => peer.OffsetUs);
+        WritePeers(json, "peer_delays"u8, loop, addresses, status, peer => peer.DelayUs);
         json.WriteEndObject();
     }
 
@@ -96,14 +98,15 @@ internal static class SeedsTimeDocument
     }
 
     private static void WritePeers(
-        Utf8JsonWriter json, ReadOnlySpan<byte> name, NodeContext node, ClockStatus status, Func<PeerClockStatus, long?> value)
+        Utf8JsonWriter json, ReadOnlySpan<byte> name, ReplicaLoop loop, NodeAddresses addresses, ClockStatus status,
+        Func<PeerClockStatus, long?> value)
     {
         json.WriteStartObject(name);
-        foreach (Member member in node.Loop.Status.Membership.Members)
+        foreach (Member member in loop.Status.Membership.Members)
         {
             if (status.Peers.FirstOrDefault(peer => peer.Node == member.Id.Value) is { } peer && value(peer) is { } us)
             {
-                json.WriteNumber(JsonText.BaseAddress(node.Addresses.ClientUri(member)), us / SeedsTopic.UsPerSecond);
+                json.WriteNumber(JsonText.BaseAddress(addresses.ClientUri(member)), us / SeedsTopic.UsPerSecond);
             }
         }
 

@@ -1,17 +1,23 @@
 using System.Text.Json;
+using Wiber.Client.Configuration;
 using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Ordering;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Clock;
+using Wiber.Node.Peers;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Compatibility.Seeds;
 
 /// <summary><c>/time</c>, <c>/clock</c> and what lies under <c>/time</c>: the node's clock, and times corrected by it.</summary>
 internal sealed class SeedsTimeEndpoint(
-    NodeContext node, CorrectionCounts corrections, OrderedReads ordered)
+    NodeConfig nodeConfig, ReplicaLoop loop, NodeLimits limits, NodeAddresses addresses, ClockSynchronizer clocks,
+    CorrectionCounts corrections, OrderedReads ordered)
 {
     private const int BodyBytesMax = 64 * 1024;
     private const double AheadSecondsMax = 5;
@@ -29,14 +35,14 @@ internal sealed class SeedsTimeEndpoint(
     public Task HandleTimeAsync(HttpContext context)
     {
         double received = Now;
-        ClockStatus status = node.Clocks.Status;
+        ClockStatus status = clocks.Status;
         return JsonAnswer.WriteAsync(context.Response, json =>
         {
             json.WriteStartObject();
             json.WriteNumber("server_receive_time"u8, received);
             SeedsTimeDocument.WriteSeconds(json, "synchronized_time"u8, status.TimeUs);
             SeedsTimeDocument.WriteSeconds(json, "local_time"u8, status.WallUs);
-            json.WriteString("node_id"u8, node.Node.Id);
+            json.WriteString("node_id"u8, nodeConfig.Id);
             json.WriteBoolean("is_synchronized"u8, status.IsSynchronized);
             SeedsTimeDocument.WriteSeconds(json, "clock_offset"u8, status.OffsetUs);
             SeedsTimeDocument.WriteSeconds(json, "sync_accuracy"u8, status.BoundUs);
@@ -50,16 +56,16 @@ internal sealed class SeedsTimeEndpoint(
 
     public Task HandleClockAsync(HttpContext context)
     {
-        ClockStatus status = node.Clocks.Status;
+        ClockStatus status = clocks.Status;
         ReorderStatus reads = ordered.Status;
         return JsonAnswer.WriteAsync(context.Response, json =>
         {
             json.WriteStartObject();
             SeedsTimeDocument.WriteSeconds(json, "current_time"u8, status.WallUs);
-            json.WriteString("node_id"u8, node.Node.Id);
+            json.WriteString("node_id"u8, nodeConfig.Id);
             SeedsTimeDocument.WriteSeconds(json, "timestamp"u8, status.WallUs);
             json.WritePropertyName("time_synchronization"u8);
-            SeedsTimeDocument.WriteSync(json, node, status);
+            SeedsTimeDocument.WriteSync(json, loop, addresses, status);
             SeedsTimeDocument.WriteSeconds(json, "synchronized_time"u8, status.TimeUs);
             json.WritePropertyName("clock_skew_analysis"u8);
             SeedsTimeDocument.WriteSkew(json, status);
@@ -73,7 +79,7 @@ internal sealed class SeedsTimeEndpoint(
 
     public async Task HandleSyncAsync(HttpContext context)
     {
-        ClockStatus status = await node.Clocks.SyncAsync(context.RequestAborted);
+        ClockStatus status = await clocks.SyncAsync(context.RequestAborted);
         bool isPartial = status.Peers.Count > 0 && !status.Peers.Any(peer => peer.IsReached);
         context.Response.StatusCode = isPartial ? StatusCodes.Status206PartialContent : StatusCodes.Status200OK;
         await JsonAnswer.WriteAsync(context.Response, json =>
@@ -84,7 +90,7 @@ internal sealed class SeedsTimeEndpoint(
                 ? "Time synchronization completed with limited success"u8
                 : "Time synchronization completed"u8);
             json.WritePropertyName("sync_status"u8);
-            SeedsTimeDocument.WriteSync(json, node, status);
+            SeedsTimeDocument.WriteSync(json, loop, addresses, status);
             json.WriteEndObject();
         });
     }
@@ -95,7 +101,7 @@ internal sealed class SeedsTimeEndpoint(
     /// </summary>
     public async Task HandleCorrectAsync(HttpContext context)
     {
-        ClockStatus status = node.Clocks.Status;
+        ClockStatus status = clocks.Status;
         double original;
         try
         {
@@ -128,7 +134,7 @@ internal sealed class SeedsTimeEndpoint(
 
     public Task HandleStatsAsync(HttpContext context)
     {
-        ClockStatus status = node.Clocks.Status;
+        ClockStatus status = clocks.Status;
         ReorderStatus reads = ordered.Status;
         return JsonAnswer.WriteAsync(context.Response, json =>
         {
@@ -136,7 +142,7 @@ internal sealed class SeedsTimeEndpoint(
             json.WriteString("status"u8, "ok"u8);
             json.WriteStartObject("statistics"u8);
             SeedsTimeDocument.WriteSeconds(json, "timestamp"u8, status.TimeUs);
-            json.WriteString("node_id"u8, node.Node.Id);
+            json.WriteString("node_id"u8, nodeConfig.Id);
             WriteSynchronization(json, status);
             if (status.Skew is { } skew)
             {
@@ -171,7 +177,7 @@ internal sealed class SeedsTimeEndpoint(
         });
     }
 
-    private double Now => SeedsTopic.Seconds(node.Clocks.Clock.Read().TimeUs);
+    private double Now => SeedsTopic.Seconds(clocks.Clock.Read().TimeUs);
 
     private static int RecommendInterval(double? driftPpm)
     {
@@ -247,7 +253,7 @@ internal sealed class SeedsTimeEndpoint(
     private async Task<double> ReadTimestampAsync(HttpContext context, double wallSeconds)
     {
         using RequestBody body = await RequestBody.ReadAsync(
-            context.Request, node.Limits.RequestBytes, context.RequestAborted, BodyBytesMax);
+            context.Request, limits.RequestBytes, context.RequestAborted, BodyBytesMax);
         double? given = SeedMessageReader.ReadTimestamp(body.Memory);
         string? problem = given switch
         {

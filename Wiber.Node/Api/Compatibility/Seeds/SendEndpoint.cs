@@ -3,6 +3,7 @@ using System.Text.Json;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
@@ -16,7 +17,7 @@ namespace Wiber.Node.Api.Compatibility.Seeds;
 /// disk. A <c>msg_id</c> that is there already answers with the number and the times of the original.
 /// </summary>
 internal sealed class SendEndpoint(
-    NodeContext node, Publisher publisher, StoreLatency latency)
+    MessageBroker broker, Leadership leadership, NodeLimits limits, Publisher publisher, StoreLatency latency)
 {
     private const int BodyBytesMax = 1024 * 1024;
     private const string JsonContentType = "application/json";
@@ -31,9 +32,9 @@ internal sealed class SendEndpoint(
     {
         HttpRequest request = context.Request;
         using RequestBody body = await RequestBody.ReadAsync(
-            request, node.Limits.RequestBytes, context.RequestAborted, BodyBytesMax);
+            request, limits.RequestBytes, context.RequestAborted, BodyBytesMax);
         SeedMessage message = read(body.Memory);
-        await node.Leadership.RequireAsync(request);
+        await leadership.RequireAsync(request);
         string id = message.Id ?? Guid.NewGuid().ToString();
         long started = Stopwatch.GetTimestamp();
         PublishResult result = await StoreAsync(Caller.Of(request), message, id);
@@ -43,7 +44,7 @@ internal sealed class SendEndpoint(
             return;
         }
 
-        ApplyOutcome outcome = PublishProblems.RequireApplied(node.Leadership, result, request)[0];
+        ApplyOutcome outcome = PublishProblems.RequireApplied(leadership, result, request)[0];
         PublishProblems.RequireStored([outcome]);
         latency.Add(started);
         MessageOutcome place = outcome[0];
@@ -88,7 +89,7 @@ internal sealed class SendEndpoint(
             return (sentTs, sentTs);
         }
 
-        return node.Broker.FindOriginal(SeedsTopic.Name, place.Partition, place.Offset) is { } found
+        return broker.FindOriginal(SeedsTopic.Name, place.Partition, place.Offset) is { } found
             ? (SeedMessageWriter.OriginalTs(found, found.Open()), SeedMessageWriter.CorrectedTs(found, found.Open()))
             : null;
     }

@@ -17,7 +17,7 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// Sends the letters of dead jobs back with the caller's rights. It writes the same copy as <see cref="DeadLetter.ToOriginal"/>,
 /// so repeating either is deduplicated, but it takes the destination from the queue instead of the letter's headers.
 /// </summary>
-internal sealed class DeadJobSender(NodeContext node, Publisher publisher)
+internal sealed class DeadJobSender(MessageBroker broker, Leadership leadership, LogProposer proposer, Publisher publisher)
 {
     private const int ConcurrentMax = 32;
 
@@ -35,7 +35,6 @@ internal sealed class DeadJobSender(NodeContext node, Publisher publisher)
 
     private async Task<SentBackJob> CopyAsync(HttpRequest request, string queue, FoundJob job)
     {
-        MessageBroker broker = node.Broker;
         if (job.State?.Details.Link is not { } link
             || broker.FindTopicName(link.Partition.Topic) is not { } deadTopic
             || broker.FindMessage(deadTopic, link.Partition.Partition, link.Offset) is not { } letter
@@ -46,7 +45,7 @@ internal sealed class DeadJobSender(NodeContext node, Publisher publisher)
         }
 
         PublishResult result = await StoreAsync(Caller.Of(request), letter, topic, job.Id.Partition.Partition, queue);
-        IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(node.Leadership, result, request);
+        IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result, request);
         PublishProblems.RequireStored(outcomes);
         MessageOutcome copy = outcomes[0][0];
         return copy.Partition == job.Id.Partition.Partition ? new SentBackJob(job.Id, copy.Offset) : default;
@@ -63,7 +62,7 @@ internal sealed class DeadJobSender(NodeContext node, Publisher publisher)
 
     /// <summary>As with a client's send-back, the letter stays if the token may only publish.</summary>
     private Task DeleteAsync(HttpRequest request, JobId letter) =>
-        Caller.Of(request).May(ClientAction.ManageTopic, node.Broker.FindTopicName(letter.Partition.Topic))
-            ? node.Proposer.ProposeAsync(new DeleteMessage(letter.Partition.Topic, letter.Partition.Partition, letter.Offset), request)
+        Caller.Of(request).May(ClientAction.ManageTopic, broker.FindTopicName(letter.Partition.Topic))
+            ? proposer.ProposeAsync(new DeleteMessage(letter.Partition.Topic, letter.Partition.Partition, letter.Offset), request)
             : Task.CompletedTask;
 }

@@ -5,9 +5,11 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
 using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
@@ -17,7 +19,8 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// Stores a job's output like its dead letter: within a lease request, with the worker's rights, in a topic beside the job's.
 /// That topic is compacted, so a later attempt replaces the output.
 /// </summary>
-internal sealed class JobOutputWriter(NodeContext node, Publisher publisher)
+internal sealed class JobOutputWriter(
+    MessageBroker broker, Leadership leadership, AdmissionControl admission, Publisher publisher)
 {
     /// <summary>Skips a job that the member does not hold, so a late request cannot replace another attempt's output.</summary>
     /// <exception cref="ProblemException">The output was rejected, or the outcome is unknown.</exception>
@@ -25,7 +28,7 @@ internal sealed class JobOutputWriter(NodeContext node, Publisher publisher)
     {
         foreach (IGrouping<string, JobOutput> ofTopic in outputs.GroupBy(output => output.Job.Topic))
         {
-            var partitions = new GroupPartitions(node.Broker, Caller.Of(request));
+            var partitions = new GroupPartitions(broker, Caller.Of(request));
             (string Key, JobOutput Output)[] held =
             [
                 .. from output in ofTopic
@@ -60,14 +63,14 @@ internal sealed class JobOutputWriter(NodeContext node, Publisher publisher)
     }
 
     private bool IsHeld(ExchangeJobs poll, JobId id) =>
-        node.Broker.Groups.TryFindJobs(poll.Group, jobs => jobs.Find(id), out FoundJob found) && found.State?.Holder == poll.Member;
+        broker.Groups.TryFindJobs(poll.Group, jobs => jobs.Find(id), out FoundJob found) && found.State?.Holder == poll.Member;
 
     private async Task StoreBatchAsync(string jobTopic, (string Key, JobOutput Output)[] outputs, HttpRequest request)
     {
         // If only acknowledgements free the backlog's space, rejecting the output would keep the disk or the quota full.
-        Caller caller = Caller.Of(request) with { MayUseReserve = node.Broker.FindConfig(jobTopic)?.DeletesFinished == true };
+        Caller caller = Caller.Of(request) with { MayUseReserve = broker.FindConfig(jobTopic)?.DeletesFinished == true };
         string name = jobTopic + JobOutput.TopicSuffix;
-        node.Admission.Require(new Operation(caller, ClientAction.Publish, name));
+        admission.Require(new Operation(caller, ClientAction.Publish, name));
         TopicDescription topic = await publisher.FindTopicAsync(name, caller);
         if (topic.Config.Compaction is null)
         {
@@ -82,6 +85,6 @@ internal sealed class JobOutputWriter(NodeContext node, Publisher publisher)
         }
 
         PublishResult result = await publisher.StoreAsync(caller, topic, batch, ProposalAcks.Quorum);
-        PublishProblems.RequireStored(PublishProblems.RequireApplied(node.Leadership, result, request));
+        PublishProblems.RequireStored(PublishProblems.RequireApplied(leadership, result, request));
     }
 }

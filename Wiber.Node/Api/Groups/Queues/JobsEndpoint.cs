@@ -3,15 +3,19 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Background.ClockSync;
+using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues;
 using Wiber.Node.Broker.Queues.State;
+using Wiber.Node.Broker.StateMachine;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Groups.Queues;
@@ -20,7 +24,9 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// <c>GET /v1/groups/{group}/jobs</c> lists the jobs of a queue. <c>POST .../jobs/status</c>, <c>.../cancel</c> and
 /// <c>.../retry</c> return the state of given jobs, the last two after changing it on the leader. Reads are linearizable.
 /// </summary>
-internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSender sender, TopicChanges topicChanges)
+internal sealed class JobsEndpoint(
+    MessageBroker broker, Leadership leadership, LogProposer proposer, NodeLimits limits, ClockSynchronizer clocks,
+    ProgressTable progressTable, ReadGate gate, DeadJobSender sender, TopicChanges topicChanges)
 {
     private const int LimitDefault = 100;
 
@@ -31,8 +37,8 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
         JobId from = JobLister.ParseCursor(Query.Text(request, "after"));
         int limit = (int)(Query.Number(request, "limit", 1, WiberClient.JobsPerRequest) ?? LimitDefault);
         JobReader reader = await OpenAsync(context);
-        var query = JobQuery.Parse(request, node.Broker.Schedules, node.Clocks);
-        await WriteAsync(context, new JobLister(node.Broker, reader, Caller.Of(request), query).List(from, limit));
+        var query = JobQuery.Parse(request, broker.Schedules, clocks);
+        await WriteAsync(context, new JobLister(broker, reader, Caller.Of(request), query).List(from, limit));
     }
 
     public Task HandleStatusAsync(HttpContext context) => HandleAsync(context, cancels: false, change: null);
@@ -73,11 +79,11 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
         GroupProblems.RequireRange(JobRequest.Count(wanted.Jobs, "jobs"), "the number of jobs", 0, WiberClient.JobsPerRequest);
         if (change is not null)
         {
-            node.Leadership.Require(context.Request);
+            leadership.Require(context.Request);
         }
 
         JobReader reader = await OpenAsync(context);
-        var delayed = new DelayedJobs(node.Broker, reader, Caller.Of(context.Request));
+        var delayed = new DelayedJobs(broker, reader, Caller.Of(context.Request));
         foreach (JobRange range in wanted.Jobs.Where(range => DelayedJobs.IsDelayed(range) && cancels).ToArray())
         {
             await delayed.CancelAsync(range, topicChanges, context);
@@ -96,7 +102,7 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
     private async Task<IEnumerable<QueueJob>> ApplyAsync(
         HttpContext context, JobReader reader, IEnumerable<JobRange> ranges, Func<JobReader, FoundJob[], Task>? change)
     {
-        var partitions = new GroupPartitions(node.Broker, Caller.Of(context.Request));
+        var partitions = new GroupPartitions(broker, Caller.Of(context.Request));
         int[] topics = reader.Read(queue => queue.ListTopics());
 
         // A caller can wait for the jobs of a queue that no worker has joined yet.
@@ -123,8 +129,8 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
     private async Task<JobReader> OpenAsync(HttpContext context)
     {
         await gate.PassAsync(context, ReadGate.Linearizable);
-        node.Limits.RequireAnswerRoom(Caller.Of(context.Request));
-        return new JobReader(node.Broker, node.Clocks, node.Progress, Caller.Of(context.Request), GroupPath.Group(context));
+        limits.RequireAnswerRoom(Caller.Of(context.Request));
+        return new JobReader(broker, clocks, progressTable, Caller.Of(context.Request), GroupPath.Group(context));
     }
 
     private TopicPartition Resolve(string queue, GroupPartitions partitions, JobRange range, Func<int, bool> isRead)
@@ -136,7 +142,7 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
         }
 
         long last = range.Offset + (range.Count ?? 1) - 1;
-        Problem? problem = range.Partition < 0 || node.Broker.FindBounds(range.Topic, range.Partition) is not { } bounds
+        Problem? problem = range.Partition < 0 || broker.FindBounds(range.Topic, range.Partition) is not { } bounds
                 ? Problem.UnknownPartition(range.Topic, range.Partition)
             : last >= bounds.HighWatermark ? new Problem(
                 StatusCodes.Status409Conflict,
@@ -150,7 +156,7 @@ internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSende
 
     private async Task SteerAsync(HttpRequest request, SteerJobs command)
     {
-        if (command.JobCount > 0 && (await node.Proposer.ProposeAsync(command, request)).Group is { Status: not GroupStatus.Steered } failed)
+        if (command.JobCount > 0 && (await proposer.ProposeAsync(command, request)).Group is { Status: not GroupStatus.Steered } failed)
         {
             throw new ProblemException(GroupProblems.Of(failed.Status, command.Group));
         }

@@ -2,19 +2,24 @@ using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Leases;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Queues;
 using Wiber.Node.Broker.Queues.State;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Groups.Queues;
 
 /// <summary>Admits one lease request, and runs the steps of its <see cref="LeaseExchange"/> with the caller's permissions.</summary>
 internal sealed class LeaseRunner(
-    NodeContext node, ReadGate gate, DeadLetterWriter letters, JobOutputWriter outputs,
-    QueueRequests queue, JobRequest request, HttpContext context) : ILeaseCaller
+    MessageBroker broker, Leadership leadership, LogProposer proposer, GroupSessions sessions, ClockSynchronizer clocks,
+    FailingWorkers failingWorkers, ProgressTable progressTable, ReadGate gate, DeadLetterWriter letters, JobOutputWriter outputs,
+    QueueRequests queue, JobRequest request, HttpContext context, CancellationToken stopping) : ILeaseCaller
 {
     private readonly ExchangeJobs _poll = request.Poll;
     private bool _isWatcher;
@@ -30,17 +35,17 @@ internal sealed class LeaseRunner(
     public async Task<LeaseResult> RunAsync(int waitMs)
     {
         QueueOutlook outlook = await RequireMemberAsync();
-        ExchangeJobs command = request.ToCommand(node.Broker, Caller.Of(context.Request), out List<JobFailure> failures);
+        ExchangeJobs command = request.ToCommand(broker, Caller.Of(context.Request), out List<JobFailure> failures);
         await outputs.StoreAsync(request.Outputs, _poll, context.Request);
-        if (request.ResolveProgress(node.Broker, Caller.Of(context.Request)) is { } progress)
+        if (request.ResolveProgress(broker, Caller.Of(context.Request)) is { } progress)
         {
-            node.Progress.Set(_poll, progress);
+            progressTable.Set(_poll, progress);
         }
 
-        var exchange = new LeaseExchange(node.Broker, node.FailingWorkers, this, command, failures, outlook, waitMs);
+        var exchange = new LeaseExchange(broker, failingWorkers, this, command, failures, outlook, waitMs);
         try
         {
-            while (exchange.Next(node.Clocks.Elapsed, node.Clocks.Timestamp) is { } step)
+            while (exchange.Next(clocks.Elapsed, clocks.Timestamp) is { } step)
             {
                 switch (step)
                 {
@@ -50,7 +55,7 @@ internal sealed class LeaseRunner(
                     case LeaseStep.Propose propose:
                         propose.Outcome = await ProposeAsync(propose.Command);
                         break;
-                    case LeaseStep.Wait when node.Stopping.IsCancellationRequested:
+                    case LeaseStep.Wait when stopping.IsCancellationRequested:
                         return exchange.Result;
                     case LeaseStep.Wait wait:
                         await WaitAsync(wait);
@@ -79,13 +84,13 @@ internal sealed class LeaseRunner(
     private async Task<QueueOutlook> RequireMemberAsync()
     {
         // A new leader may not have applied the join or the lease yet, nor the creation of the lease's topic.
-        if (node.Broker.AppliedIndex < _poll.After || node.Broker.AppliedIndex < _poll.JoinedAt)
+        if (broker.AppliedIndex < _poll.After || broker.AppliedIndex < _poll.JoinedAt)
         {
             await gate.ConfirmAsync(context.RequestAborted);
         }
 
         QueueOutlook outlook = Foresee();
-        request.RequireIssuedLease(node.Broker);
+        request.RequireIssuedLease(broker);
 
         // Invalid settings must not surface only when a job that they apply to is already leased.
         foreach (string topic in outlook.Member.Topics)
@@ -93,13 +98,13 @@ internal sealed class LeaseRunner(
             request.Retry.FindDeadTopic(topic);
         }
 
-        node.GroupSessions.NoteHeard(_poll.Group, _poll.Member);
+        sessions.NoteHeard(_poll.Group, _poll.Member);
         return outlook;
     }
 
     private QueueOutlook Foresee()
     {
-        QueueOutlook outlook = node.Broker.Groups.Foresee(_poll, node.Clocks.Timestamp, out GroupStatus problem) ?? throw Reject(problem);
+        QueueOutlook outlook = broker.Groups.Foresee(_poll, clocks.Timestamp, out GroupStatus problem) ?? throw Reject(problem);
         GroupPath.RequireTopics(context.Request, outlook.Member.Topics);
         return outlook;
     }
@@ -147,7 +152,7 @@ internal sealed class LeaseRunner(
 
     private async Task<QueueOutcome> ProposeAsync(ExchangeJobs command)
     {
-        GroupOutcome outcome = (await node.Proposer.ProposeAsync(command, context.Request)).Group!;
+        GroupOutcome outcome = (await proposer.ProposeAsync(command, context.Request)).Group!;
         return outcome.Queue ?? throw Reject(outcome.Status);
     }
 
@@ -162,17 +167,17 @@ internal sealed class LeaseRunner(
             _isWatcher = await queue.Watchers.WaitAsync(step.TimeoutMs, context.RequestAborted);
         }
 
-        node.Leadership.Require(context.Request);
+        leadership.Require(context.Request);
     }
 
     private async Task WatchAsync(IReadOnlyList<string> topics, LogIndex seen, int waitMs)
     {
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, node.Stopping);
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
         waiting.CancelAfter(waitMs);
         Task first = await Task.WhenAny(
         [
-            node.Broker.Groups.WaitForQueueAsync(_poll.Group, seen, waiting.Token),
-            .. topics.Select(topic => node.Broker.WaitForTopicAsync(topic, seen, waiting.Token)),
+            broker.Groups.WaitForQueueAsync(_poll.Group, seen, waiting.Token),
+            .. topics.Select(topic => broker.WaitForTopicAsync(topic, seen, waiting.Token)),
         ]);
         await waiting.CancelAsync();
         await LongPoll.IsCompletedAsync(first, context.RequestAborted);

@@ -5,8 +5,12 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Leases;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Groups.Queues;
 
@@ -18,7 +22,10 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// Responds with a <see cref="LeaseResponse"/>, whose messages are encoded like those of a fetch. Errors: 307 not_leader, 400
 /// invalid_argument, 404 unknown_member, 409 member_replaced, 503 no_leader, not_ready, overloaded, 504 outcome_unknown.
 /// </remarks>
-internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetterWriter letters, JobOutputWriter outputs)
+internal sealed class LeasesEndpoint(
+    MessageBroker broker, Leadership leadership, LogProposer proposer, NodeLimits limits, GroupSessions sessions,
+    ClockSynchronizer clocks, FailingWorkers failingWorkers, ProgressTable progressTable, ReadGate gate, DeadLetterWriter letters,
+    JobOutputWriter outputs, CancellationToken stopping)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, QueueRequests> _queues = new(StringComparer.Ordinal);
@@ -30,18 +37,20 @@ internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetter
         int waitMs = (int)(Query.Number(context.Request, "waitMs", 0, ApiLimits.WaitMsMax) ?? 0);
         LeaseRequest wanted = await SmallBody.ReadAsync(
             context.Request, GroupsJsonContext.Default.LeaseRequest, GroupProblems.Invalid, SmallBody.LargeBytesMax);
-        var request = new JobRequest(group, member, wanted, node.Broker.Groups.FindPolicy(group));
-        node.Leadership.Require(context.Request);
+        var request = new JobRequest(group, member, wanted, broker.Groups.FindPolicy(group));
+        leadership.Require(context.Request);
         if (wanted.Max > 0)
         {
-            node.Limits.RequireAnswerRoom(Caller.Of(context.Request));
+            limits.RequireAnswerRoom(Caller.Of(context.Request));
         }
 
         QueueRequests queue = Enter(group);
         LeaseResult result;
         try
         {
-            result = await new LeaseRunner(node, gate, letters, outputs, queue, request, context).RunAsync(waitMs);
+            result = await new LeaseRunner(
+                broker, leadership, proposer, sessions, clocks, failingWorkers, progressTable, gate, letters, outputs, queue,
+                request, context, stopping).RunAsync(waitMs);
         }
         finally
         {
@@ -54,7 +63,7 @@ internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetter
             result.Messages.RemoveRange(1, result.Messages.Count - 1);
         }
 
-        using MemoryUse held = node.Limits.HoldAnswer(Caller.Of(context.Request), result.Messages);
+        using MemoryUse held = limits.HoldAnswer(Caller.Of(context.Request), result.Messages);
         await (EncodedListAnswer.IsWanted(context.Request)
             ? EncodedListAnswer.WriteAsync(context.Response, result.Messages, json => WriteEnd(json, result))
             : MessageListAnswer.WriteAsync(
@@ -102,7 +111,7 @@ internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetter
         {
             if (!_queues.TryGetValue(group, out QueueRequests? queue))
             {
-                queue = new QueueRequests(node.Broker);
+                queue = new QueueRequests(broker);
                 _queues.Add(group, queue);
             }
 

@@ -3,11 +3,12 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Tokens;
+using Wiber.Node.Peers;
 
 namespace Wiber.Node.Api.Kafka.Acls;
 
 /// <summary>Serves DescribeAcls, CreateAcls and DeleteAcls from the rules of the cluster's tokens, at any node.</summary>
-internal sealed class AclHandler(NodeContext node)
+internal sealed class AclHandler(NodeSecurity security, TokenChanges tokenChanges)
 {
     /// <summary>Each filter is compared with every rule of every token.</summary>
     private const int FiltersMax = 1_000;
@@ -53,7 +54,7 @@ internal sealed class AclHandler(NodeContext node)
             return new DescribeAclsResponse { ErrorCode = rejected.Code, ErrorMessage = rejected.Message };
         }
 
-        IReadOnlyList<TokenEntry> tokens = await node.TokenChanges.ReadAsync(call.Ended);
+        IReadOnlyList<TokenEntry> tokens = await tokenChanges.ReadAsync(call.Ended);
         return new DescribeAclsResponse
         {
             ErrorMessage = null,
@@ -129,7 +130,7 @@ internal sealed class AclHandler(NodeContext node)
         ];
         AclFilter[] valid = [.. filters.Where(each => !each.Outcome.IsError).Select(each => each.Filter)];
         var deleted = new List<(AclBinding Acl, Outcome Outcome)>();
-        foreach (TokenEntry token in valid.Length == 0 ? [] : await node.TokenChanges.ReadAsync(call.Ended))
+        foreach (TokenEntry token in valid.Length == 0 ? [] : await tokenChanges.ReadAsync(call.Ended))
         {
             AclBinding[] matches = [.. AclBinding.Of(token).Where(acl => valid.Any(filter => filter.Matches(acl)))];
             if (matches.Length > 0)
@@ -182,7 +183,7 @@ internal sealed class AclHandler(NodeContext node)
 
     /// <summary>Returns the error for the whole request, or null.</summary>
     private Outcome? Admit(KafkaCall call) =>
-        node.Security.Tokens is null
+        security.Tokens is null
             ? new Outcome((short)KafkaError.SecurityDisabled, "ACLs require tokens; set [security] tokens in cluster.toml")
         : Try(call, () => call.Require(resource: null)) is { IsError: true } denied ? denied
         : null;
@@ -191,7 +192,7 @@ internal sealed class AclHandler(NodeContext node)
     {
         try
         {
-            await node.TokenChanges.UpdateAsync(call.Access.Caller, token, change, call.Ended);
+            await tokenChanges.UpdateAsync(call.Access.Caller, token, change, call.Ended);
             return default;
         }
         catch (Exception exception) when (exception is KafkaException or ProblemException or FormatException)

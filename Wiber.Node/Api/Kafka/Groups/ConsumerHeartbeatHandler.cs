@@ -1,4 +1,6 @@
 using System.Runtime.CompilerServices;
+using Wiber.Client.Configuration;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
@@ -15,7 +17,9 @@ namespace Wiber.Node.Api.Kafka.Groups;
 /// Serves ConsumerGroupHeartbeat (KIP-848). Its consumers are members of Wiber's own groups, so their assignments are replicated
 /// and <see cref="GroupSessions"/> expires them.
 /// </summary>
-internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinator coordinator, ILogger logger)
+internal sealed class ConsumerHeartbeatHandler(
+    ClusterConfig clusterConfig, MessageBroker broker, LogProposer proposer, GroupSessions sessions, GroupCoordinator coordinator,
+    ILogger logger)
 {
     /// <summary>Kafka's default for <c>group.consumer.session.timeout.ms</c>.</summary>
     private const int SessionTimeoutMs = 45_000;
@@ -26,14 +30,14 @@ internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinato
     private const int HeartbeatsPerSessionMin = 3;
     private const int WaitLogIntervalMs = 60_000;
 
-    private readonly TopicPatterns _patterns = new(node.Broker);
+    private readonly TopicPatterns _patterns = new(broker);
 
     // A member that makes progress gets a new list of announced partitions, which discards its deadline.
     private readonly ConditionalWeakTable<object, StrongBox<long>> _revocationDeadlinesMs = [];
 
     private long _waitLogDueMs;
 
-    private ConsumerGroups Groups => node.Broker.Groups;
+    private ConsumerGroups Groups => broker.Groups;
 
     public async ValueTask<ConsumerGroupHeartbeatResponse> HandleAsync(ConsumerGroupHeartbeatRequest request, KafkaCall call)
     {
@@ -46,7 +50,7 @@ internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinato
                 return new ConsumerGroupHeartbeatResponse { ErrorCode = (short)error };
             }
 
-            return node.Broker.Supports(ClusterFeature.KafkaMembers)
+            return broker.Supports(ClusterFeature.KafkaMembers)
                 ? await UpdateAsync(request, call)
                 : Fail(
                     call, KafkaError.UnsupportedVersion, "group.protocol=consumer is not available until all nodes are upgraded");
@@ -131,7 +135,7 @@ internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinato
             return new ConsumerGroupHeartbeatResponse { MemberId = request.MemberId, MemberEpoch = request.MemberEpoch };
         }
 
-        if (request.MemberEpoch > KafkaMember.JoinEpoch && MemberFence.MayHoldRecreatedTopic(node.Broker, member!))
+        if (request.MemberEpoch > KafkaMember.JoinEpoch && MemberFence.MayHoldRecreatedTopic(broker, member!))
         {
             return Fail(call, KafkaError.FencedMemberEpoch, "an assigned topic was deleted; release all partitions and join again");
         }
@@ -144,9 +148,9 @@ internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinato
             throw Reject(problem, group);
         }
 
-        node.GroupSessions.NoteHeard(group, command.Profile.MemberName);
+        sessions.NoteHeard(group, command.Profile.MemberName);
         if (preview.IsChange
-            && (await node.Proposer.ProposeAsync(command, call.Access.Caller)).Group!.Status
+            && (await proposer.ProposeAsync(command, call.Access.Caller)).Group!.Status
                 is not GroupStatus.Joined and var status)
         {
             throw Reject(status, group);
@@ -191,13 +195,13 @@ internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinato
             profile,
             request.MemberEpoch,
             Math.Clamp(
-                SessionTimeoutMs, node.Cluster.Limits.KafkaSessionTimeoutMsMin, node.Cluster.Limits.KafkaSessionTimeoutMsMax),
+                SessionTimeoutMs, clusterConfig.Limits.KafkaSessionTimeoutMsMin, clusterConfig.Limits.KafkaSessionTimeoutMsMax),
             defersMatches ? profile.TopicNames : topics,
             request.TopicPartitions is not { } owned ? null :
             [
                 .. from topic in owned
                    let number = KafkaCluster.TopicNumber(topic.TopicId)
-                   where number is not null && node.Broker.FindTopicName(number.Value) is not null
+                   where number is not null && broker.FindTopicName(number.Value) is not null
                    from partition in topic.Partitions
                    select new TopicPartition(number!.Value, partition),
             ]);
@@ -221,5 +225,5 @@ internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinato
     }
 
     private Task<ApplyOutcome> RemoveAsync(string group, GroupMember member, KafkaCall call) =>
-        node.Proposer.ProposeAsync(new LeaveGroup(group, member.Name, member.JoinedAt, LeaveReason.Left), call.Access.Caller);
+        proposer.ProposeAsync(new LeaveGroup(group, member.Name, member.JoinedAt, LeaveReason.Left), call.Access.Caller);
 }

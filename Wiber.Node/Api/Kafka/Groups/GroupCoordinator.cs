@@ -26,7 +26,7 @@ namespace Wiber.Node.Api.Kafka.Groups;
 /// <param name="gate">Tells whether this node is behind.</param>
 /// <param name="onFatal">Told when a rule of the node's own is broken.</param>
 internal sealed class GroupCoordinator(
-    MessageBroker broker, ReplicaLoop loop, LogProposer proposer, ReadGate gate, Action<Exception> onFatal) : IAsyncDisposable
+    MessageBroker broker, ReplicaLoop loop, LogProposer proposer, ReadGate gate, FatalErrors fatal) : IAsyncDisposable
 {
     /// <summary>Members that wait for each other are looked at this often on the leader, the others every tenth time.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
@@ -265,7 +265,7 @@ internal sealed class GroupCoordinator(
         }
         catch (InvariantException exception)
         {
-            onFatal(exception);
+            fatal.Stop(exception);
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Wiber.Client.Configuration;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
@@ -6,6 +7,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
 
 namespace Wiber.Node.Api.Kafka.Transactions;
@@ -14,7 +16,9 @@ namespace Wiber.Node.Api.Kafka.Transactions;
 /// The transaction coordinator. Each request is one log entry, and the state machine checks its epoch, so the leader keeps no
 /// state that an election could lose.
 /// </summary>
-internal sealed class TransactionHandler(NodeContext node, GroupCoordinator coordinator, GroupOffsetsAnswer offsets)
+internal sealed class TransactionHandler(
+    ClusterConfig clusterConfig, MessageBroker broker, LogProposer proposer, GroupCoordinator coordinator,
+    GroupOffsetsAnswer offsets)
 {
     /// <summary>The first version of EndTxn and TxnOffsetCommit that belongs to the second protocol (KIP-890).</summary>
     private const short SecondProtocolVersion = 5;
@@ -32,8 +36,8 @@ internal sealed class TransactionHandler(NodeContext node, GroupCoordinator coor
     {
         var sent = new ProducerEpoch(request.ProducerId, request.ProducerEpoch);
         (KafkaError error, ProducerEpoch producer) =
-            request.TransactionTimeoutMs <= 0 || request.TransactionTimeoutMs > node.Cluster.Limits.KafkaTransactionTimeoutMsMax
-            || (request.TransactionTimeoutMs > TransactionLimits.TimeoutMsMax && !node.Broker.Supports(ClusterFeature.LongTransactions))
+            request.TransactionTimeoutMs <= 0 || request.TransactionTimeoutMs > clusterConfig.Limits.KafkaTransactionTimeoutMsMax
+            || (request.TransactionTimeoutMs > TransactionLimits.TimeoutMsMax && !broker.Supports(ClusterFeature.LongTransactions))
                 ? Fail(KafkaError.InvalidTransactionTimeout)
             : (sent.ProducerId < 0) != (sent.Epoch < 0) ? Fail(KafkaError.InvalidRequest)
             : await ProposeAsync(
@@ -53,7 +57,7 @@ internal sealed class TransactionHandler(NodeContext node, GroupCoordinator coor
         foreach (AddPartitionsToTxnRequest.AddPartitionsToTxnTopic topic in error == KafkaError.None ? request.V3AndBelowTopics : [])
         {
             KafkaError denied = call.Admit(ClientAction.Publish, topic.Name);
-            Broker.Model.TopicDescription? known = node.Broker.FindTopic(topic.Name);
+            Broker.Model.TopicDescription? known = broker.FindTopic(topic.Name);
             foreach (int partition in topic.Partitions)
             {
                 if (denied == KafkaError.None && (uint)partition < (uint)(known?.Partitions.Count ?? 0))
@@ -135,7 +139,7 @@ internal sealed class TransactionHandler(NodeContext node, GroupCoordinator coor
         KafkaError ErrorOf(string topic, int partition, KafkaError error) => error switch
         {
             _ when denied != KafkaError.None => denied,
-            KafkaError.None when node.Broker.FindBounds(topic, partition) is null => KafkaError.UnknownTopicOrPartition,
+            KafkaError.None when broker.FindBounds(topic, partition) is null => KafkaError.UnknownTopicOrPartition,
 
             // Java treats the first as fatal, and aborts the transaction for the second.
             KafkaError.StaleMemberEpoch => KafkaError.IllegalGeneration,
@@ -226,7 +230,7 @@ internal sealed class TransactionHandler(NodeContext node, GroupCoordinator coor
         RequireNewestConnection(command, call);
         try
         {
-            TransactionOutcome outcome = (await node.Proposer.ProposeAsync(command, call.Access.Caller)).Transaction!;
+            TransactionOutcome outcome = (await proposer.ProposeAsync(command, call.Access.Caller)).Transaction!;
             if (outcome.Status == TransactionStatus.Done && command is not StageOffsets)
             {
                 NoteConnection(command.Id, outcome.Producer, call.Runs.Connection);

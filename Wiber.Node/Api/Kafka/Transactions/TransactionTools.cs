@@ -1,7 +1,9 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Clock;
@@ -9,7 +11,8 @@ using Wiber.Node.Clock;
 namespace Wiber.Node.Api.Kafka.Transactions;
 
 /// <summary>Handles the requests of operators' tools: ListTransactions, DescribeTransactions and DescribeProducers.</summary>
-internal sealed class TransactionTools(NodeContext node, KafkaCluster cluster, GroupCoordinator coordinator)
+internal sealed class TransactionTools(
+    MessageBroker broker, ClockSynchronizer clocks, KafkaCluster cluster, GroupCoordinator coordinator)
 {
     private const long UsPerMs = 1_000;
 
@@ -29,10 +32,10 @@ internal sealed class TransactionTools(NodeContext node, KafkaCluster cluster, G
 
         HashSet<string> states = [.. request.StateFilters];
         HashSet<long> producerIds = [.. request.ProducerIdFilters];
-        Timestamp now = node.Clocks.Timestamp;
+        Timestamp now = clocks.Timestamp;
         TransactionDescription[] found =
         [
-            .. from each in node.Broker.Transactions.DescribeAll()
+            .. from each in broker.Transactions.DescribeAll()
                where call.May(ClientAction.DescribeTransaction, each.Id)
                    && (states.Count == 0 || states.Contains(States[(int)each.Phase]))
                    && (producerIds.Count == 0 || producerIds.Contains(each.Producer.ProducerId))
@@ -64,13 +67,13 @@ internal sealed class TransactionTools(NodeContext node, KafkaCluster cluster, G
     public async ValueTask<DescribeProducersResponse> DescribeProducersAsync(DescribeProducersRequest request, KafkaCall call)
     {
         KafkaError error = await cluster.TryCatchUpAsync(call.Ended) ? KafkaError.None : KafkaError.NotLeaderOrFollower;
-        Dictionary<(TopicPartition, long), long?> starts = node.Broker.Transactions.DescribeOpen()
+        Dictionary<(TopicPartition, long), long?> starts = broker.Transactions.DescribeOpen()
             .SelectMany(open => open.Partitions.Select(each => ((each.Partition, open.Producer.ProducerId), each.FirstOffset)))
             .ToDictionary();
         DescribeProducersResponse.PartitionResponse Describe(string topic, int partition)
         {
             KafkaError failure = call.Admit(topic) is not KafkaError.None and var denied ? denied : error;
-            RecordProducerRow[]? producers = failure == KafkaError.None ? node.Broker.ListProducers(topic, partition) : [];
+            RecordProducerRow[]? producers = failure == KafkaError.None ? broker.ListProducers(topic, partition) : [];
             call.Memory.ReserveResponse(producers?.Length ?? 0, 0);
             return new()
             {
@@ -108,7 +111,7 @@ internal sealed class TransactionTools(NodeContext node, KafkaCluster cluster, G
     private DescribeTransactionsResponse.TransactionStateStruct Describe(string id, KafkaError error, KafkaCall call)
     {
         error = call.Admit(id) is not KafkaError.None and var denied ? denied : error;
-        if (error != KafkaError.None || node.Broker.Transactions.Describe(id) is not { } found)
+        if (error != KafkaError.None || broker.Transactions.Describe(id) is not { } found)
         {
             return new()
             {
@@ -129,7 +132,7 @@ internal sealed class TransactionTools(NodeContext node, KafkaCluster cluster, G
             [
                 .. from each in found.Partitions
                    group each.Partition.Partition by each.Partition.Topic into topic
-                   let name = node.Broker.FindTopicName(topic.Key)
+                   let name = broker.FindTopicName(topic.Key)
                    where name is not null && call.May(ClientAction.DescribeTopic, name)
                    select new DescribeTransactionsResponse.TopicData { Topic = name, Partitions = [.. topic] },
             ],

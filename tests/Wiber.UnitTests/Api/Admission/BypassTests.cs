@@ -6,6 +6,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.UnitTests.Api.Security;
@@ -55,7 +56,7 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
     {
         foreach (Caller caller in (Caller[])[CallerOf(ApiRole.Admin), Caller.Cluster])
         {
-            Assert.Equal(ProblemCode.Forbidden, node.Context.Admission.Admit(new Operation(caller, ClientAction.None))?.Code);
+            Assert.Equal(ProblemCode.Forbidden, node.Get<AdmissionControl>().Admit(new Operation(caller, ClientAction.None))?.Code);
             Assert.Equal(ProblemCode.Forbidden, await ProposeAsync(new RaiseVersion(ClusterVersion.First, LogIndex.Zero), caller));
         }
     }
@@ -71,7 +72,7 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
         writer.Begin("t", partition);
         Assert.True(writer.TryAdd(new MessageContent { Payload = new byte[payloadBytes] }, out _));
 
-        Problem? problem = node.Context.Admission.CheckBatch(
+        Problem? problem = node.Get<AdmissionControl>().CheckBatch(
             CallerOf(role), new BatchDestination("t", Partitions: 2, PayloadBytesMax: 10), EncodedBatch.Seal(writer, payloadBytes));
 
         Assert.Equal(code, problem?.Code);
@@ -95,13 +96,13 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
         .SelectMany(method => method.Body.Instructions.Select(instruction => instruction.Operand).OfType<MethodReference>())
         .Concat(type.NestedTypes.SelectMany(FindCalls));
 
-    private Caller CallerOf(ApiRole role) => new() { Grant = node.Context.Security.Tokens!.Find(node.TokenOf(role)) };
+    private Caller CallerOf(ApiRole role) => new() { Grant = node.Get<NodeSecurity>().Tokens!.Find(node.TokenOf(role)) };
 
     private async Task<string?> ProposeAsync(BrokerCommand command, Caller caller)
     {
         try
         {
-            await node.Context.Proposer.ProposeAsync(command, caller);
+            await node.Get<LogProposer>().ProposeAsync(command, caller);
             return null;
         }
         catch (ProblemException exception)

@@ -3,7 +3,10 @@ using System.Net.Http.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Configuration;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Background;
+using Wiber.Node.Background.DiskSpace;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.Kafka.Records;
@@ -23,9 +26,9 @@ public sealed class DiskFullTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await _node.InitializeAsync();
-        _client = new WiberClient([_node.Context.Node.ClientUri], new WiberClientOptions { Token = "" });
+        _client = new WiberClient([_node.Get<NodeConfig>().ClientUri], new WiberClientOptions { Token = "" });
         await _client.PublishAsync("t", OutgoingMessage.Text("kept"));
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(_node.Context.Broker.ClusterVersion > 1), "the cluster version");
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(_node.Broker.ClusterVersion > 1), "the cluster version");
     }
 
     public async Task DisposeAsync()
@@ -55,11 +58,11 @@ public sealed class DiskFullTests : IAsyncLifetime
         Assert.Equal(KafkaError.KafkaStorageError, await ProduceAsync());
         Assert.StartsWith(
             "ERR disk_full the disk of node n1 is full",
-            await TextWire.CallAsync(_node.Context.Node.LinePort!.Value, "PUB t x"),
+            await TextWire.CallAsync(_node.Get<NodeConfig>().LinePort!.Value, "PUB t x"),
             StringComparison.Ordinal);
         Assert.Contains(
             "the disk of node n1 is full",
-            await TextWire.CallAsync(_node.Context.Node.ChatPort!.Value, """{"type":"login","sender":"ana"}""", """{"type":"chat","content":"x"}"""),
+            await TextWire.CallAsync(_node.Get<NodeConfig>().ChatPort!.Value, """{"type":"login","sender":"ana"}""", """{"type":"chat","content":"x"}"""),
             StringComparison.Ordinal);
         Assert.Contains("wiber_storage_disk_rejecting 1", await _node.Http.GetStringAsync("/metrics"), StringComparison.Ordinal);
 
@@ -81,7 +84,7 @@ public sealed class DiskFullTests : IAsyncLifetime
         Assert.NotNull((await _client.CountAttemptAsync("failing", failure)).Dead);
         Assert.Equal(5, (await _client.AlterTopicAsync("t", new TopicSettings { RetentionMessages = 5 })).RetentionMessages);
         await _client.DeleteTopicAsync("t");
-        Assert.Null(_node.Context.Broker.FindTopic("t"));
+        Assert.Null(_node.Broker.FindTopic("t"));
     }
 
     private static StringContent Json(string body) => new(body, null, "application/json");
@@ -96,10 +99,10 @@ public sealed class DiskFullTests : IAsyncLifetime
     /// <summary>A reserve of 1.5 times the free space puts the disk a third of the way into it.</summary>
     private async Task SetReserveAsync(bool isFull)
     {
-        _node.ReserveBytes = isFull ? _node.Context.Disk.Report().FreeBytes / 2 * 3 : 1024;
-        _node.Context.Settings.Reload();
+        _node.ReserveBytes = isFull ? _node.Get<DiskWatch>().Report().FreeBytes / 2 * 3 : 1024;
+        _node.Get<LiveSettings>().Reload();
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(_node.Context.Disk.Budget.FullDisk is not null == isFull), "the next measurement");
+            () => Task.FromResult(_node.Get<DiskWatch>().Budget.FullDisk is not null == isFull), "the next measurement");
     }
 
     private async Task<KafkaError> ProduceAsync()

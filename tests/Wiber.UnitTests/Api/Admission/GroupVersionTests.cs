@@ -7,11 +7,14 @@ using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Background;
+using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Broker;
@@ -26,7 +29,7 @@ public sealed class GroupVersionTests(SingleNode node) : IClassFixture<SingleNod
     {
         var log = new TestLog();
         var broker = new MessageBroker(new MemoryBrokerStore(), log);
-        var rules = new CommandRules(node.Context.Settings, broker);
+        var rules = new CommandRules(node.Get<LiveSettings>(), broker);
         var join = new JoinGroup("g", "m", "", 10_000, ["t"]);
         GroupCommand[] added =
             [join with { IsQueue = true }, new ExchangeJobs("g", "m", LogIndex.Zero, LogIndex.Zero), new PauseGroup("g", true)];
@@ -46,18 +49,17 @@ public sealed class GroupVersionTests(SingleNode node) : IClassFixture<SingleNod
         var log = new TestLog();
         var older = new MessageBroker(new MemoryBrokerStore(), log);
         older.Apply(log.AppendCommand(new RaiseVersion(ClusterVersion.Clocks, LogIndex.Zero)));
-        NodeContext real = node.Context;
-        var proposer = new LogProposer(real.Loop, real.Leadership, new AdmissionControl(
-            needsTokens: false, real.Settings, older, new ClusterLimits(real.Cluster.Limits, older), new DiskBudget(), NullLogger.Instance));
-        var gate = new ReadGate(real.Loop, real.Leadership, real.Applier, real.Stopping);
-        var topics = new TopicChanges(real.Broker, real.Leadership, real.Settings, proposer, gate, real.Delays, real.Stopping);
+        var proposer = new LogProposer(node.Get<ReplicaLoop>(), node.Get<Leadership>(), new AdmissionControl(
+            needsTokens: false, node.Get<LiveSettings>(), older, new ClusterLimits(node.Cluster.Limits, older), new DiskBudget(), NullLogger.Instance));
+        var gate = node.Get<ReadGate>();
+        var topics = new TopicChanges(node.Broker, node.Get<Leadership>(), node.Get<LiveSettings>(), proposer, gate, node.Get<DelayedDelivery>(), default);
         var http = new DefaultHttpContext { Request = { RouteValues = { ["group"] = "early" }, Body = new MemoryStream("{}"u8.ToArray()) } };
 
         var rejected = await Assert.ThrowsAsync<ProblemException>(
-            () => new QueuesEndpoint(real.Broker, real.Leadership, proposer, gate, topics, null!).HandleDeclareAsync(http));
+            () => new QueuesEndpoint(node.Broker, node.Get<Leadership>(), proposer, gate, topics, null!).HandleDeclareAsync(http));
 
         Assert.Contains("not all nodes are upgraded yet", rejected.Message, StringComparison.Ordinal);
-        Assert.Equal((0, 0), (real.Broker.PartitionCount, real.Broker.Groups.Count));
+        Assert.Equal((0, 0), (node.Broker.PartitionCount, node.Broker.Groups.Count));
     }
 
     [Fact]
@@ -66,7 +68,7 @@ public sealed class GroupVersionTests(SingleNode node) : IClassFixture<SingleNod
         var log = new TestLog();
         var joinedAt = new LogIndex(1);
         var broker = new MessageBroker(new MemoryBrokerStore(), log) { RestoredTo = joinedAt };
-        var rules = new CommandRules(node.Context.Settings, broker);
+        var rules = new CommandRules(node.Get<LiveSettings>(), broker);
         var commit = new CommitOffsets("g", "m", joinedAt, []);
 
         broker.Apply(log.AppendCommand(new JoinGroup("g", "m", "", 10_000, ["t"])));

@@ -1,6 +1,8 @@
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Raft;
@@ -39,7 +41,7 @@ public sealed class InvalidInputTests : IAsyncLifetime
             Assert.Equal(KafkaError.UnknownTopicOrPartition, (KafkaError)deleted.Responses[0].ErrorCode);
         }
 
-        Assert.Equal(0, _node.Context.Broker.TopicCount);
+        Assert.Equal(0, _node.Broker.TopicCount);
     }
 
     [Fact]
@@ -59,14 +61,14 @@ public sealed class InvalidInputTests : IAsyncLifetime
         using KafkaWire wire = await KafkaWire.ConnectAsync(_node);
         using var client = new WiberClient([_node.Http.BaseAddress!], LongTimeouts.Client);
         await client.PublishAsync("t", OutgoingMessage.Text("a"));
-        ulong before = _node.Context.Broker.AppliedIndex.Value;
+        ulong before = _node.Broker.AppliedIndex.Value;
         var partition = new DeleteRecordsRequest.DeleteRecordsPartition { Offset = 1 };
         var delete = new DeleteRecordsRequest { Topics = [new() { Name = "t", Partitions = [.. Enumerable.Repeat(partition, 100)] }] };
 
         DeleteRecordsResponse response = await wire.CallAsync<DeleteRecordsResponse>(DeleteRecordsRequest.ApiKey, 2, delete.Write);
 
         Assert.All(response.Topics[0].Partitions, each => Assert.Equal((0, 1L), (each.ErrorCode, each.LowWatermark)));
-        Assert.InRange(_node.Context.Broker.AppliedIndex.Value - before, 1ul, 10ul);
+        Assert.InRange(_node.Broker.AppliedIndex.Value - before, 1ul, 10ul);
     }
 
     [Theory]
@@ -75,7 +77,7 @@ public sealed class InvalidInputTests : IAsyncLifetime
     [InlineData("HISTORY a*b 1")]
     public async Task Line_commands_with_an_invalid_topic_name_are_rejected(string line)
     {
-        string? response = await TextWire.CallAsync(_node.Context.Node.LinePort!.Value, line);
+        string? response = await TextWire.CallAsync(_node.Get<NodeConfig>().LinePort!.Value, line);
 
         Assert.StartsWith("ERR the topic name", response, StringComparison.Ordinal);
     }
@@ -86,7 +88,7 @@ public sealed class InvalidInputTests : IAsyncLifetime
         var member = new Member(new NodeId("n2", 2), MemberRole.Learner, new string('ü', 200), 1, 2);
 
         ProblemException rejected = await Assert.ThrowsAsync<ProblemException>(
-            () => _node.Context.Proposer.ChangeMembershipAsync(new MembershipChange.Add(member), default, CancellationToken.None));
+            () => _node.Get<LogProposer>().ChangeMembershipAsync(new MembershipChange.Add(member), default, CancellationToken.None));
 
         Assert.Equal(ProblemCode.InvalidNode, rejected.Problem.Code);
     }
@@ -103,7 +105,7 @@ public sealed class InvalidInputTests : IAsyncLifetime
             [.. Enumerable.Repeat(new MessageHeader("h", ""), MessageBatchLimits.WideHeadersMax - 2), .. planned.ToHeaders()];
         await client.PublishAsync(PlannedDelivery.WaitingTopic, OutgoingMessage.Text("a") with { HeaderList = headers });
 
-        Assert.True(await _node.Context.RenewDelayedAsync());
+        Assert.True(await _node.RenewDelayedAsync());
 
         Message copy = Assert.Single((await client.FetchAsync(PlannedDelivery.WaitingTopic, FetchStart.Earliest)).Messages);
         Assert.Equal((1L, "a", "full"), (copy.Offset, copy.GetText(), PlannedDelivery.Find(copy)?.Topic));

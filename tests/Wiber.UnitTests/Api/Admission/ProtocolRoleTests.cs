@@ -1,3 +1,4 @@
+using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Compatibility.Lines;
 using Wiber.Node.Api.Kafka.Protocol;
@@ -194,7 +195,7 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
     {
         foreach ((string line, ApiRole? needed) in LineSamples.Where(sample => sample.Role is not null))
         {
-            string? response = await TextWire.CallAsync(node.Context.Node.LinePort!.Value, $"AUTH {node.TeamToken}", line);
+            string? response = await TextWire.CallAsync(node.Get<NodeConfig>().LinePort!.Value, $"AUTH {node.TeamToken}", line);
             Assert.Equal((line, needed > ApiRole.Monitor),
                 (line, response!.StartsWith("ERR forbidden", StringComparison.Ordinal)));
         }
@@ -204,7 +205,7 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
         {
             string login = $$"""{"type":"login","sender":"ana","token":"{{token}}"}""";
             Assert.Contains(
-                "not logged in", await TextWire.CallAsync(node.Context.Node.ChatPort!.Value, login), StringComparison.Ordinal);
+                "not logged in", await TextWire.CallAsync(node.Get<NodeConfig>().ChatPort!.Value, login), StringComparison.Ordinal);
         }
     }
 
@@ -219,7 +220,7 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
         MetadataResponse response = await wire.CallAsync<MetadataResponse>(MetadataRequest.ApiKey, 12, request.Write);
 
         Assert.Equal(isCreated ? KafkaError.None : KafkaError.TopicAuthorizationFailed, (KafkaError)response.Topics[0].ErrorCode);
-        Assert.Equal(isCreated, node.Context.Broker.FindTopic($"by-{role}") is not null);
+        Assert.Equal(isCreated, node.Broker.FindTopic($"by-{role}") is not null);
     }
 
     [Fact]
@@ -243,7 +244,7 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
         {
             string[] login = role is { } known ? [$"AUTH {node.TokenOf(known)}"] : [];
             string command = line.Replace("{token}", node.TokenOf(ApiRole.Read), StringComparison.Ordinal);
-            string response = await TextWire.CallAsync(node.Context.Node.LinePort!.Value, [.. login, command]) ?? "";
+            string response = await TextWire.CallAsync(node.Get<NodeConfig>().LinePort!.Value, [.. login, command]) ?? "";
 
             string? denial = response.Split(' ') is ["ERR", var code and ("unauthorized" or "forbidden"), ..] ? code : null;
             Assert.Equal((line, role, needed is null || role >= needed ? null : role is null ? "unauthorized" : "forbidden"), (line, role, denial));
@@ -253,7 +254,7 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
     [Fact]
     public async Task Only_a_writer_can_log_in_to_the_chat_and_nobody_speaks_before_that()
     {
-        int port = node.Context.Node.ChatPort!.Value;
+        int port = node.Get<NodeConfig>().ChatPort!.Value;
         foreach (ApiRole? role in Roles)
         {
             string token = role is { } known ? $",\"token\":\"{node.TokenOf(known)}\"" : "";

@@ -167,5 +167,5 @@ public sealed class AttemptTests(SingleNode node) : IClassFixture<SingleNode>, I
         Assert.Single((await _client.FetchAsync(topic, FetchStart.Earliest)).Messages);
 
     private Task TestClusterVersionAsync() => Wiber.Testing.TestCluster.WaitUntilAsync(
-        () => Task.FromResult(node.Context.Broker.ClusterVersion >= Node.Broker.ClusterVersion.Kafka), "cluster version 2, which allows more headers");
+        () => Task.FromResult(node.Broker.ClusterVersion >= Node.Broker.ClusterVersion.Kafka), "cluster version 2, which allows more headers");
 }

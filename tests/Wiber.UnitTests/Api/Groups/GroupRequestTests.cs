@@ -28,7 +28,7 @@ public sealed class GroupRequestTests(SingleNode node) : IClassFixture<SingleNod
         }
 
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Context.Broker.Supports(ClusterFeature.GroupModes)), "the cluster version");
+            () => Task.FromResult(node.Broker.Supports(ClusterFeature.GroupModes)), "the cluster version");
         await AskAsync(HttpMethod.Post, $"{Base}/ranked-b/pause", new { });
 
         Assert.Equal("ranked-a ranked-b", await ListAsync("contains=RANKED"));

@@ -17,7 +17,7 @@ public sealed partial class LeaseTests(SingleNode node) : IClassFixture<SingleNo
     private readonly WiberClient _client = new([node.Http.BaseAddress!]);
 
     public Task InitializeAsync() => TestCluster.WaitUntilAsync(
-        () => Task.FromResult(node.Context.Broker.ClusterVersion >= Node.Broker.ClusterVersion.Archive), "cluster version 3");
+        () => Task.FromResult(node.Broker.ClusterVersion >= Node.Broker.ClusterVersion.Archive), "cluster version 3");
 
     public Task DisposeAsync() => Task.CompletedTask;
 
@@ -101,7 +101,7 @@ public sealed partial class LeaseTests(SingleNode node) : IClassFixture<SingleNo
     {
         Worker worker = await JoinAsync("later", "w");
         Assert.Empty((await worker.SendAsync(worker.Request with { Max = 1 }, waitMs: 50)).Messages);
-        Assert.True(node.Context.Broker.Groups.WaitForQueueAsync(
+        Assert.True(node.Broker.Groups.WaitForQueueAsync(
             "later", new LogIndex((ulong)worker.Request.JoinedAt), CancellationToken.None) is { IsCompleted: false });
 
         Task<LeaseResponse> waiting = worker.SendAsync(worker.Request with { Max = 1 }, waitMs: 60_000);

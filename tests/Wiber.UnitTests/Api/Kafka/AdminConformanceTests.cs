@@ -41,7 +41,7 @@ public sealed class AdminConformanceTests(KafkaConformance kafka) : IClassFixtur
         using KafkaWire consumer = await KafkaWire.ConnectAsync(kafka.Node);
         var fetch = new FetchRequest { Topics = [new() { TopicId = KafkaCluster.TopicId(9_999), Partitions = [new()] }] };
         var block = new BlockingEvent();
-        Task<bool> queued = Task.Run(() => kafka.Node.Context.Loop.TryBring(block));
+        Task<bool> queued = Task.Run(() => kafka.Node.Get<ReplicaLoop>().TryBring(block));
         try
         {
             await block.Entered.Task.WaitAsync(TimeSpan.FromSeconds(60));
@@ -110,7 +110,7 @@ public sealed class AdminConformanceTests(KafkaConformance kafka) : IClassFixtur
     public async Task Metadata_finds_a_topic_by_id_and_does_not_create_internal_topics()
     {
         await kafka.CreateAsync("by-id");
-        Guid id = KafkaCluster.TopicId(kafka.Node.Context.Broker.FindTopic("by-id")!.Number);
+        Guid id = KafkaCluster.TopicId(kafka.Node.Broker.FindTopic("by-id")!.Number);
         var request = new MetadataRequest { Topics = [new() { Name = "", TopicId = id }, new() { Name = "__consumer_offsets" }] };
 
         MetadataResponse response = await kafka.CallAsync<MetadataResponse>(MetadataRequest.ApiKey, 12, request.Write);
@@ -163,7 +163,7 @@ public sealed class AdminConformanceTests(KafkaConformance kafka) : IClassFixtur
             await client.DeleteGroupAsync(group);
         }
 
-        Assert.Equal(0, kafka.Node.Context.Broker.Groups.Count);
+        Assert.Equal(0, kafka.Node.Broker.Groups.Count);
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using Wiber.Fuzz.Corpus;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Broker;
+using Wiber.Node.Replica;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 
@@ -30,7 +31,7 @@ public sealed class KafkaConformance : IAsyncLifetime
         await Node.DisposeAsync();
     }
 
-    internal WiberClient CreateClient() => new(Node.Context.Cluster);
+    internal WiberClient CreateClient() => new(Node.Cluster);
 
     internal async Task RestartAsync()
     {
@@ -123,8 +124,8 @@ public sealed class KafkaConformance : IAsyncLifetime
     private async Task ConnectAsync()
     {
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(Node.Context.Broker.ClusterVersion == ClusterVersion.Newest
-                && Node.Context.Loop.Status.Leader is not null),
+            () => Task.FromResult(Node.Broker.ClusterVersion == ClusterVersion.Newest
+                && Node.Get<ReplicaLoop>().Status.Leader is not null),
             "the node to lead at the newest cluster version");
         _wire = await KafkaWire.ConnectAsync(Node);
     }

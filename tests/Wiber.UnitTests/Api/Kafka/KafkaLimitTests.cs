@@ -27,7 +27,7 @@ public sealed class KafkaLimitTests : IAsyncLifetime
 
     private KafkaWire _wire = null!;
 
-    private NodeLimits Limits => _node.Context.Limits;
+    private NodeLimits Limits => _node.Get<NodeLimits>();
 
     public async Task InitializeAsync()
     {

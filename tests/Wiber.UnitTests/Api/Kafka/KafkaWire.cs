@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net.Sockets;
 using System.Text;
+using Wiber.Client.Configuration;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker;
 using Wiber.Testing;
@@ -21,9 +22,9 @@ internal sealed class KafkaWire : IDisposable
     public static async Task<KafkaWire> ConnectAsync(SingleNode node, string? token = null)
     {
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Context.Broker.ClusterVersion >= ClusterVersion.Kafka), "the node to serve Kafka clients");
+            () => Task.FromResult(node.Broker.ClusterVersion >= ClusterVersion.Kafka), "the node to serve Kafka clients");
         var wire = new KafkaWire();
-        await wire._connection.ConnectAsync(node.Context.Node.Host, node.Context.Node.KafkaPort!.Value);
+        await wire._connection.ConnectAsync(node.Get<NodeConfig>().Host, node.Get<NodeConfig>().KafkaPort!.Value);
         if (token is not null)
         {
             var login = new SaslAuthenticateRequest { AuthBytes = Encoding.UTF8.GetBytes($"\0test\0{token}") };

@@ -1,4 +1,5 @@
 using System.Net.Http.Json;
+using Wiber.Client.Configuration;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Clock;
@@ -34,7 +35,7 @@ public sealed class ProducerIdsTests(SingleNode node) : IClassFixture<SingleNode
     [Fact]
     public async Task Whoever_asks_gets_one_of_his_own()
     {
-        ProducerIds ids = node.Context.ProducerIds;
+        ProducerIds ids = node.Get<ProducerIds>();
         await TestCluster.WaitUntilAsync(
             async () => await ids.TryNextAsync(CancellationToken.None) is not null, "the first id");
 
@@ -51,7 +52,7 @@ public sealed class ProducerIdsTests(SingleNode node) : IClassFixture<SingleNode
     {
         using var http = new HttpClient();
         using HttpResponseMessage answer = await http.PostAsync(
-            new Uri(node.Context.Node.PeerUri, PeerProtocol.ProducerIdsPath), null);
+            new Uri(node.Get<NodeConfig>().PeerUri, PeerProtocol.ProducerIdsPath), null);
         answer.EnsureSuccessStatusCode();
         return (await answer.Content.ReadFromJsonAsync(PeerJsonContext.Default.ProducerIdBlock))!;
     }

@@ -171,7 +171,7 @@ public sealed class RecordConformanceTests(KafkaConformance kafka) : IClassFixtu
             await kafka.ProduceAsync("outlier", Batch([timestampMs]));
         }
 
-        (long, long)[] ranges = kafka.Node.Context.Broker.FindSearchRanges("outlier", 0, (NowMs + HourMs) * 1_000);
+        (long, long)[] ranges = kafka.Node.Broker.FindSearchRanges("outlier", 0, (NowMs + HourMs) * 1_000);
 
         Assert.Equal([(1L, 2L), (3L, long.MaxValue)], ranges);
     }

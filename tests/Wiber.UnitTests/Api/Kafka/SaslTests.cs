@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Tokens;
 using Wiber.UnitTests.Api.Security;
 
 namespace Wiber.UnitTests.Api.Kafka;
@@ -41,7 +42,7 @@ public sealed class SaslTests(GuardedNode node) : IClassFixture<GuardedNode>
             from secret in secrets from mechanism in new[] { Sha256, Sha512 } select LogInAsync(mechanism, "turned", secret));
 
         Assert.DoesNotContain(false, await TryAllAsync());
-        Assert.Single(await node.Context.TokenChanges.ReadAsync(default), each => each.Name == "turned");
+        Assert.Single(await node.Get<TokenChanges>().ReadAsync(default), each => each.Name == "turned");
         await SetPasswordAsync("turned", Sha256, "password");
         Assert.DoesNotContain(true, await TryAllAsync());
     }
@@ -105,7 +106,7 @@ public sealed class SaslTests(GuardedNode node) : IClassFixture<GuardedNode>
         Assert.Equal(91, users.Results[1].ErrorCode);
         Assert.True(await LogInAsync(Sha512, "ana@a.io", "pässword"));
         Assert.False(await LogInAsync(Sha256, "ana@a.io", "pässword"));
-        Assert.Empty(node.Context.Broker.Tokens.Find("ana@a.io")!.Entry.Rights.Rules);
+        Assert.Empty(node.Broker.Tokens.Find("ana@a.io")!.Entry.Rights.Rules);
 
         var delete = new AlterUserScramCredentialsRequest { Deletions = [new() { Name = "ana@a.io", Mechanism = 2 }] };
         Assert.Equal((0, 91), ((await AlterAsync(delete))[0], (await AlterAsync(delete))[0]));
@@ -136,7 +137,7 @@ public sealed class SaslTests(GuardedNode node) : IClassFixture<GuardedNode>
         using KafkaWire plain = await ShakeHandsAsync("PLAIN", 1);
         Assert.Null(await ExchangeAsync(plain, 1, $"\0{name}\0{token}"));
         Assert.False(await LogInAsync(Sha512, name, token));
-        Assert.Equal(rights, node.Context.Broker.Tokens.Find(name)!.Entry.Rights);
+        Assert.Equal(rights, node.Broker.Tokens.Find(name)!.Entry.Rights);
 
         await SetPasswordAsync(name, Sha512, "first");
         Assert.True(await LogInAsync(Sha256, name, "first"));

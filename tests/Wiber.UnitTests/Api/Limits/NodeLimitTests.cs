@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using Wiber.Client.Configuration;
+using Wiber.Node.Api.Limits;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 
@@ -40,14 +41,14 @@ public sealed class NodeLimitTests : IAsyncLifetime
     {
         using RawClient one = await BeginBodyAsync(5 * Mebibyte, sent: 4 * Mebibyte);
         using RawClient two = await BeginBodyAsync(5 * Mebibyte, sent: 3 * Mebibyte);
-        await WaitForAsync(() => _node.Context.Limits.RequestBytes.Used >= 7 * Mebibyte, "both bodies to be held");
+        await WaitForAsync(() => _node.Get<NodeLimits>().RequestBytes.Used >= 7 * Mebibyte, "both bodies to be held");
         await RequireOverloadedAsync(await PublishAsync("big", new string('x', Mebibyte)));
-        Assert.True(_node.Context.Limits.RequestBytes.Refused > 0);
+        Assert.True(_node.Get<NodeLimits>().RequestBytes.Refused > 0);
         (await PublishAsync("small", "x")).EnsureSuccessStatusCode();
 
         one.Dispose();
         two.Dispose();
-        await WaitForAsync(() => _node.Context.Limits.RequestBytes.Used == 0, "what broken requests held to be given back");
+        await WaitForAsync(() => _node.Get<NodeLimits>().RequestBytes.Used == 0, "what broken requests held to be given back");
         (await PublishAsync("big", new string('x', Mebibyte))).EnsureSuccessStatusCode();
     }
 
@@ -62,13 +63,13 @@ public sealed class NodeLimitTests : IAsyncLifetime
 
         using RawClient one = await BeginReadAsync();
         using RawClient two = await BeginReadAsync();
-        await WaitForAsync(() => _node.Context.Limits.AnswerBytes.Total.Used >= 8 * Mebibyte, "both answers to be held");
+        await WaitForAsync(() => _node.Get<NodeLimits>().AnswerBytes.Total.Used >= 8 * Mebibyte, "both answers to be held");
         await RequireOverloadedAsync(await _node.Http.GetAsync("/v1/topics/long/messages?from=earliest&limit=1"));
         await RequireOverloadedAsync(await _node.Http.GetAsync("/v1/topics/long/batches"));
 
         one.Dispose();
         two.Dispose();
-        await WaitForAsync(() => _node.Context.Limits.AnswerBytes.Total.Used == 0, "what was held for readers that are gone");
+        await WaitForAsync(() => _node.Get<NodeLimits>().AnswerBytes.Total.Used == 0, "what was held for readers that are gone");
         (await _node.Http.GetAsync("/v1/topics/long/messages?from=earliest&limit=1")).EnsureSuccessStatusCode();
     }
 
@@ -82,7 +83,7 @@ public sealed class NodeLimitTests : IAsyncLifetime
             await RequireOverloadedAsync(await OpenStreamAsync());
         }
 
-        await WaitForAsync(() => _node.Context.Limits.Streams.Used == 1, "the stream to end");
+        await WaitForAsync(() => _node.Get<NodeLimits>().Streams.Used == 1, "the stream to end");
         using HttpResponseMessage next = await OpenStreamAsync();
         next.EnsureSuccessStatusCode();
     }
@@ -90,7 +91,7 @@ public sealed class NodeLimitTests : IAsyncLifetime
     [Fact]
     public async Task Connections_over_the_bound_are_closed_and_those_that_stand_go_on()
     {
-        long open = _node.Context.Limits.Connections.Used;
+        long open = _node.Get<NodeLimits>().Connections.Used;
         var clients = new List<RawClient>();
         try
         {
@@ -99,7 +100,7 @@ public sealed class NodeLimitTests : IAsyncLifetime
                 clients.Add(await RawClient.ConnectAsync(_node.Http.BaseAddress!));
             }
 
-            await WaitForAsync(() => _node.Context.Limits.Connections.Used == 20, "all connections to be counted");
+            await WaitForAsync(() => _node.Get<NodeLimits>().Connections.Used == 20, "all connections to be counted");
             using RawClient refused = await RawClient.ConnectAsync(_node.Http.BaseAddress!);
             Assert.Equal("", await refused.ReadSomeAsync(Patience));
             await clients[0].SendAsync("GET /healthz HTTP/1.1\r\nHost: node\r\n\r\n");
@@ -110,8 +111,8 @@ public sealed class NodeLimitTests : IAsyncLifetime
             clients.ForEach(client => client.Dispose());
         }
 
-        await WaitForAsync(() => _node.Context.Limits.Connections.Used <= open, "the connections to be given back");
-        Assert.Equal(1, _node.Context.Limits.Connections.Refused);
+        await WaitForAsync(() => _node.Get<NodeLimits>().Connections.Used <= open, "the connections to be given back");
+        Assert.Equal(1, _node.Get<NodeLimits>().Connections.Refused);
     }
 
     [Fact]
@@ -143,7 +144,7 @@ public sealed class NodeLimitTests : IAsyncLifetime
         Assert.StartsWith("HTTP/1.1 408", await body.ReadSomeAsync(Patience));
         string answer = await headEnd;
         Assert.True(answer.Length == 0 || answer.StartsWith("HTTP/1.1 408", StringComparison.Ordinal), answer);
-        Assert.Equal(0, _node.Context.Limits.RequestBytes.Used);
+        Assert.Equal(0, _node.Get<NodeLimits>().RequestBytes.Used);
     }
 
     [Fact]

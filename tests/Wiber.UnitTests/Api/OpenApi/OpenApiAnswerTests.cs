@@ -55,7 +55,7 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
     {
         const string Route = "/v1/topics/{topic}/messages";
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Context.Broker.ClusterVersion >= ClusterVersion.Kafka), "the node to take them");
+            () => Task.FromResult(node.Broker.ClusterVersion >= ClusterVersion.Kafka), "the node to take them");
         await CheckAsync("POST " + Route, "/v1/topics/bytes/messages", 200, """
             {"payload":"","payloadIsNull":true,"keyBase64":"+/8=","headerList":[{"name":"a","value":null},{"name":"a","valueBase64":"AAH/"}]}
             """);
@@ -179,7 +179,7 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
     {
         const string Leases = "POST /v1/groups/{group}/members/{member}/leases";
         await Wiber.Testing.TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Context.Broker.ClusterVersion >= Node.Broker.ClusterVersion.Archive), "cluster version 3");
+            () => Task.FromResult(node.Broker.ClusterVersion >= Node.Broker.ClusterVersion.Archive), "cluster version 3");
         await CheckAsync("POST /v1/topics/{topic}/messages", "/v1/topics/chores/messages", 200, """{"payload":"sweep"}""");
         JsonElement joined = await CheckAsync(
             "PUT /v1/groups/{group}/members/{member}", "/v1/groups/work/members/w", 200,
@@ -227,7 +227,7 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
         await CheckAsync("POST /v1/leader", "/v1/leader", 404, """{"node":"n9"}""");
         await CheckAsync("POST /v1/leader", "/v1/leader", 409, "{}");
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Context.Broker.ClusterVersion >= ClusterVersion.Archive), "the node to have an archive");
+            () => Task.FromResult(node.Broker.ClusterVersion >= ClusterVersion.Archive), "the node to have an archive");
         await CheckAsync("POST /v1/reclaim", "/v1/reclaim", 200);
         await CheckAsync("PUT /v1/isolation", "/v1/isolation", 200, "{}");
         await CheckAsync("PUT /v1/isolation", "/v1/isolation", 400, """{"peers":["n1"]}""");

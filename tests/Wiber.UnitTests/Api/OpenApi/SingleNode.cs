@@ -1,11 +1,16 @@
 using System.Net;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Node.Api;
+using Wiber.Node.Api.Cluster;
+using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Retention;
+using Wiber.Node.Broker;
 using Wiber.Node.Clock;
 using Wiber.Node.Host;
 using Wiber.Node.Peers;
@@ -56,9 +61,11 @@ public class SingleNode : IAsyncLifetime
 
     internal List<string> RestoreWarnings { get; } = [];
 
-    internal NodeContext Context => (_services ?? throw new InvalidOperationException("not started")).Context;
+    internal MessageBroker Broker => Get<MessageBroker>();
 
-    internal ExpiryClock ExpiryClock => _services!.ExpiryClock;
+    internal ClusterConfig Cluster => Get<ClusterConfig>();
+
+    internal ExpiryClock ExpiryClock => Get<ExpiryClock>();
 
     internal OpenApiDocument Document => _document ?? throw new InvalidOperationException("not started");
 
@@ -73,6 +80,9 @@ public class SingleNode : IAsyncLifetime
         from method in route.Metadata.GetRequiredMetadata<HttpMethodMetadata>().HttpMethods
         where method != "HEAD"
         select $"{method} {route.RoutePattern.RawText}";
+
+    internal T Get<T>()
+        where T : notnull => _server!.Services.GetRequiredService<T>();
 
     public async Task InitializeAsync()
     {
@@ -109,7 +119,7 @@ public class SingleNode : IAsyncLifetime
     /// <param name="pausesSchedules">Whether the restore pauses the schedules.</param>
     internal async Task RestartAsync(bool keepsData, string? backup = null, bool pausesSchedules = false)
     {
-        ClusterConfig cluster = Context.Cluster;
+        ClusterConfig cluster = Cluster;
         await StopAsync();
         _stopping = new CancellationTokenSource();
         if (!keepsData)
@@ -134,7 +144,7 @@ public class SingleNode : IAsyncLifetime
     {
         NodeConfig node = cluster.Nodes[0];
         Directory.CreateDirectory(node.DataDirectory);
-        NullLoggerFactory loggers = NullLoggerFactory.Instance;
+        ILoggerFactory loggers = NullLoggerFactory.Instance;
         _security = NodeSecurity.Load(cluster, node, NullLogger.Instance);
         var physical = new PhysicalDisk(node.DataDirectory);
         _disk = OwnedDisk.Claim(physical, token: 1);
@@ -155,11 +165,10 @@ public class SingleNode : IAsyncLifetime
             Log,
             exception => _failure = exception,
             _stopping.Token);
-        var streams = new PeerEndpoint(
-            cluster.Name, PeerProtocol.Group, _services.Context.Self, _services.Peers, _services.Loop, NullLogger.Instance);
-        _server = NodeWebServer.Build(_services.Context, [IPAddress.Loopback], streams, _services.PeerClient, Lifetime, loggers);
+        _server = NodeWebServer.Build(
+            api => _services.AddTo(api.AddSingleton(loggers).AddSingleton<INodeLifetime>(Lifetime)), [IPAddress.Loopback]);
         await _server.StartAsync();
-        _services.Start();
+        _services.Start(Get<TokenChanges>());
         await TestCluster.WaitUntilAsync(IsReadyAsync, "the node to be ready");
     }
 

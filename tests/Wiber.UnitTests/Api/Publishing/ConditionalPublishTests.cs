@@ -23,7 +23,7 @@ public sealed class ConditionalPublishTests(SingleNode node) : IClassFixture<Sin
     public async Task InitializeAsync()
     {
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Context.Broker.Supports(ClusterFeature.ConditionalPublish)), "the cluster version to be raised");
+            () => Task.FromResult(node.Broker.Supports(ClusterFeature.ConditionalPublish)), "the cluster version to be raised");
         await _client.CreateTopicAsync(new NewTopic { Topic = _topic, CleanupPolicy = CleanupPolicies.Compact });
     }
 
@@ -72,7 +72,7 @@ public sealed class ConditionalPublishTests(SingleNode node) : IClassFixture<Sin
     public async Task The_topic_must_exist_and_be_compacted()
     {
         await AssertRejectedAsync("unknown_topic", () => _client.PublishAsync("plain", Create));
-        Assert.Null(node.Context.Broker.FindTopic("plain"));
+        Assert.Null(node.Broker.FindTopic("plain"));
         await _client.PublishAsync("plain", Plain);
 
         await AssertRejectedAsync("is not compacted", () => _client.PublishAsync("plain", Create));
@@ -97,7 +97,7 @@ public sealed class ConditionalPublishTests(SingleNode node) : IClassFixture<Sin
     {
         await _client.PublishAsync(_topic, Create);
 
-        using Wiber.Node.Broker.Reading.BatchReadResult read = node.Context.Broker.ReadBatches(_topic, 0, 0, 1);
+        using Wiber.Node.Broker.Reading.BatchReadResult read = node.Broker.ReadBatches(_topic, 0, 0, 1);
         byte[] batch = Assert.Single(read.Batches).Body.ToArray();
 
         Assert.True(MessageBatchValidator.TryValidate(batch, out _));

@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Node.Background;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.Legacy;
 using Wiber.Testing;
@@ -104,12 +105,12 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
     public async Task What_was_delivered_and_not_removed_is_not_delivered_again()
     {
         PublishAnswer waiting;
-        using (await node.Context.Delays.HoldAsync(CancellationToken.None))
+        using (await node.Get<DelayedDelivery>().HoldAsync(CancellationToken.None))
         {
             waiting = await _client.PublishAsync("half", OutgoingMessage.Text("x") with { Delay = Soon });
-            var round = new DeliveryRound(node.Context.Broker, new DelaySchedule(node.Context.Broker));
+            var round = new DeliveryRound(node.Broker, new DelaySchedule(node.Broker));
             round.Add(new DuePlace(waiting.Offset!.Value, Due: default, Target: 0));
-            await node.Context.SubmitAsync(new ProposalBatch([.. round.Parts.Select(part => part.ToProposal())]));
+            await node.SubmitAsync(new ProposalBatch([.. round.Parts.Select(part => part.ToProposal())]));
             Assert.Single(await ReadAsync("half", 1));
             Assert.True(IsThere(waiting));
         }
@@ -135,7 +136,7 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
     {
         await _client.CreateTopicAsync(new NewTopic { Topic = "reborn", Partitions = 3 });
         PublishAnswer[] waiting;
-        using (await node.Context.Delays.HoldAsync(CancellationToken.None))
+        using (await node.Get<DelayedDelivery>().HoldAsync(CancellationToken.None))
         {
             waiting =
             [
@@ -144,7 +145,7 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
             ];
 
             // A request would wait for the hold.
-            await node.Context.SubmitAsync(ProposalBatch.Of(new DeleteTopic("reborn")));
+            await node.SubmitAsync(ProposalBatch.Of(new DeleteTopic("reborn")));
             await _client.PublishAsync("reborn", OutgoingMessage.Text("fresh"));
         }
 
@@ -156,7 +157,7 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
     [Fact]
     public async Task Emptying_a_topic_keeps_its_delayed_messages()
     {
-        using (await node.Context.Delays.HoldAsync(CancellationToken.None))
+        using (await node.Get<DelayedDelivery>().HoldAsync(CancellationToken.None))
         {
             await _client.PublishAsync(
                 "emptied", [OutgoingMessage.Text("now"), OutgoingMessage.Text("later") with { Delay = Soon }]);
@@ -173,13 +174,13 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
     {
         PublishAnswer named = await _client.PublishAsync("patient", OutgoingMessage.Text("a") with { Id = "a", Delay = Later });
         PublishAnswer unnamed = await _client.PublishAsync("patient", OutgoingMessage.Text("b") with { Delay = Later });
-        var messages = new DelayRenewal(node.Context.Broker);
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Context.Broker.HasArchive), "the cluster version to be raised");
+        var messages = new DelayRenewal(node.Broker);
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Broker.HasArchive), "the cluster version to be raised");
 
-        Assert.False(messages.IsRenewalDue(new(node.Context.Clocks.Timestamp.Us + (2 * TimeSpan.MicrosecondsPerDay))));
-        using (await node.Context.Delays.HoldAsync(CancellationToken.None))
+        Assert.False(messages.IsRenewalDue(new(node.Get<ClockSynchronizer>().Timestamp.Us + (2 * TimeSpan.MicrosecondsPerDay))));
+        using (await node.Get<DelayedDelivery>().HoldAsync(CancellationToken.None))
         {
-            Assert.True(await node.Context.RenewDelayedAsync());
+            Assert.True(await node.RenewDelayedAsync());
         }
 
         Assert.False(IsThere(named) || IsThere(unnamed));
@@ -189,7 +190,7 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
     }
 
     private bool IsThere(PublishAnswer answer) =>
-        node.Context.Broker.FindMessage(answer.Topic, answer.Partition, answer.Offset!.Value) is not null;
+        node.Broker.FindMessage(answer.Topic, answer.Partition, answer.Offset!.Value) is not null;
 
     private Task WaitUntilGoneAsync(PublishAnswer waiting) =>
         TestCluster.WaitUntilAsync(() => Task.FromResult(!IsThere(waiting)), "the message to be delivered");

@@ -117,7 +117,7 @@ public sealed class EncodedPublishTests(SingleNode node) : IClassFixture<SingleN
     private async Task<string> CreateAsync(int partitions)
     {
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Context.Broker.ClusterVersion >= ClusterVersion.Kafka), "the node to accept binary keys");
+            () => Task.FromResult(node.Broker.ClusterVersion >= ClusterVersion.Kafka), "the node to accept binary keys");
         string topic = Guid.NewGuid().ToString("N");
         await _client.CreateTopicAsync(new NewTopic { Topic = topic, Partitions = partitions });
         return topic;

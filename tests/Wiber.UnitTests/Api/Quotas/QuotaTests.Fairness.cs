@@ -39,7 +39,7 @@ public sealed partial class QuotaTests
         await WaitAsync(() => acks == 0 || shop.Used(OwnedResource.Connections) == 0);
         await shop.Admin.SetQuotasAsync(shop.Name, [], ["publish_rate"], [], default);
 
-        await WaitAsync(() => node.Context.Broker.FindBounds(shop.Name, 0)?.EndOffset == stored);
+        await WaitAsync(() => node.Broker.FindBounds(shop.Name, 0)?.EndOffset == stored);
     }
 
     [Fact]
@@ -51,7 +51,7 @@ public sealed partial class QuotaTests
         await wire.SendAsync(ProduceRequest.ApiKey, 9, Produce(shop.Name, 10, timeoutMs: 1).Write);
 
         Assert.Null(await wire.ReceiveAsync());
-        Assert.Equal(1, node.Context.Broker.FindBounds(shop.Name, 0)?.EndOffset);
+        Assert.Equal(1, node.Broker.FindBounds(shop.Name, 0)?.EndOffset);
     }
 
     [Theory]
@@ -93,7 +93,7 @@ public sealed partial class QuotaTests
         using Team shop = await node.AddTeamAsync();
         using Team billing = await node.AddTeamAsync();
         await billing.Client.PublishAsync(billing.Name, "small");
-        FairMemory memory = node.Context.Limits.AnswerBytes;
+        FairMemory memory = node.Get<NodeLimits>().AnswerBytes;
         using MemoryUse held = memory.Hold(shop.Name, memory.Total.Max);
 
         Assert.Equal(503, (await shop.SendAsync($"GET /v1/topics/{shop.Name}/messages")).Status);
@@ -223,7 +223,7 @@ public sealed partial class QuotaTests
     public async Task A_throttled_request_without_memory_stays_unread_until_its_turn()
     {
         using Team shop = await node.AddTeamAsync(("publish_rate", 1));
-        NodeLimits limits = node.Context.Limits;
+        NodeLimits limits = node.Get<NodeLimits>();
         using MemoryUse held = limits.ThrottledBytes.Hold(shop.Name, limits.ThrottledBytes.Total.Max);
         KafkaWire wire = await ThrottleAsync(shop);
         long polls = limits.ThrottledBytes.Total.Refused;

@@ -3,6 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Mirroring;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Background.Delays;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.Kafka.Transactions;
 
@@ -32,7 +33,7 @@ public sealed partial class QuotaTests
         using Team shop = await node.AddTeamAsync(("delayed_messages", 1));
         OutgoingMessage later = OutgoingMessage.Text("later") with { Id = "1", Delay = TimeSpan.FromDays(1) };
         Assert.Equal($"{shop.Name}/1", (await shop.Client.PublishAsync(ReplyAddress.RepliesTopic, later)).Id);
-        await WaitAsync(() => node.Context.Delays.Tally.Measure(ReplyAddress.RepliesTopic).Count == 1);
+        await WaitAsync(() => node.Get<DelayedDelivery>().Tally.Measure(ReplyAddress.RepliesTopic).Count == 1);
 
         WiberApiException error =
             await Assert.ThrowsAsync<WiberApiException>(() => shop.Client.PublishAsync(ReplyAddress.RepliesTopic, later));

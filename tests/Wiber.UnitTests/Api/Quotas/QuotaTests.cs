@@ -4,6 +4,7 @@ using Wiber.Client.Diagnostics;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Quotas;
 using Wiber.Node.Broker.Model;
 using Wiber.Testing;
@@ -84,7 +85,7 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
         var rejected = await Assert.ThrowsAsync<WiberApiException>(() => shop.Client.CreateQueueAsync(second));
 
         Assert.Contains($"quota of {max} ", rejected.Message, StringComparison.Ordinal);
-        Assert.False(node.Context.Broker.Groups.HasGroup(second));
+        Assert.False(node.Broker.Groups.HasGroup(second));
         await shop.Admin.SetQuotasAsync(shop.Name, [(resource, 6)], [], [], default);
         Assert.Equal((await shop.Client.GetQueueAsync(shop.Name)).Policy, (await shop.Client.CreateQueueAsync(second)).Policy);
         Assert.Equal((6, 2), (shop.Used(OwnedResource.Topics), shop.Used(OwnedResource.Groups)));
@@ -122,7 +123,7 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
         await admin.ReleaseUsageAsync(shop.Name, ["connections"], default);
 
         Array.ForEach(silent, client => client.Dispose());
-        await WaitAsync(() => node.Context.Limits.Connections.Used < TeamsNode.Attempts / 2);
+        await WaitAsync(() => node.Get<NodeLimits>().Connections.Used < TeamsNode.Attempts / 2);
         await billing.WorkAsync();
     }
 
@@ -130,7 +131,7 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
     public async Task Only_an_admin_logs_in_to_a_full_Kafka_port()
     {
         using Team shop = await node.AddTeamAsync();
-        await WaitAsync(() => node.Context.Limits.KafkaConnections.Used == 0);
+        await WaitAsync(() => node.Get<NodeLimits>().KafkaConnections.Used == 0);
         for (int i = 0; i < TeamsNode.Attempts; i++)
         {
             await shop.ConnectAsync();
@@ -140,7 +141,7 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
         using KafkaWire admin = await KafkaWire.ConnectAsync(node, node.TokenOf(ApiRole.Admin));
 
         await shop.Admin.ReleaseUsageAsync(shop.Name, ["connections"], default);
-        await WaitAsync(() => node.Context.Limits.KafkaConnections.Used == 0);
+        await WaitAsync(() => node.Get<NodeLimits>().KafkaConnections.Used == 0);
     }
 
     [Fact]
@@ -162,11 +163,11 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
         await shop.Admin.PublishAsync(shop.Name, "does not take it back");
         Assert.Equal(200, (await shop.SendAsync($"PATCH /v1/topics/{shop.Name}", """{"partitions":3}""")).Status);
         Assert.Equal(409, (await shop.SendAsync($"PATCH /v1/topics/{shop.Name}", """{"partitions":4}""")).Status);
-        long hash = node.Context.Broker.Owners.Hash;
+        long hash = node.Broker.Owners.Hash;
 
         await node.RestartAsync(keepsData: true);
 
-        await WaitAsync(() => node.Context.Broker.Owners.Hash == hash && shop.Used(OwnedResource.DelayedMessages) == 1);
+        await WaitAsync(() => node.Broker.Owners.Hash == hash && shop.Used(OwnedResource.DelayedMessages) == 1);
         Assert.Equal([1, 1, 1], CountOwned(shop));
         Assert.Equal(3, shop.Used(OwnedResource.Partitions));
         await Assert.ThrowsAsync<WiberApiException>(() => shop.Admin.ReleaseUsageAsync(shop.Name, ["topics"], default));
@@ -257,12 +258,12 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
     [InlineData("POST", "read/release", """{"resources":["stored_bytes"]}""", 400)]
     public async Task An_invalid_request_changes_nothing(string method, string path, string body, int status)
     {
-        await WaitAsync(() => node.Context.Broker.Supports(Node.Broker.ClusterFeature.Owners));
+        await WaitAsync(() => node.Broker.Supports(Node.Broker.ClusterFeature.Owners));
         using var request = new HttpRequestMessage(new HttpMethod(method), $"/v1/quotas/{path}") { Content = new StringContent(body) };
         using HttpResponseMessage response = await node.Http.SendAsync(request);
 
         Assert.Equal(status, (int)response.StatusCode);
-        Assert.Null(node.Context.Broker.Owners.FindQuota("read", OwnedResource.Topics));
+        Assert.Null(node.Broker.Owners.FindQuota("read", OwnedResource.Topics));
     }
 
     [Fact]

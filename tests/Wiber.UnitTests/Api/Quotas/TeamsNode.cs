@@ -4,6 +4,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Mirroring;
 using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Testing;
@@ -27,7 +28,7 @@ public sealed class TeamsNode : GuardedNode
 
     internal async Task<Team> AddTeamAsync(params (string Resource, long? Max)[] quotas)
     {
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(Context.Broker.Supports(ClusterFeature.MemberQuotas)), "the upgrade");
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(Broker.Supports(ClusterFeature.MemberQuotas)), "the upgrade");
         string name = $"team{++_teams}x";
         WiberClient admin = ClientOf(TokenOf(ApiRole.Admin));
         TokenChange created = await admin.CreateTokenAsync(
@@ -55,7 +56,7 @@ internal sealed class Team(TeamsNode node, string name, string token, WiberClien
     /// <summary>An admin of the cluster.</summary>
     public WiberClient Admin => admin;
 
-    public long Used(OwnedResource resource) => node.Context.Admission.Quotas.Usage.Measure(name, resource);
+    public long Used(OwnedResource resource) => node.Get<AdmissionControl>().Quotas.Usage.Measure(name, resource);
 
     public async Task<KafkaWire> ConnectAsync()
     {

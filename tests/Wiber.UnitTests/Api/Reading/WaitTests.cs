@@ -89,7 +89,7 @@ public sealed class WaitTests(GuardedNode node) : IClassFixture<GuardedNode>, ID
     }
 
     private Task WaitForWaitersAsync(int count) =>
-        TestCluster.WaitUntilAsync(() => Task.FromResult(node.Context.Broker.WaiterCount == count), $"{count} waiting readers");
+        TestCluster.WaitUntilAsync(() => Task.FromResult(node.Broker.WaiterCount == count), $"{count} waiting readers");
 
     private async Task<(int Status, string? Ready, string? RepliesCursor)> WaitAsync(string reads, int waitMs = 60_000, string id = "a")
     {

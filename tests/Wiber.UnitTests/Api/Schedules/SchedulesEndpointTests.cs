@@ -76,7 +76,7 @@ public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<Tw
         string detail = await FailsAsync("invalid_argument", _admin.CreateScheduleAsync("bad", cron, "bad", "x", new() { TimeZone = zone }));
 
         Assert.Contains(cause, detail, StringComparison.Ordinal);
-        Assert.Null(node.Context.Broker.FindTopic("bad"));
+        Assert.Null(node.Broker.FindTopic("bad"));
     }
 
     [Fact]
@@ -136,11 +136,11 @@ public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<Tw
     public async Task A_schedule_in_an_unknown_zone_has_no_preview()
     {
         await _admin.CreateScheduleAsync("zone", Rarely, "zone", "x");
-        Wiber.Node.Broker.Model.StoredSchedule known = node.Context.Broker.Schedules.Find("zone")!;
+        Wiber.Node.Broker.Model.StoredSchedule known = node.Broker.Schedules.Find("zone")!;
         using var body = new MemoryStream();
         await using (var json = new Utf8JsonWriter(body))
         {
-            new ScheduleJsonWriter(node.Context, Caller.Cluster)
+            node.Get<Func<Caller, ScheduleJsonWriter>>()(Caller.Cluster)
                 .Write(json, known with { Definition = known.Definition with { TimeZone = "Mars/Olympus" } }, hasPreview: true);
         }
 

@@ -1,6 +1,7 @@
 using System.Net.Http.Headers;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
+using Wiber.Node.Peers;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 
@@ -24,9 +25,9 @@ public class GuardedNode : SingleNode
     /// <summary>Adds a token to the token file, and waits until the node accepts it.</summary>
     public async Task<string> AddTokenAsync(string name, ApiRole role, TokenRights rights)
     {
-        string token = TokenFile.Add(Context.Cluster.Security.Tokens!, name, role, rights);
+        string token = TokenFile.Add(Cluster.Security.Tokens!, name, role, rights);
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(Context.Security.Tokens!.Find(token) is not null), "the node to read the token file");
+            () => Task.FromResult(Get<NodeSecurity>().Tokens!.Find(token) is not null), "the node to read the token file");
         return token;
     }
 

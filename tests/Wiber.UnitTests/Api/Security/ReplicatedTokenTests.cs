@@ -4,9 +4,11 @@ using System.Text;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
+using Wiber.Client.Configuration;
 using Wiber.Client.Files;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Tokens;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 
@@ -15,7 +17,7 @@ namespace Wiber.UnitTests.Api.Security;
 /// <summary>Goal: tokens and revocations are replicated state, without secrets. Method: one node in this process.</summary>
 public sealed class ReplicatedTokenTests(GuardedNode node) : IClassFixture<GuardedNode>
 {
-    private string TokenFilePath => node.Context.Cluster.Security.Tokens!;
+    private string TokenFilePath => node.Cluster.Security.Tokens!;
 
     [Fact]
     public async Task Tokens_and_revocations_survive_a_restart_and_a_restore_and_no_file_has_a_secret()
@@ -59,7 +61,7 @@ public sealed class ReplicatedTokenTests(GuardedNode node) : IClassFixture<Guard
     public async Task A_file_token_can_be_narrowed_in_the_file_after_its_password_was_changed()
     {
         string token = await AddToFileAsync("narrowed");
-        await node.Context.TokenChanges.UpdateAsync(Caller.Cluster, "narrowed", entry => entry! with { Scram = [] }, default);
+        await node.Get<TokenChanges>().UpdateAsync(Caller.Cluster, "narrowed", entry => entry! with { Scram = [] }, default);
 
         await File.WriteAllLinesAsync(
             TokenFilePath,
@@ -77,9 +79,9 @@ public sealed class ReplicatedTokenTests(GuardedNode node) : IClassFixture<Guard
         string token = await CreateAsync(new NewToken { Name = "brief", Role = "read" });
         using WiberClient admin = Connect(node.TokenOf(ApiRole.Admin));
         DateTimeOffset end = DateTimeOffset.UtcNow.AddSeconds(1);
-        await node.Context.TokenChanges.UpdateAsync(
+        await node.Get<TokenChanges>().UpdateAsync(
             Caller.Cluster, "brief", entry => entry! with { ExpiresAt = end }, default);
-        using var connection = new TcpClient("127.0.0.1", node.Context.Node.LinePort!.Value);
+        using var connection = new TcpClient("127.0.0.1", node.Get<NodeConfig>().LinePort!.Value);
         await connection.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"AUTH {token}\n"));
         using var lines = new StreamReader(connection.GetStream());
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(20));
@@ -113,7 +115,7 @@ public sealed class ReplicatedTokenTests(GuardedNode node) : IClassFixture<Guard
     {
         string token = await AddToFileAsync("shared");
 
-        await Task.WhenAll(Enumerable.Range(0, 5).Select(i => node.Context.TokenChanges.UpdateAsync(
+        await Task.WhenAll(Enumerable.Range(0, 5).Select(i => node.Get<TokenChanges>().UpdateAsync(
             Caller.Cluster,
             "shared",
             entry => entry! with { Rights = new TokenRights([.. entry.Rights.Rules, AccessRule.Parse($"deny:read:topic:t{i}")]) },
@@ -121,7 +123,7 @@ public sealed class ReplicatedTokenTests(GuardedNode node) : IClassFixture<Guard
 
         Assert.Equal(5, (await DescribeAsync(token)).Rules!.Count(rule => rule.StartsWith("deny", StringComparison.Ordinal)));
         TokenFile.Remove(TokenFilePath, "shared");
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Context.Tokens!.TryAuthenticate(token) is null), "its end");
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Get<Authenticator>().TryAuthenticate(token) is null), "its end");
     }
 
     [Theory]
@@ -162,7 +164,7 @@ public sealed class ReplicatedTokenTests(GuardedNode node) : IClassFixture<Guard
     {
         string token = TokenFile.Add(TokenFilePath, name, ApiRole.Write);
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Context.Tokens!.TryAuthenticate(token) is not null), "the reload");
+            () => Task.FromResult(node.Get<Authenticator>().TryAuthenticate(token) is not null), "the reload");
         return token;
     }
 

@@ -160,13 +160,13 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         Assert.Equal(KafkaError.TopicAuthorizationFailed, await own.StageAsync("shop-staged", Topic, 1));
         Assert.Equal(KafkaError.GroupAuthorizationFailed, await own.StageAsync(BankGroup, "shop.orders", 1));
 
-        var open = Assert.Single(node.Context.Broker.Transactions.DescribeOpen());
+        var open = Assert.Single(node.Broker.Transactions.DescribeOpen());
         (own.ProducerId, own.Epoch) = (open.Producer.ProducerId, open.Producer.Epoch);
         Assert.Equal(KafkaError.InvalidProducerIdMapping, await own.SendAsync("shop.orders", "into the bank's transaction"));
         Assert.Equal(KafkaError.InvalidProducerIdMapping, await own.EndAsync(isCommit: false));
         Assert.Equal(HttpStatusCode.NotFound,
             (await SendAsync(node.TeamToken, $"DELETE /v1/transactions/{open.BeganAt.Value}")).Status);
-        Assert.Single(node.Context.Broker.Transactions.DescribeOpen());
+        Assert.Single(node.Broker.Transactions.DescribeOpen());
     }
 
     [Fact]
@@ -248,7 +248,7 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
             .PublishAsync("shop.jobs", OutgoingMessage.Text("job") with { Delay = TimeSpan.FromMilliseconds(1) });
 
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Context.Broker.FindBounds("shop.jobs.dead", 0)?.EndOffset == 1), "the dead letter");
+            () => Task.FromResult(node.Broker.FindBounds("shop.jobs.dead", 0)?.EndOffset == 1), "the dead letter");
         await host.StopAsync();
     }
 
@@ -302,7 +302,7 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
 
         var deletion = new DeleteTopicsRequest { Topics = [new() { Name = null, TopicId = id }] };
         Assert.False(await RevealsAsync(shop, DeleteTopicsRequest.ApiKey, 6, deletion.Write));
-        Assert.NotNull(node.Context.Broker.FindTopic(Topic));
+        Assert.NotNull(node.Broker.FindTopic(Topic));
     }
 
     [Fact]
@@ -353,7 +353,7 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         };
         OffsetCommitResponse committed = await wire.CallAsync<OffsetCommitResponse>(OffsetCommitRequest.ApiKey, 8, commit.Write);
         Assert.Equal(expected, committed.Topics.Select(topic => (KafkaError)topic.Partitions[0].ErrorCode));
-        Assert.Single(node.Context.Broker.Groups.FindOffsets("shop-till")!);
+        Assert.Single(node.Broker.Groups.FindOffsets("shop-till")!);
 
         var fetch = new OffsetFetchRequest
         {

@@ -5,6 +5,7 @@ using Wiber.Client.Consuming;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Tokens;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Testing;
@@ -20,7 +21,7 @@ public sealed class TokenRotationTests(GuardedNode node) : IClassFixture<Guarded
 
     private readonly WiberClient _admin = Connect(node, node.TokenOf(ApiRole.Admin));
 
-    private TokenManager Manager => new(_admin, node.Context.Cluster);
+    private TokenManager Manager => new(_admin, node.Cluster);
 
     public void Dispose() => _admin.Dispose();
 
@@ -109,10 +110,10 @@ public sealed class TokenRotationTests(GuardedNode node) : IClassFixture<Guarded
     public async Task An_admin_rotates_its_own_file_token_and_no_other_file_is_replaced()
     {
         string old = await node.AddTokenAsync("own", ApiRole.Admin, TokenRights.Of(ApiRole.Admin));
-        Grant grant = node.Context.Tokens!.TryAuthenticate(old)!;
+        Grant grant = node.Get<Authenticator>().TryAuthenticate(old)!;
         await CreateAsync("other");
         using WiberClient own = Connect(node, old);
-        var manager = new TokenManager(own, node.Context.Cluster);
+        var manager = new TokenManager(own, node.Cluster);
         await Assert.ThrowsAsync<SecurityFileException>(() => manager.RotateAsync("own", new TokenRotation(), PathOf("other"), default));
         await Assert.ThrowsAsync<WiberApiException>(() => manager.RotateAsync("unknown", new TokenRotation(), PathOf("own"), default));
 
@@ -122,9 +123,9 @@ public sealed class TokenRotationTests(GuardedNode node) : IClassFixture<Guarded
         Assert.NotNull((await own.GetTokensAsync()).Tokens.Single(each => each.Name == "own").PreviousExpiresAt);
 
         await manager.RotateAsync("own", new TokenRotation(GraceMs: 0), PathOf("own"), default);
-        Assert.Null(node.Context.Tokens.TryAuthenticate(old));
-        Assert.NotNull(new TokenTable(TokenFile.Read(node.Context.Cluster.Security.Tokens!)).Find(ApiToken.ReadFile(PathOf("own"))));
-        Assert.True(TokenFile.RemoveAndCheckRotated(node.Context.Cluster.Security.Tokens!, "own"));
+        Assert.Null(node.Get<Authenticator>().TryAuthenticate(old));
+        Assert.NotNull(new TokenTable(TokenFile.Read(node.Cluster.Security.Tokens!)).Find(ApiToken.ReadFile(PathOf("own"))));
+        Assert.True(TokenFile.RemoveAndCheckRotated(node.Cluster.Security.Tokens!, "own"));
     }
 
     [Fact]
@@ -171,7 +172,7 @@ public sealed class TokenRotationTests(GuardedNode node) : IClassFixture<Guarded
     {
         using WiberClient team = Connect(node, await CreateAsync("late"));
         await team.CreateScheduleAsync("late-tick", Rarely, "late.ticks", "tick");
-        await node.Context.TokenChanges.UpdateAsync(
+        await node.Get<TokenChanges>().UpdateAsync(
             Caller.Cluster, "late", entry => entry! with { ExpiresAt = DateTimeOffset.UtcNow.AddDays(-1) }, default);
 
         await Assert.ThrowsAsync<WiberApiException>(() => _admin.ResumeScheduleAsync("late-tick"));
@@ -183,7 +184,7 @@ public sealed class TokenRotationTests(GuardedNode node) : IClassFixture<Guarded
     private static WiberClient Connect(GuardedNode node, string token, string? path = null) => new(
         [node.Http.BaseAddress!], new WiberClientOptions { Token = token, TokenPath = path, CallTimeout = TimeSpan.FromMinutes(1) });
 
-    private string PathOf(string name) => Path.Combine(Path.GetDirectoryName(node.Context.Cluster.Security.Tokens)!, $"{name}.token");
+    private string PathOf(string name) => Path.Combine(Path.GetDirectoryName(node.Cluster.Security.Tokens)!, $"{name}.token");
 
     private async Task<string> CreateAsync(string name)
     {
@@ -194,8 +195,8 @@ public sealed class TokenRotationTests(GuardedNode node) : IClassFixture<Guarded
     /// <summary>Moves the end of the grace period, so that the test does not race with it.</summary>
     private async Task EndGraceAsync(string name)
     {
-        StoredToken token = node.Context.Broker.Tokens.Find(name)!;
+        StoredToken token = node.Broker.Tokens.Find(name)!;
         var command = new RotateToken(token.Entry, token.Version, [token.Previous[0] with { Until = DateTimeOffset.UtcNow.AddSeconds(0.5) }]);
-        await node.Context.TokenChanges.ProposeAsync(command, Caller.Cluster, default);
+        await node.Get<TokenChanges>().ProposeAsync(command, Caller.Cluster, default);
     }
 }

@@ -49,7 +49,7 @@ public sealed class TwoTeamsNode : GuardedNode, IAsyncLifetime
     {
         await InitializeAsync();
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(Context.Broker.ClusterVersion >= ClusterVersion.Archive), "the newest cluster version");
+            () => Task.FromResult(Broker.ClusterVersion >= ClusterVersion.Archive), "the newest cluster version");
         using WiberClient admin = ClientOf(TokenOf(ApiRole.Admin));
         OutgoingMessage secret = OutgoingMessage.Text(Secret) with { Id = Secret, Sender = Secret };
         await admin.PublishAsync(Topic, secret);

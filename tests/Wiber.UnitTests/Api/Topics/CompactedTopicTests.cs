@@ -1,5 +1,6 @@
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
@@ -15,7 +16,7 @@ public sealed class CompactedTopicTests(SingleNode node) : IClassFixture<SingleN
     private readonly WiberClient _client = new([node.Http.BaseAddress!]);
 
     public Task InitializeAsync() => TestCluster.WaitUntilAsync(
-        () => Task.FromResult(node.Context.Broker.ClusterVersion == ClusterVersion.Newest), "the cluster version is raised");
+        () => Task.FromResult(node.Broker.ClusterVersion == ClusterVersion.Newest), "the cluster version is raised");
 
     public Task DisposeAsync()
     {
@@ -45,7 +46,7 @@ public sealed class CompactedTopicTests(SingleNode node) : IClassFixture<SingleN
         await _client.PublishAsync("used", [Keyed, Keyed]);
 
         await _client.AlterTopicAsync("used", new() { CleanupPolicy = CleanupPolicies.Compact });
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Context.Broker.CountUnindexed("used") == 0), "the key index");
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Broker.CountUnindexed("used") == 0), "the key index");
         await _client.PublishAsync("used", Keyed with { ExpectedOffset = 1 });
 
         await _client.AlterTopicAsync("used", new() { CleanupPolicy = CleanupPolicies.Delete });
@@ -59,7 +60,7 @@ public sealed class CompactedTopicTests(SingleNode node) : IClassFixture<SingleN
     {
         await _client.CreateTopicAsync(new NewTopic { Topic = "later" });
         DateTimeOffset due = DateTimeOffset.UtcNow.AddSeconds(1);
-        using (await node.Context.Delays.HoldAsync(CancellationToken.None))
+        using (await node.Get<DelayedDelivery>().HoldAsync(CancellationToken.None))
         {
             await _client.PublishAsync("later", [Keyless with { DeliverAt = due }, Keyed with { DeliverAt = due }]);
             await _client.AlterTopicAsync("later", new TopicSettings { CleanupPolicy = CleanupPolicies.Compact });

@@ -16,16 +16,16 @@ public sealed class FinishedMessageTests(SingleNode node) : IClassFixture<Single
     [Fact]
     public async Task Unfinished_messages_stay_until_the_setting_is_disabled_and_then_expire_visibly()
     {
-        using var client = new WiberClient(node.Context.Cluster, LongTimeouts.Client);
+        using var client = new WiberClient(node.Cluster, LongTimeouts.Client);
         Task WaitForCountAsync(long count) =>
             TestCluster.WaitUntilAsync(async () => (await client.GetTopicAsync("t")).MessageCount == count, $"{count} messages");
 
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Context.Broker.Supports(ClusterFeature.GroupRetention)), "the cluster version");
+            () => Task.FromResult(node.Broker.Supports(ClusterFeature.GroupRetention)), "the cluster version");
         await client.CreateTopicAsync(new NewTopic { Topic = "t", DeleteFinished = true, RetentionMessages = 1 });
         await client.PublishAsync("t", [.. Enumerable.Repeat(OutgoingMessage.Text("job"), 5)]);
-        var partition = new TopicPartition(node.Context.Broker.FindTopic("t")!.Number, 0);
-        await node.Context.Proposer.ProposeAsync(new ResetOffsets("g", [new(partition, 2)]), Caller.Cluster);
+        var partition = new TopicPartition(node.Broker.FindTopic("t")!.Number, 0);
+        await node.Get<LogProposer>().ProposeAsync(new ResetOffsets("g", [new(partition, 2)]), Caller.Cluster);
         await WaitForCountAsync(3);
 
         await client.AlterTopicAsync("t", new TopicSettings { DeleteFinished = false });

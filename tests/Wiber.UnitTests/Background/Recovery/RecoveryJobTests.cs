@@ -81,7 +81,6 @@ public sealed class RecoveryJobTests
         var digestParts = new DigestParts(Three.Voters[0], _node.Broker)
         {
             Status = () => status,
-            IsComplete = () => true,
             IsConnected = _ => true,
             Poll = (_, _, _) => { },
         };

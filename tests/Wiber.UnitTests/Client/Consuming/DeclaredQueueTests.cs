@@ -46,7 +46,7 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
         await RejectAsync("did you mean \"reports\"", _admin.AlterQueueAsync("reprots", new()));
         await RejectAsync("attempts must be", _admin.CreateQueueAsync("reprots", new() { Attempts = -1 }));
 
-        Assert.Equal((null, false), (node.Context.Broker.FindConfig("reprots"), node.Context.Broker.Groups.HasGroup("reprots")));
+        Assert.Equal((null, false), (node.Broker.FindConfig("reprots"), node.Broker.Groups.HasGroup("reprots")));
     }
 
     [Theory]
@@ -61,7 +61,7 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
 
         Assert.Equal(waiting, (await _admin.GetGroupAsync(name)).Jobs!.Waiting);
         Assert.Equal(runExisting, queue.Warning is null);
-        Assert.True(node.Context.Broker.FindConfig(name) is { HasRetention: false, DeletesFinished: false });
+        Assert.True(node.Broker.FindConfig(name) is { HasRetention: false, DeletesFinished: false });
     }
 
     [Fact]
@@ -116,7 +116,7 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
 
         await _admin.CreateQueueAsync(name);
 
-        Assert.Equal(deletesFinished, node.Context.Broker.ListUnclaimed().Contains(name));
+        Assert.Equal(deletesFinished, node.Broker.ListUnclaimed().Contains(name));
     }
 
     [Fact]

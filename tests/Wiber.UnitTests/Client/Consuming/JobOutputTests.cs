@@ -34,7 +34,7 @@ public sealed class JobOutputTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNo
 
         using WiberClient reader = node.ClientOf(await node.AddTokenAsync("reader", ApiRole.Read, TokenRights.Of(ApiRole.Read, ["twice"])));
         Assert.Equal("attempt 2", (await reader.GetJobOutputAsync(job))!.GetText());
-        Assert.True(node.Context.Broker.FindConfig("twice.job-output") is { HasRetention: true, RetentionMs: > 0, RetentionBytes: > 0 });
+        Assert.True(node.Broker.FindConfig("twice.job-output") is { HasRetention: true, RetentionMs: > 0, RetentionBytes: > 0 });
         foreach (string token in (string[])[node.TeamToken, await node.AddTokenAsync("watcher", ApiRole.Monitor, TokenRights.Of(ApiRole.Monitor))])
         {
             using WiberClient other = node.ClientOf(token);
@@ -57,7 +57,7 @@ public sealed class JobOutputTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNo
     public async Task A_worker_that_stores_nothing_creates_no_topic()
     {
         Assert.Null(await _admin.GetJobOutputAsync(await RunAsync("plain", (_, _) => Task.CompletedTask)));
-        Assert.Null(node.Context.Broker.FindConfig("plain.job-output"));
+        Assert.Null(node.Broker.FindConfig("plain.job-output"));
     }
 
     [Theory]

@@ -51,14 +51,14 @@ public sealed class JobRecordTests(SingleNode node) : IClassFixture<SingleNode>,
     {
         const int Count = 2_000;
         await _client.PublishAsync("many", [.. Enumerable.Repeat(OutgoingMessage.Text(""), Count)]);
-        ulong before = node.Context.Broker.AppliedIndex.Value;
+        ulong before = node.Broker.AppliedIndex.Value;
         await using GroupConsumer worker = await WorkAsync(Options("many"), job => job.WriteOutput($"row {job.Offset}"));
 
         IReadOnlyList<QueueJob> jobs = await WaitAsync("many", Count);
 
         Assert.All(jobs, job => Assert.Equal(("done", 1, Environment.ProcessId), (job.State, job.Attempts, job.LastAttempt?.ProcessId)));
         Assert.Equal("row 1234\n", (await _client.GetJobOutputAsync(jobs[1234]))!.GetText());
-        Assert.InRange(node.Context.Broker.AppliedIndex.Value - before, 1UL, (ulong)Count);
+        Assert.InRange(node.Broker.AppliedIndex.Value - before, 1UL, (ulong)Count);
     }
 
     [Fact]

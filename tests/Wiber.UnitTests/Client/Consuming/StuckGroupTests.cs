@@ -43,7 +43,7 @@ public sealed class StuckGroupTests(SingleNode node) : IClassFixture<SingleNode>
         Assert.Contains($"wiber_group_stuck{{group=\"{name}\"}} 1", await node.Http.GetStringAsync("/metrics"), StringComparison.Ordinal);
 
         // Counted attempts would make a later consumer with a limit dead-letter the message untried.
-        Assert.Equal(attempts == 0, node.Context.Broker.Groups.FindOffsets(name)!.Values.Single().Attempts == 0);
+        Assert.Equal(attempts == 0, node.Broker.Groups.FindOffsets(name)!.Values.Single().Attempts == 0);
 
         _isFixed = true;
         await WaitForHealthAsync(HealthStatus.Healthy, "is the leader");

@@ -33,7 +33,7 @@ public sealed class RemoteControlTests(GuardedNode guarded, SingleNode open)
         DirectoryInfo folder = Directory.CreateTempSubdirectory("wiber-copy-");
         try
         {
-            ClusterConfig own = open.Context.Cluster;
+            ClusterConfig own = open.Cluster;
             var copy = new ClusterConfig(own.Name, Path.Combine(folder.FullName, "cluster.toml"), "data", own.Raft, own.Nodes);
             copy.Save();
 
@@ -78,11 +78,11 @@ public sealed class RemoteControlTests(GuardedNode guarded, SingleNode open)
 
         // A new connection would get more time anyway.
         await client.RequireStatusAsync(busy.Uri, CancellationToken.None);
-        string folder = Path.Combine(open.Context.Node.DataDirectory, "copy");
-        NodeConfig node = open.Context.Node with { Port = busy.Uri.Port, DataDirectory = folder };
+        string folder = Path.Combine(open.Get<NodeConfig>().DataDirectory, "copy");
+        NodeConfig node = open.Get<NodeConfig>() with { Port = busy.Uri.Port, DataDirectory = folder };
 
         NodeControlException error =
-            await Assert.ThrowsAsync<NodeControlException>(() => new NodeControl(open.Context.Cluster, node, () => client).KillAsync());
+            await Assert.ThrowsAsync<NodeControlException>(() => new NodeControl(open.Cluster, node, () => client).KillAsync());
 
         Assert.Contains("has no process in", error.Message, StringComparison.Ordinal);
     }
@@ -141,10 +141,10 @@ public sealed class RemoteControlTests(GuardedNode guarded, SingleNode open)
             }
         });
         using var client = new WiberClient([remote.Uri], new WiberClientOptions { StatusTimeout = Deadline, AttemptTimeout = Deadline });
-        NodeConfig node = open.Context.Node with { Port = remote.Uri.Port, DataDirectory = Path.Combine(open.Context.Node.DataDirectory, "copy") };
+        NodeConfig node = open.Get<NodeConfig>() with { Port = remote.Uri.Port, DataDirectory = Path.Combine(open.Get<NodeConfig>().DataDirectory, "copy") };
         var options = new NodeProcessOptions { StopTimeout = isComplete ? Deadline : TimeSpan.FromMilliseconds(300) };
 
-        Exception? error = await Record.ExceptionAsync(() => new NodeControl(open.Context.Cluster, node, () => client, options).StopAsync());
+        Exception? error = await Record.ExceptionAsync(() => new NodeControl(open.Cluster, node, () => client, options).StopAsync());
 
         Assert.True(stopped.Task.IsCompleted);
         Assert.Equal(isComplete ? null : typeof(NodeControlException), error?.GetType());
@@ -153,7 +153,7 @@ public sealed class RemoteControlTests(GuardedNode guarded, SingleNode open)
     [Fact]
     public async Task A_followed_log_loses_and_repeats_nothing_when_it_is_rotated_during_a_restart()
     {
-        string path = NodeFiles.ConsoleLog(guarded.Context.Node.DataDirectory);
+        string path = NodeFiles.ConsoleLog(guarded.Get<NodeConfig>().DataDirectory);
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         await File.WriteAllTextAsync(path, "zero\none\ntwo\n");
         (ClusterConfig config, WiberClient client) = await DiscoverAsync();

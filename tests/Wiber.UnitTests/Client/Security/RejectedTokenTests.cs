@@ -20,7 +20,7 @@ public sealed class RejectedTokenTests(GuardedNode node) : IClassFixture<Guarded
     {
         using WiberClient client = Connect(code == WiberErrorCodes.Forbidden ? node.TokenOf(ApiRole.Write) : ApiToken.Create());
         var tokens = new TokenManager(client, config: null);
-        string file = node.Context.Cluster.Security.Tokens!;
+        string file = node.Cluster.Security.Tokens!;
         string before = await File.ReadAllTextAsync(file);
         string saved = $"{file}.{code}";
 
@@ -37,7 +37,7 @@ public sealed class RejectedTokenTests(GuardedNode node) : IClassFixture<Guarded
         Assert.Equal(before, await File.ReadAllTextAsync(file));
         Assert.False(File.Exists(saved));
 
-        TokenChange created = await new TokenManager(client, node.Context.Cluster).CreateAsync(Wanted with { Name = code });
+        TokenChange created = await new TokenManager(client, node.Cluster).CreateAsync(Wanted with { Name = code });
         Assert.Equal(TokenDescription.InFile, created.Source);
     }
 
@@ -45,8 +45,8 @@ public sealed class RejectedTokenTests(GuardedNode node) : IClassFixture<Guarded
     public async Task A_token_for_recovery_is_saved_in_a_private_file_that_is_never_overwritten()
     {
         using WiberClient client = Connect(ApiToken.Create());
-        var tokens = new TokenManager(client, node.Context.Cluster);
-        string file = node.Context.Cluster.Security.Tokens!;
+        var tokens = new TokenManager(client, node.Cluster);
+        string file = node.Cluster.Security.Tokens!;
         string saved = $"{file}.rescue";
 
         TokenChange change = await tokens.CreateAndSaveAsync(Wanted with { Name = "rescue" }, saved, inFile: true);

@@ -15,7 +15,7 @@ public sealed class RenewedFileTests(GuardedNode node) : IClassFixture<GuardedNo
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("wiber-renewed-");
 
-    private string Login => ClientLogin.PathOf(node.Context.Cluster);
+    private string Login => ClientLogin.PathOf(node.Cluster);
 
     private string Trusted => Path.Combine(_folder.FullName, "ca.pem");
 
@@ -26,8 +26,8 @@ public sealed class RenewedFileTests(GuardedNode node) : IClassFixture<GuardedNo
     {
         string rejected = ApiToken.Create();
         WriteLogin(rejected);
-        using var client = new WiberClient(node.Context.Cluster, LongTimeouts.Client);
-        using var withOption = new WiberClient(node.Context.Cluster, new WiberClientOptions { Token = rejected });
+        using var client = new WiberClient(node.Cluster, LongTimeouts.Client);
+        using var withOption = new WiberClient(node.Cluster, new WiberClientOptions { Token = rejected });
         using WiberClient derived = client.WithToken(rejected);
         await AssertFailsAsync(client, WiberErrorCodes.Unauthorized);
         File.Delete(Login);
@@ -45,7 +45,7 @@ public sealed class RenewedFileTests(GuardedNode node) : IClassFixture<GuardedNo
     {
         using var sender = new RequestSender(new WiberClientOptions(), new ConnectionOptions(), token: new ClientToken(ApiToken.Create(), Login));
         WriteLogin(node.TokenOf(ApiRole.Write));
-        using var client = new WiberClient(node.Context.Cluster, LongTimeouts.Client);
+        using var client = new WiberClient(node.Cluster, LongTimeouts.Client);
         await client.PublishAsync("t", "x");
 
         using WebSocket socket = await sender.ConnectAsync(node.Http.BaseAddress!, "/v1/topics/t/stream", CancellationToken.None);

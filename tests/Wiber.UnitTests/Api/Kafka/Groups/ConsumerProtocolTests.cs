@@ -67,7 +67,7 @@ public sealed class ConsumerProtocolTests(KafkaConformance kafka) : IClassFixtur
         Assert.Equal(KafkaError.UnsupportedVersion, await a.CommitAsync(version: 8));
         Assert.Equal(KafkaError.None, await producer.StageAsync(_group, _group, 1, "a", a.Epoch));
         Assert.Equal(KafkaError.None, await producer.EndAsync(isCommit: true));
-        Assert.Equal(1, kafka.Node.Context.Broker.Groups.FindOffsets(_group)!.Values.Single().Offset);
+        Assert.Equal(1, kafka.Node.Broker.Groups.FindOffsets(_group)!.Values.Single().Offset);
         Assert.Equal(KafkaError.UnknownMemberId, await new WireConsumer(kafka, _group, "") { Epoch = -1 }.CommitAsync());
     }
 
@@ -86,7 +86,7 @@ public sealed class ConsumerProtocolTests(KafkaConformance kafka) : IClassFixtur
         a.Epoch = current + 1;
         Assert.Equal(KafkaError.StaleMemberEpoch, await a.CommitAsync());
 
-        byte[] stored = kafka.Node.Context.Broker.Groups.FindKafkaMember(_group, "a")!.Kafka!.Encode();
+        byte[] stored = kafka.Node.Broker.Groups.FindKafkaMember(_group, "a")!.Kafka!.Encode();
         Assert.Equal([0, 1], KafkaMember.Decode(stored).KeptSince(1).Select(each => each.Partition));
     }
 
@@ -184,7 +184,7 @@ public sealed class ConsumerProtocolTests(KafkaConformance kafka) : IClassFixtur
         Assert.Equal(KafkaError.GroupIdNotFound, (KafkaError)(await DescribeAsync()).ErrorCode);
         await RemoveAsync("classic");
         Assert.Equal("classic Empty", await ListAsync());
-        Assert.Contains(kafka.Node.Context.Broker.Groups.ListUnused(long.MinValue, long.MaxValue), each => each.Group == _group);
+        Assert.Contains(kafka.Node.Broker.Groups.ListUnused(long.MinValue, long.MaxValue), each => each.Group == _group);
 
         var delete = new DeleteGroupsRequest { GroupsNames = [_group] };
         await kafka.CallAsync<DeleteGroupsResponse>(DeleteGroupsRequest.ApiKey, 2, delete.Write);

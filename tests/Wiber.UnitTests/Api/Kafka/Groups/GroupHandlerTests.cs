@@ -2,13 +2,17 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using Wiber.Client.Configuration;
+using Wiber.Node.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Limits;
+using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Replica;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 
@@ -32,12 +36,12 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
     public GroupHandlerTests(SingleNode node)
     {
         _node = node;
-        LogProposer proposer = node.Context.Proposer;
-        var gate = new ReadGate(node.Context.Loop, node.Context.Leadership, node.Context.Applier, CancellationToken.None);
-        _coordinator = new GroupCoordinator(node.Context.Broker, node.Context.Loop, proposer, gate, node.Context.OnFatal);
-        _membership = new MembershipAnswer(_coordinator, node.Context.Cluster.Limits);
-        _offsets = new GroupOffsetsAnswer(node.Context.Broker, _coordinator, proposer);
-        _groups = new GroupsAnswer(node.Context.Broker.Groups, _coordinator, proposer, _ => new(Leader));
+        LogProposer proposer = node.Get<LogProposer>();
+        var gate = new ReadGate(node.Get<ReplicaLoop>(), node.Get<Leadership>(), node.Get<Applier>(), CancellationToken.None);
+        _coordinator = new GroupCoordinator(node.Broker, node.Get<ReplicaLoop>(), proposer, gate, node.Get<FatalErrors>());
+        _membership = new MembershipAnswer(_coordinator, node.Cluster.Limits);
+        _offsets = new GroupOffsetsAnswer(node.Broker, _coordinator, proposer);
+        _groups = new GroupsAnswer(node.Broker.Groups, _coordinator, proposer, _ => new(Leader));
     }
 
     public async Task InitializeAsync()
@@ -195,9 +199,9 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
     private KafkaCall Call(short version, CancellationToken ended = default) =>
         new(Client, version, new SessionAccess(null, "", () => { }), new ProducerRuns(), ended)
         {
-            Admission = _node.Context.Admission,
+            Admission = _node.Get<AdmissionControl>(),
             Action = ClientAction.Consume,
-            Memory = new KafkaMemory(_node.Context.Limits),
+            Memory = new KafkaMemory(_node.Get<NodeLimits>()),
         };
 
     private static void Written(Action<KafkaWriter, short> write, short version)

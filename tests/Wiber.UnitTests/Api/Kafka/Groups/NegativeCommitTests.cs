@@ -36,7 +36,7 @@ public sealed class NegativeCommitTests : IAsyncLifetime
             Assert.Equal((offset, "note"), await CommitAndFetchAsync(wire, group, offset, "note"));
 
             // A released node would reject a negative offset when it applies the entry, and diverge.
-            CommittedOffset stored = Assert.Single(_node.Context.Broker.Groups.FindOffsets(group)!).Value;
+            CommittedOffset stored = Assert.Single(_node.Broker.Groups.FindOffsets(group)!).Value;
             Assert.Equal(0, stored.Offset);
 
             GroupPartition described = (await _node.Http.GetFromJsonAsync<GroupDescription>($"/v1/groups/{group}"))!.Partitions[0];

@@ -23,7 +23,7 @@ public sealed class UnreportedStartTests : IAsyncLifetime
     [InlineData(false)]
     public async Task Messages_before_an_unknown_start_stay_until_a_reset(bool isKafka)
     {
-        using var client = new WiberClient(_node.Context.Cluster, LongTimeouts.Client);
+        using var client = new WiberClient(_node.Cluster, LongTimeouts.Client);
         await client.CreateTopicAsync(new NewTopic { Topic = "t", DeleteFinished = true });
         await client.PublishAsync("t", [.. Enumerable.Repeat(OutgoingMessage.Text("job"), 3)]);
         using KafkaWire wire = await KafkaWire.ConnectAsync(_node);
@@ -44,17 +44,17 @@ public sealed class UnreportedStartTests : IAsyncLifetime
             }
 
             Assert.Equal(3, (await client.GetTopicAsync("t")).UnclaimedCount);
-            Assert.Equal(["t"], _node.Context.Broker.ListUnclaimed());
+            Assert.Equal(["t"], _node.Broker.ListUnclaimed());
         }
 
         await client.ResetGroupAsync("work", new GroupReset { Topic = "t", Partition = 0, Offset = 3 });
-        Assert.Empty(_node.Context.Broker.ListUnclaimed());
+        Assert.Empty(_node.Broker.ListUnclaimed());
     }
 
     [Fact]
     public async Task A_consumer_reports_its_start_even_if_an_attempt_precedes_its_first_commit()
     {
-        using var client = new WiberClient(_node.Context.Cluster, LongTimeouts.Client);
+        using var client = new WiberClient(_node.Cluster, LongTimeouts.Client);
         await client.CreateTopicAsync(new NewTopic { Topic = "t", DeleteFinished = true });
         await client.PublishAsync("t", [.. Enumerable.Repeat(OutgoingMessage.Text("job"), 3)]);
         var options = new GroupConsumerOptions { Topics = ["t"], CommitInterval = TimeSpan.FromHours(1), Retry = new() { Attempts = 100 } };

@@ -210,7 +210,7 @@ public sealed class TransactionTests : IAsyncLifetime
     public async Task Transactions_are_rejected_at_the_limit_of_aborted_ranges_until_messages_are_deleted()
     {
         WireProducer producer = await StartAsync("kafka");
-        _node.Context.Broker.Transactions.Ranges.Count += TransactionLimits.RangesOfAllMax - 1;
+        _node.Broker.Transactions.Ranges.Count += TransactionLimits.RangesOfAllMax - 1;
         await WriteAsync(producer, "aborted");
         Assert.Equal(KafkaError.None, await producer.EndAsync(isCommit: false));
 

@@ -1,21 +1,27 @@
 using System.Text.Json.Serialization;
 using Wiber.Client.Api;
+using Wiber.Client.Configuration;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Cluster;
 
-/// <summary>Converts between the slowdown of a node's links and disk, and its form in the API.</summary>
-internal static class SlowdownDocument
+/// <summary>The isolation and the slowdown that a client has injected into this node, in their API form.</summary>
+internal sealed class InjectedFaults(NodeId self, ClusterConfig clusterConfig, PeerNetwork network, DiskDelay diskDelay)
 {
     private const long DelayMsMax = 10_000;
     private const long DiskDelayMsMax = 3_600_000;
     private const long BitsPerSecondMin = 64_000;
     private const long BitsPerSecondMax = 100_000_000_000;
 
-    public static NodeSlowdown? Of(NodeContext node) => (node.Peers.Isolation.Slowdown, node.DiskDelay.Milliseconds) switch
+    public IReadOnlyList<string> IsolatedFrom => network.Isolation.From(
+        clusterConfig.Nodes.Select(each => each.Id).Concat(network.Members.Members.Select(each => each.Id.Value)).Where(id => id != self.Value));
+
+    public NodeSlowdown? Slowdown => (network.Isolation.Slowdown, diskDelay.Milliseconds) switch
     {
         (null, 0) => null,
         var (link, diskMs) => new NodeSlowdown
@@ -26,10 +32,10 @@ internal static class SlowdownDocument
         },
     };
 
-    public static void Apply(NodeSlowdown slowdown, NodeContext node)
+    public void Apply(NodeSlowdown slowdown)
     {
-        node.DiskDelay.Milliseconds = (int)slowdown.DiskDelayMs;
-        node.Peers.Isolation.Slowdown = slowdown is { LinkDelayMs: 0, LinkBitsPerSecond: 0 }
+        diskDelay.Milliseconds = (int)slowdown.DiskDelayMs;
+        network.Isolation.Slowdown = slowdown is { LinkDelayMs: 0, LinkBitsPerSecond: 0 }
             ? null
             : new LinkSlowdown(TimeSpan.FromMilliseconds(slowdown.LinkDelayMs), slowdown.LinkBitsPerSecond);
     }
