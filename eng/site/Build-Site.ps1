@@ -58,9 +58,13 @@ function Get-Sidebar([string] $Index) {
     }
 }
 
-$source, "$root/out/site" | Where-Object { Test-Path -LiteralPath $_ } | ForEach-Object { Remove-Item -LiteralPath $_ -Recurse -Force }
+$source, "$root/out/site" | Where-Object { Test-Path -LiteralPath $_ } |
+    ForEach-Object { Remove-Item -LiteralPath $_ -Recurse -Force }
 
-$pages = @(Get-ChildItem -LiteralPath $root, "$root/samples" -Filter *.md; Get-ChildItem -LiteralPath "$root/docs" -Filter *.md -Recurse)
+$pages = @(
+    Get-ChildItem -LiteralPath $root, "$root/samples" -Filter *.md
+    Get-ChildItem -LiteralPath "$root/docs" -Filter *.md -Recurse
+)
 $sitePaths = @{ 'README.md' = 'index.md'; $openApi = 'http/index.md' }
 $pages | ForEach-Object { Get-RepositoryPath $_ } | ForEach-Object { $sitePaths[$_] ??= $_ }
 $pages | ForEach-Object { Write-Page $sitePaths[(Get-RepositoryPath $_)] (Convert-Link $_ $sitePaths) }

@@ -54,7 +54,8 @@ function Format-Operation([hashtable] $Operation) {
     "# $($Operation.title)", '', "$($Operation.summary).", '', $Operation.description
     if ($Operation.parameters) { '', '## Parameters', '', '| Name | In | Type | Description |', '|---|---|---|---|' }
     foreach ($each in $Operation.parameters.ForEach({ Resolve-Reference $_ })) {
-        Format-Row "``$($each.name)``$(if ($each.required) { ' (required)' })", $each.in, (Format-Type $each.schema), $each.description
+        $label = "``$($each.name)``$(if ($each.required) { ' (required)' })"
+        Format-Row $label, $each.in, (Format-Type $each.schema), $each.description
     }
 
     if ($Operation.requestBody) { '', '## Request body', ''; @(Format-Content $Operation.requestBody.content) -replace '^', '- ' }
