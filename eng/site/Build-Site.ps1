@@ -27,7 +27,8 @@ function Write-Page([string] $Path, [string[]] $Lines) { $null = New-Item "$sour
 
 # Points the relative links of a page at the site's pages, or at the repository. Code is matched only to skip it.
 function Convert-Link([IO.FileInfo] $Page, [hashtable] $SitePaths) {
-    [IO.File]::ReadAllText($Page) -replace '(?s)```.*?```|`[^`]*`|(?<!!)\[((?:`[^`]*`|[^][`])+)\]\((?!\w+:)([^)#\s]+)([^)\s]*)\)', {
+    $codeOrLink = '(?s)```.*?```|`[^`]*`|(?<!!)\[((?:`[^`]*`|[^][`])+)\]\((?!\w+:)([^)#\s]+)([^)\s]*)\)'
+    [IO.File]::ReadAllText($Page) -replace $codeOrLink, {
         $match, $text, $link, $anchor = $_.Groups.Value
         $file = Join-Path $Page.DirectoryName $link
         $target = Get-RepositoryPath $file
@@ -88,6 +89,9 @@ try {
     dotnet tool restore
     dotnet docfx metadata "$source/docfx.json"
     dotnet docfx build "$source/docfx.json" --warningsAsErrors
+
+    # No page uses the manifest, which has the paths of the build machine.
+    Remove-Item -LiteralPath "$root/out/site/manifest.json"
     if ($Serve) { dotnet docfx serve "$root/out/site" }
 }
 finally {
