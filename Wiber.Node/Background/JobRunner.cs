@@ -5,7 +5,7 @@ namespace Wiber.Node.Background;
 
 /// <summary>Runs a node's jobs in real time. Lanes run concurrently, so a slow disk operation in one does not delay the others.</summary>
 internal sealed class JobRunner(Func<IReadOnlyList<PendingProposal>, bool> tryPropose, ILogger logger, Action<Exception> onFatal)
-    : IAsyncDisposable
+    : IJobScheduler, IAsyncDisposable
 {
     /// <summary>A failed round on a dedicated thread may have written a large file, so its backoff is a multiple of its duration.</summary>
     private const int BackoffFactor = 8;
@@ -16,6 +16,8 @@ internal sealed class JobRunner(Func<IReadOnlyList<PendingProposal>, bool> tryPr
     private readonly ConcurrentDictionary<string, DateTimeOffset> _lastSuccess = new();
     private readonly List<(JobLane Lane, Func<Task> Start)> _lanes = [];
     private Task _run = Task.CompletedTask;
+
+    public long NowMs => Environment.TickCount64;
 
     public CancellationToken Stopping => _stop.Token;
 
@@ -32,12 +34,12 @@ internal sealed class JobRunner(Func<IReadOnlyList<PendingProposal>, bool> tryPr
         _lanes.Add((lane, () => Task.Run(() => RunAsync(lane, signal ?? new JobSignal()))));
     }
 
-    /// <summary>Adds a job that blocks for long periods and proposes nothing.</summary>
-    public void AddOnDedicatedThread(IJob job, JobSignal signal)
+    /// <summary>Adds a job that runs on a dedicated thread.</summary>
+    public void AddBlocking(IJob job, JobSignal? signal = null)
     {
         JobLane lane = CreateLane([job]);
         _lanes.Add((lane, () => Task.Factory.StartNew(
-            () => Run(lane, signal), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
+            () => Run(lane, signal ?? new JobSignal()), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
     }
 
     public void Start() => _run = Task.WhenAll(_lanes.Select(each => SuperviseAsync(each.Lane, each.Start())));

@@ -8,8 +8,15 @@ internal sealed class JobSignal
     private readonly SemaphoreSlim _semaphore = new(0);
     private int _isSet;
 
+    /// <summary>For a scheduler that has no waiting thread.</summary>
+    public event Action? Signaled;
+
+    /// <summary>Returns a callback that passes a response to the job, and then wakes it.</summary>
+    public Action<T> SetAfter<T>(Action<T> onResponse) => onResponse + (_ => Set());
+
     public void Set()
     {
+        Signaled?.Invoke();
         if (Interlocked.Exchange(ref _isSet, 1) == 0)
         {
             _semaphore.Release();

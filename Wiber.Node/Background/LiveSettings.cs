@@ -29,6 +29,11 @@ internal sealed class LiveSettings
         _nodes = started.Nodes;
     }
 
+    /// <summary>The configuration at startup.</summary>
+    public ClusterConfig Cluster => _started;
+
+    public NodeConfig Node => _node;
+
     /// <summary>How topics are made by themselves.</summary>
     public TopicOptions Topics => _current.Topics;
 

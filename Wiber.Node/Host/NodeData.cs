@@ -9,15 +9,15 @@ using Wiber.Node.Storage.Repair;
 namespace Wiber.Node.Host;
 
 /// <summary>The open files of a node, and the state that it starts from. The daemon and the simulator share it.</summary>
-internal sealed class NodeData<TStore> : IDisposable
-    where TStore : IBrokerStore
+internal sealed class NodeData : IDisposable
 {
     /// <summary>Opens a node's folder, or sets up a new one.</summary>
     /// <exception cref="StorageException">The folder belongs to another node, or needs a <see cref="FolderRecovery"/>.</exception>
     public NodeData(
         IDisk disk,
         LogStoreOptions options,
-        Func<LogStore, TStore> openState,
+        Func<LogStore, IBrokerStore> openState,
+        Random random,
         ILogger logger,
         int digestRowsPerSlice = Node.Broker.StateMachine.StateDigest.RowsPerSlice)
     {
@@ -32,9 +32,10 @@ internal sealed class NodeData<TStore> : IDisposable
         {
             Archive = ArchiveStore.Open(disk, options.Space, Log.PreviousIndex, Log.Recovered.Disk);
             Store = openState(Log);
-            Reader = new StoreLogReader(Log, Archive);
+            var reader = new StoreLogReader(Log, Archive);
+            Snapshots = new SnapshotSource(reader, Store, () => (ulong)random.NextInt64());
             LogIndex restoredTo = RestoredMark.Read(disk);
-            Broker = new MessageBroker(Store, Reader) { RestoredTo = restoredTo, Origin = Log.Origin, DigestRowsPerSlice = digestRowsPerSlice };
+            Broker = new MessageBroker(Store, reader) { RestoredTo = restoredTo, Origin = Log.Origin, DigestRowsPerSlice = digestRowsPerSlice };
             Checkpoint = new StateCheckpoint(disk);
             if (Checkpoint.TryRestore(Broker, Log))
             {
@@ -53,13 +54,15 @@ internal sealed class NodeData<TStore> : IDisposable
 
     public LogStoreOptions Options { get; }
 
+    public NodeId Self => new(Options.NodeId.Value, Log.Recovered.Disk);
+
     public LogStore Log { get; }
 
     public ArchiveStore Archive { get; }
 
-    public TStore Store { get; }
+    public IBrokerStore Store { get; }
 
-    public StoreLogReader Reader { get; }
+    public SnapshotSource Snapshots { get; }
 
     public MessageBroker Broker { get; }
 
@@ -74,8 +77,9 @@ internal sealed class NodeData<TStore> : IDisposable
     {
         using (Log)
         using (Archive)
+        using (Store)
         {
-            Store?.Dispose();
+            Snapshots?.Dispose();
         }
     }
 }

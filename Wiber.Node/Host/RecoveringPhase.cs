@@ -64,12 +64,12 @@ internal sealed class RecoveringPhase(NodeSession session, ClusterConfig current
 
     private RecoveryParts CreateParts(LogPeers peers)
     {
-        var ports = new RecoveryPorts(session.Disk, peers.Ask, () => current.Nodes, NodeServices.ReadWallMs, session.Logger)
+        var ports = new RecoveryPorts(session.Disk, peers.Ask, () => current.Nodes, () => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), session.Logger)
         {
             LastMembers = session.LastMembers,
         };
         return ports.CreateParts(
-            Recovery.LogOptionsOf(Cluster, Node, newDisk: 0) with { Space = NodeServices.CreateLedger(Node, session.Settings, session.Disk) });
+            Recovery.LogOptionsOf(Cluster, Node, newDisk: 0) with { Space = DaemonNode.CreateLedger(session.Settings, session.Disk) });
     }
 
     private PeerServer StartPeerServer(NodeSecurity security, FolderRecovery recovery)

@@ -73,27 +73,19 @@ internal sealed class ServingPhase(NodeSession session, Action<string> stopProce
         // Never disposed: connections may still hold the token, and a source without a timer owns no resources.
         var stopping = new CancellationTokenSource();
         await using NodeSecurity security = NodeSecurity.Load(Setup.Cluster, Setup.Node, session.Logger);
-        await using NodeServices services = NodeServices.Open(
-            Setup.Cluster,
-            Setup.Node,
-            session.Settings,
-            session.Disk,
-            session.Deleted,
-            security,
-            CreateClockSource(),
-            rebuildAllowedAtMs,
-            session.Loggers,
-            exception => _end.TrySetResult(exception),
-            stopping.Token);
+        var parts = new DaemonParts(
+            session.Settings, session.Disk, session.Deleted, security, CreateClockSource(), session.Logger,
+            exception => _end.TrySetResult(exception), stopping.Token);
+        await using DaemonNode node = DaemonNode.Open(parts with { RebuildAllowedAtMs = rebuildAllowedAtMs });
         await using NodeServer server = NodeWebServer.Build(
-            api => services.AddTo(api.AddSingleton(session.Loggers).AddSingleton<INodeLifetime>(this)), session.Addresses);
+            api => node.Export(api.AddSingleton(session.Loggers).AddSingleton<INodeLifetime>(this)), session.Addresses);
         using var meter = new NodeMeter(
-            services.Metrics.Metrics,
+            node.Metrics.Metrics,
             ProgramVersion.Text,
             MetricSample.Label("wiber.node", Setup.Node.Id),
             MetricSample.Label("wiber.cluster", Setup.Cluster.Name));
         await StartServerAsync(server);
-        services.Start(server.Services.GetRequiredService<TokenChanges>());
+        node.Start(server.Services.GetRequiredService<TokenChanges>());
         onUp();
 
         if (await _end.Task is { } failure)
@@ -103,10 +95,10 @@ internal sealed class ServingPhase(NodeSession session, Action<string> stopProce
         }
         else
         {
-            await HandOverAsync(services, session.Logger);
+            await HandOverAsync(node, session.Logger);
         }
 
-        session.LastMembers = services.Loop.Status.Membership;
+        session.LastMembers = node.Loop.Status.Membership;
         await stopping.CancelAsync();
         await StopServerAsync(server);
     }
@@ -140,17 +132,17 @@ internal sealed class ServingPhase(NodeSession session, Action<string> stopProce
     }
 
     /// <summary>A leader that stops gracefully transfers its leadership, which saves an election timeout.</summary>
-    private static async Task HandOverAsync(NodeServices services, ILogger logger)
+    private static async Task HandOverAsync(DaemonNode node, ILogger logger)
     {
         using var timeout = new CancellationTokenSource(HandOverTime);
         try
         {
-            if (!await services.Loop.TransferLeadershipAsync(null, timeout.Token))
+            if (!await node.Loop.TransferLeadershipAsync(null, timeout.Token))
             {
                 return;
             }
 
-            while (services.Loop.Status.Role == Role.Leader)
+            while (node.Loop.Status.Role == Role.Leader)
             {
                 await Task.Delay(5, timeout.Token);
             }

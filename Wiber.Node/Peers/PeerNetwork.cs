@@ -66,7 +66,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
     }
 
     /// <summary>Returns the claim that this node sends with each request.</summary>
-    public Func<MembershipClaim?> Claim { get; init; } = () => null;
+    public Func<MembershipClaim?> Claim { get; set; } = () => null;
 
     /// <summary>What comes and goes, and whom this node is cut off from.</summary>
     public PeerTraffic Traffic { get; }

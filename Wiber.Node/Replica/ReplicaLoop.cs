@@ -48,37 +48,33 @@ internal sealed class ReplicaLoop : IAsyncDisposable
     private readonly Action _afterRounds;
     private readonly Action<Exception> _onFatal;
     private readonly Action<object?> _goOn;
-    private readonly Replica _replica;
 
     private readonly TickClock _clock;
+    private Replica _replica = null!;
     private volatile bool _isRunning;
     private volatile bool _isWriting;
     private int _ticksHeld;
     private int _busyTicksLeft;
     private ulong _durableSequence;
     private ReplicaEvent.PrefixRemoved? _prefixRemoved;
-    private volatile ReplicaStatus _status;
+    private volatile ReplicaStatus _status = null!;
     private volatile TaskCompletionSource _leaderKnown = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // Never disposed: callers may still hold the token, and a source without a timer owns no resources.
     private volatile CancellationTokenSource _leaderChanged = new();
 
-    /// <param name="replica">What it feeds.</param>
     /// <param name="tickInterval">How long the core's tick is.</param>
     /// <param name="onRoundEnded">Called behind every round: what the replica sent may go on its way.</param>
     /// <param name="afterRounds">
     /// Called by whoever ran rounds, when another one may run the next already: for what may take longer.
     /// </param>
     /// <param name="onFatal">Told when the replica's state can no longer be trusted.</param>
-    public ReplicaLoop(
-        Replica replica, TimeSpan tickInterval, Action onRoundEnded, Action afterRounds, Action<Exception> onFatal)
+    public ReplicaLoop(TimeSpan tickInterval, Action onRoundEnded, Action afterRounds, Action<Exception> onFatal)
     {
-        _replica = replica;
         _onRoundEnded = onRoundEnded;
         _afterRounds = afterRounds;
         _onFatal = onFatal;
         _goOn = _ => RunRounds(RoundsInPoolMax);
-        _status = replica.Status;
         _clock = new TickClock(tickInterval, RunRound);
     }
 
@@ -102,6 +98,9 @@ internal sealed class ReplicaLoop : IAsyncDisposable
 
     /// <inheritdoc cref="Node.Replica.CommitLatency"/>
     public CommitLatency CommitLatency => _replica.CommitLatency;
+
+    /// <inheritdoc cref="IReplicaHost.Attach"/>
+    public void Attach(Replica replica) => (_replica, _status) = (replica, replica.Status);
 
     public void Start()
     {

@@ -50,7 +50,7 @@ internal sealed class AdmissionControl(
 
     public ClusterLimits Limits => limits;
 
-    public AuditLog Audit { get; } = new(logger);
+    public AuditLog Audit { get; init; } = new(logger);
 
     public QuotaControl Quotas { get; } = new(broker, new ConnectedClients(), delayed ?? new DelayTally(), clocks ?? QuotaClocks.Stopped);
 

@@ -19,12 +19,12 @@ namespace Wiber.Node.Api.Cluster;
 
 /// <summary>Writes the fields of the status that describe the disk and the stored data.</summary>
 internal sealed class StorageStatusWriter(
-    DiskFullState diskFull, DiskWatch diskWatch, Archiver archiver, UsageMeter usageMeter, BackupReports backupReports,
+    IReplicaHost replica, DiskWatch diskWatch, Archiver archiver, UsageMeter usageMeter, BackupReports backupReports,
     StorageThread storage)
 {
     public void Write(Utf8JsonWriter json, Caller caller)
     {
-        if (diskFull.IsFull)
+        if (replica.IsDiskFull)
         {
             json.WriteBoolean("diskFull"u8, true);
         }

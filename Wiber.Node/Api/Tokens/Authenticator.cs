@@ -29,6 +29,8 @@ internal sealed class Authenticator(
 
     public TokenStore Store => store;
 
+    public AuditLog Audit => audit;
+
     /// <summary>The cluster's tokens as this node enforces them.</summary>
     public TokenState State => loader.State;
 

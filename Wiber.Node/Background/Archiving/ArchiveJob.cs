@@ -1,6 +1,7 @@
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Node.Storage.Repair;
 
 namespace Wiber.Node.Background.Archiving;
 
@@ -10,24 +11,24 @@ internal sealed class ArchiveJob : IJob
     private const long TransferIntervalMs = 5_000;
     private const int IdleIntervalMs = 500;
 
-    private readonly ReplicaLoop _loop;
-    private readonly ArchivePeers _peers;
+    private readonly NodeId _self;
+    private readonly IReplicaHost _replica;
+    private readonly IPeers _peers;
+    private readonly IJobScheduler _scheduler;
     private readonly ArchivePacer _pacer;
-    private readonly CancellationToken _stopping;
     private long _transferAtMs;
+    private NodeId? _lastSource;
 
-    /// <param name="parts">The archiver's parts. The job supplies fetching and pacing.</param>
-    /// <param name="loop">The replica.</param>
-    /// <param name="peers">The other nodes.</param>
-    /// <param name="stopping">Cancels a round, which deletes its unfinished file.</param>
-    public ArchiveJob(ArchiverParts parts, ReplicaLoop loop, ArchivePeers peers, CancellationToken stopping)
+    public ArchiveJob(NodeId self, ArchiverParts parts, IReplicaHost replica, IPeers peers, IJobScheduler scheduler)
     {
-        _loop = loop;
-        _peers = peers;
-        _stopping = stopping;
-        _pacer = new ArchivePacer(() => NodeActivity.Of(parts.Broker, parts.Log), () => Archiver!.Backlog, stopping);
-        Archiver = new Archiver(parts with { Fetch = Fetch, Pace = _pacer.Pace });
+        (_self, _replica, _peers, _scheduler) = (self, replica, peers, scheduler);
+        _pacer = new ArchivePacer(() => NodeActivity.Of(parts.Broker, parts.Log), () => Archiver!.Backlog, scheduler.Stopping);
+        Archiver = new Archiver(
+            parts with { Fetch = Fetch, Pace = parts.Options.IsThrottled ? _pacer.Pace : parts.Pace, StartSearch = () => StartSearch() });
     }
+
+    /// <inheritdoc cref="ArchiverParts.StartSearch"/>
+    public Func<SearchFiles> StartSearch { private get; set; } = () => _ => [];
 
     public Archiver Archiver { get; }
 
@@ -58,17 +59,21 @@ internal sealed class ArchiveJob : IJob
         return [];
     }
 
-    /// <summary>A leader that lacks a range hands over, once it knows that another node has the range.</summary>
+    /// <summary>Asks the node that served the last request, then the leader, then the rest.</summary>
     private ArchivePage? Fetch(CopyRequest request)
     {
-        ArchivePage? page = _peers.Fetch(request, _stopping);
-        if (page is { Blocks.Count: > 0 }
-            && _loop.Status.Role == Role.Leader
-            && Environment.TickCount64 >= _transferAtMs
-            && Archiver.Status.LacksRange)
+        ReplicaStatus status = _replica.GetStatus();
+        NodeId?[] candidates = [_lastSource, status.Leader, .. status.Membership.Members.Select(member => member.Id)];
+        (_lastSource, ArchivePage? page) = candidates.Distinct().Where(peer => peer is not null && peer != _self)
+            .Select(peer => (Peer: peer, Page: _peers.FetchArchive(peer!.Value, request, status)))
+            .FirstOrDefault(each => each.Page is not null);
+
+        // A leader that lacks a range hands over, once it knows that another node has the range.
+        if (page is { Blocks.Count: > 0 } && _replica.GetStatus().Role == Role.Leader && Archiver.Status.LacksRange
+            && _scheduler.NowMs >= _transferAtMs)
         {
-            _transferAtMs = Environment.TickCount64 + TransferIntervalMs;
-            _loop.TryBring(new ReplicaEvent.TransferRequested());
+            _transferAtMs = _scheduler.NowMs + TransferIntervalMs;
+            _replica.TryBring(new ReplicaEvent.TransferRequested());
         }
 
         return page;

@@ -50,6 +50,9 @@ internal sealed record ArchiveOptions
     /// <summary>The size up to which files are merged.</summary>
     public long FileBytesMax { get; init; } = 256 * 1024 * 1024;
 
+    /// <summary>Whether the <see cref="ArchivePacer"/> paces the work in real time.</summary>
+    public bool IsThrottled { get; init; } = true;
+
     /// <summary>The least number of files in a merge.</summary>
     public int MergeFilesMin { get; init; } = 8;
 

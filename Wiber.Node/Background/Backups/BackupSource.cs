@@ -19,10 +19,11 @@ internal sealed class BackupSource(
     StorageThread storage,
     IBrokerStore store,
     MessageBroker broker,
-    BrokerStoreIdentity identity)
+    BrokerStoreIdentity identity,
+    BackupHold hold)
 {
     /// <summary>Held while a backup is taken.</summary>
-    public BackupHold Hold { get; } = new();
+    public BackupHold Hold => hold;
 
     /// <summary>Captures the node's data. The caller must have the hold.</summary>
     /// <param name="isConfirmed">

@@ -46,25 +46,10 @@ internal sealed class ClockPeers(NodeAddresses addresses, PeerClient peers, IClo
 /// <c>POST /raft/v1/time</c>: the peer's part of the four-timestamp exchange. Answered from memory, beside the loop; what the
 /// answer costs after its last timestamp counts as time on the way.
 /// </summary>
-internal sealed class PeerTimeEndpoint(NodeId self, ClockSynchronizer clocks)
+internal sealed class PeerTimeEndpoint(ClockSynchronizer clocks)
 {
-    public Task HandleAsync(HttpContext context)
-    {
-        long receivedUs = clocks.Clock.Source.MonotonicUs;
-        if (context.Request.Headers.ContainsKey(PeerProtocol.WallJumpHeader))
-        {
-            clocks.RequestRound();
-        }
-
-        ClockMoment now = ClockMoment.Of(clocks.Clock.Source);
-        var answer = new PeerTime
-        {
-            Node = self.Value,
-            ReceivedUs = receivedUs,
-            SentUs = now.MonotonicUs,
-            Clock = clocks.Announce(now),
-        };
-        return context.Response.WriteAsJsonAsync(
-            answer, PeerJsonContext.Default.PeerTime, cancellationToken: context.RequestAborted);
-    }
+    public Task HandleAsync(HttpContext context) => context.Response.WriteAsJsonAsync(
+        clocks.Respond(context.Request.Headers.ContainsKey(PeerProtocol.WallJumpHeader)),
+        PeerJsonContext.Default.PeerTime,
+        cancellationToken: context.RequestAborted);
 }

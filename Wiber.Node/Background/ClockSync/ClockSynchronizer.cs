@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using Wiber.Client.Configuration;
 using Wiber.Node.Clock;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -11,9 +13,12 @@ namespace Wiber.Node.Background.ClockSync;
 /// </summary>
 internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
 {
-    private readonly ulong _epoch = RandomNumber.Next();
+    private readonly ulong _epoch;
     private readonly CancellationTokenSource _stop = new();
-    private readonly JobRequests _round = new();
+    private readonly JobRequests _ntpRequest = new();
+
+    /// <summary>The responses of the current round, which the next step records.</summary>
+    private readonly ConcurrentQueue<Action?> _responses = new();
 
     // Of what the rounds, the looks and those who ask share.
     private readonly Lock _sync = new();
@@ -23,26 +28,29 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     private readonly HybridClock _times;
     private readonly ClockRounds _rounds;
     private readonly long _skewUsMax;
-    private readonly PeerNetwork _network;
-    private readonly ClockPeers _peers;
+    private readonly IPeers _peers;
     private readonly NtpCheck _ntp;
 
     // Replaced as a whole by the replica's loop, which must not wait.
     private volatile StrongBox<RoleChange>? _role;
     private TaskCompletionSource<ClockStatus>? _requested;
+    private TaskCompletionSource<ClockStatus>? _inFlight;
+    private int _pendingCount;
 
-    public ClockSynchronizer(ClockSynchronizerParts parts, ClockLog log)
+    public ClockSynchronizer(
+        NodeId self, ulong epoch, SynchronizedClock clock, HybridClock times, ClockOptions config, IPeers peers, ILogger logger)
     {
-        Clock = parts.Clock;
-        _self = parts.Self;
-        _network = parts.Network;
-        _peers = parts.Peers;
-        _ntp = parts.Ntp;
-        _times = parts.Times;
-        _skewUsMax = parts.Options.SkewUsMax;
-        _discipline = new ClockDiscipline(parts.Self.Value, parts.Clock, parts.Options);
-        _rounds = new ClockRounds(parts.Clock, _discipline, parts.Options.IntervalUs, log.WriteWallJump);
-        _log = log;
+        var options = new DisciplineOptions
+        {
+            WallErrorUs = config.WallErrorMs * 1_000L,
+            SkewUsMax = config.SkewMsMax * 1_000L,
+            IntervalUs = config.SyncIntervalMs * 1_000L,
+        };
+        (_self, _epoch, Clock, _times, _peers, _skewUsMax) = (self, epoch, clock, times, peers, options.SkewUsMax);
+        _log = new ClockLog(self.Value, logger);
+        _ntp = new NtpCheck(config.NtpServers, clock, logger);
+        _discipline = new ClockDiscipline(self.Value, clock, options);
+        _rounds = new ClockRounds(clock, _discipline, options.IntervalUs, _log.WriteWallJump);
     }
 
     public SynchronizedClock Clock { get; }
@@ -74,15 +82,12 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         }
     }
 
-    /// <summary>What this node says of its clocks at a moment.</summary>
-    public ClockAnnouncement Announce(ClockMoment now) => Clock.Announce(_epoch, now);
-
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        bool isDue = Look();
-        if (_round.IsIdle() && isDue)
+        RecordResponses();
+        if (Look() && _pendingCount == 0 && _ntpRequest.IsIdle())
         {
-            _round.Start(RunRoundAsync());
+            BeginRound();
         }
 
         return [];
@@ -98,14 +103,22 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     /// <summary>Converts the time of a past event for display. Its timestamp is in the future while timestamps are ahead.</summary>
     public CalendarTime FindDate(Timestamp past) => past.Us - Clock.Read().TimeUs > _skewUsMax ? ToCalendar(past) : Clock.FindDate(past);
 
-    public void RequestRound()
+    /// <summary>Responds to another node's measurement. If that node's wall clock has jumped, this node measures too.</summary>
+    public PeerTime Respond(bool hasWallJumped)
     {
-        lock (_sync)
+        long receivedUs = Clock.Source.MonotonicUs;
+        if (hasWallJumped)
         {
-            _rounds.Request();
+            lock (_sync)
+            {
+                _rounds.Request();
+            }
+
+            Signal.Set();
         }
 
-        Signal.Set();
+        ClockMoment now = ClockMoment.Of(Clock.Source);
+        return new PeerTime { Node = _self.Value, ReceivedUs = receivedUs, SentUs = now.MonotonicUs, Clock = Clock.Announce(_epoch, now) };
     }
 
     /// <summary>Hears of elections. Called by the replica's loop, and returns at once.</summary>
@@ -132,10 +145,11 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        await _round.DrainAsync();
+        await _ntpRequest.DrainAsync();
         lock (_sync)
         {
             _requested?.TrySetCanceled();
+            _inFlight?.TrySetCanceled();
         }
 
         _stop.Dispose();
@@ -150,7 +164,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
             Decide(now);
             RoleChange? role = _role?.Value;
             bool isDue = _rounds.IsDue(
-                now, (role?.Leader, role?.Term ?? Term.Zero), [.. Others().Select(member => member.Id).Where(_network.IsConnected)]);
+                now, (role?.Leader, role?.Term ?? Term.Zero), [.. Others().Select(member => member.Id).Where(_peers.IsConnected)]);
             IntervalMs = _rounds.LookIntervalMs;
             return isDue || _requested is not null;
         }
@@ -166,7 +180,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         return ClockMoment.Of(Clock.Source);
     }
 
-    private IEnumerable<Member> Others() => _network.Members.Members.Where(member => member.Id != _self);
+    private IEnumerable<Member> Others() => _peers.Members.Members.Where(member => member.Id != _self);
 
     private ClusterView View()
     {
@@ -174,7 +188,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         return new ClusterView(
             role?.Role == Role.Leader,
             role?.Term.Value ?? 0,
-            [.. _network.Members.Voters.Select(voter => voter.Value)])
+            [.. _peers.Members.Voters.Select(voter => voter.Value)])
         {
             Latest = new Timestamp(_times.LatestUs),
         };
@@ -189,82 +203,74 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         _log.WriteCalendar(Clock.CalendarStepUs ?? 0);
     }
 
-    /// <summary>Measures all other members side by side, so that one that does not answer holds up nobody.</summary>
-    private async Task RunRoundAsync()
+    /// <summary>Measures all clocks concurrently, so that a silent node delays no other.</summary>
+    private void BeginRound()
     {
-        TaskCompletionSource<ClockStatus>? requested;
         (Member Member, bool MustNotify)[] others;
         lock (_sync)
         {
-            (requested, _requested) = (_requested, null);
+            (_inFlight, _requested) = (_requested, null);
             _rounds.Begin(Now());
             others = [.. Others().Select(member => (member, _rounds.MustNotify(member.Id)))];
         }
 
-        try
+        _pendingCount = others.Length + 1;
+        _ntpRequest.Start(MeasureReferenceAsync());
+        foreach ((Member member, bool mustNotify) in others)
         {
-            await Task.WhenAll([MeasureReferenceAsync(), .. others.Select(other => MeasureAsync(other.Member, other.MustNotify))]);
-            lock (_sync)
-            {
-                ClockMoment now = Now();
-                Decide(now);
-                _discipline.EndRound(now, View());
-            }
-
-            requested?.TrySetResult(Status);
-        }
-        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
-        {
-            requested?.TrySetCanceled();
-        }
-        catch (Exception exception)
-        {
-            requested?.TrySetException(exception);
-            throw;
-        }
-    }
-
-    private async Task MeasureAsync(Member member, bool hasWallJumped)
-    {
-        (ClockExchange Sample, ClockAnnouncement Announcement)? measured = await _peers.MeasureAsync(member, hasWallJumped, _stop.Token);
-        lock (_sync)
-        {
-            string peer = member.Id.Value;
-            if (measured is not { } best)
-            {
-                _discipline.Miss(peer);
-                return;
-            }
-
-            _rounds.NoteResponse(member.Id);
-            long jumpUs = _discipline.Add(peer, best.Sample, best.Announcement);
-            if (jumpUs > 0)
-            {
-                _log.WriteJump(peer, jumpUs);
-            }
-
-            Decide(Now());
+            _peers.MeasureClock(member, mustNotify, measured => Enqueue(() => Record(member.Id, measured)));
         }
     }
 
     private async Task MeasureReferenceAsync()
     {
-        if (await _ntp.AskAsync(_stop.Token))
+        bool wasAsked = false;
+        try
         {
-            lock (_sync)
+            wasAsked = await _ntp.AskAsync(_stop.Token);
+        }
+        finally
+        {
+            Enqueue(wasAsked ? () => _discipline.SetReference(_ntp.Reference) : null);
+        }
+    }
+
+    private void Enqueue(Action? record)
+    {
+        _responses.Enqueue(record);
+        Signal.Set();
+    }
+
+    private void RecordResponses()
+    {
+        lock (_sync)
+        {
+            while (_responses.TryDequeue(out Action? record))
             {
-                _discipline.SetReference(_ntp.Reference);
+                record?.Invoke();
+                ClockMoment now = Now();
+                Decide(now);
+                if (--_pendingCount == 0)
+                {
+                    _discipline.EndRound(now, View());
+                    _inFlight?.TrySetResult(Status);
+                }
             }
         }
     }
-}
 
-/// <summary>What <see cref="ClockSynchronizer"/> works with.</summary>
-internal sealed record ClockSynchronizerParts(
-    NodeId Self,
-    SynchronizedClock Clock,
-    HybridClock Times,
-    DisciplineOptions Options,
-    PeerNetwork Network,
-    ClockPeers Peers,
-    NtpCheck Ntp);
+    private void Record(NodeId peer, (ClockExchange Sample, ClockAnnouncement Announcement)? measured)
+    {
+        if (measured is not var (sample, announcement))
+        {
+            _discipline.Miss(peer.Value);
+            return;
+        }
+
+        _rounds.NoteResponse(peer);
+        if (_discipline.Add(peer.Value, sample, announcement) is > 0 and var jumpUs)
+        {
+            _log.WriteJump(peer.Value, jumpUs);
+        }
+    }
+}

@@ -7,7 +7,7 @@ namespace Wiber.Node.Background.Retention;
 /// On the leader, indexes the messages that a topic had when compaction was enabled. One chunk is in flight at a time, so clients'
 /// entries interleave with them. It can run for hours, and needs its own <see cref="JobLane"/>.
 /// </summary>
-internal sealed class KeyIndexJob(RetentionParts parts, int messagesPerChunk = IndexKeys.MessagesMax) : IJob
+internal sealed class KeyIndexJob(RetentionParts parts) : IJob
 {
     /// <summary>A partition that grows as fast as it is indexed must not starve the others.</summary>
     private const int ChunksPerRound = 256;
@@ -24,7 +24,7 @@ internal sealed class KeyIndexJob(RetentionParts parts, int messagesPerChunk = I
         foreach (PartitionState partition in parts.IsLeader ? parts.Broker.ListUnindexed() : [])
         {
             for (int left = ChunksPerRound;
-                left > 0 && !parts.IsDiskFull() && parts.Broker.PlanIndexing(partition, messagesPerChunk) is { } chunk;
+                left > 0 && !parts.IsDiskFull() && parts.Broker.PlanIndexing(partition, parts.IndexedMessagesPerChunk) is { } chunk;
                 left--)
             {
                 var batch = ProposalBatch.Of(chunk);

@@ -47,6 +47,8 @@ internal sealed record RetentionParts(
     /// <inheritdoc cref="Digests.DigestJob.IsTopicConfirmed"/>
     public required Func<int, bool> IsTopicConfirmed { get; init; }
 
+    public int IndexedMessagesPerChunk { get; init; } = IndexKeys.MessagesMax;
+
     public long SnapshotIdleMs { get; init; } = 5 * 60 * 1000;
 
     /// <summary>The default age until which a finished message stays, so that its id is still deduplicated.</summary>

@@ -75,6 +75,16 @@ internal interface IBrokerStore : IDisposable
     /// <summary>The disk space that <see cref="CreateSnapshot"/> uses if it is available.</summary>
     public long CopyBytes => 0;
 
+    public long DiskBytes => 0;
+
+    /// <summary>Whether this process has created the store, because it was missing or corrupt.</summary>
+    public bool IsNew => false;
+
+    /// <summary>Verifies the next bytes of the store's files.</summary>
+    public void Scrub(int bytes)
+    {
+    }
+
     /// <summary>
     /// Copies the state after the last change that was written, while others read and write. Takes as long as copying all of it.
     /// </summary>

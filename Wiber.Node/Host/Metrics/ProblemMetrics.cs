@@ -16,9 +16,7 @@ internal static class ProblemMetrics
 {
     private const int SeriesMax = 100;
 
-    public static IEnumerable<Metric> Of(
-        MessageBroker broker, FailingWorkers failingWorkers, ConsumerWatch consumers, GapRiskWatch gapRisks,
-        BackupReports backupReports, Authenticator? authenticator) =>
+    public static IEnumerable<Metric> OfWork(MessageBroker broker, FailingWorkers failingWorkers, ConsumerWatch consumers, GapRiskWatch gapRisks) =>
     [
         Flags("wiber.queue.unattended", "1 for each queue whose jobs have no worker.", "group", () => consumers.UnattendedQueues),
         Flags("wiber.group.stuck", "1 for each group that does not get past one message.", "group", () => consumers.StuckGroups),
@@ -39,6 +37,10 @@ internal static class ProblemMetrics
             "On the leader, the workers of a queue that keep failing while another one succeeds.",
             () => failingWorkers.List().CountBy(worker => worker.Queue).Take(SeriesMax)
                 .Select(each => MetricSample.Of(each.Value, "group", each.Key))),
+    ];
+
+    public static IEnumerable<Metric> OfTokensAndBackups(MessageBroker broker, Authenticator? authenticator, BackupReports backupReports) =>
+    [
         Flags(
             "wiber.token.expiring",
             "1 for each token that is in use and expires within 7 days.",

@@ -39,7 +39,7 @@ internal sealed class DelayedProducer(World world, int client, IReadOnlyList<Sim
         if (_isInFlight && _call.Poll() != CallProgress.Waiting)
         {
             (_isInFlight, _nextUs) = (false, NowUs + world.Random.Next(500_000));
-            _call.Leader.WakeDelayedDelivery();
+            _call.Leader.Runtime.Delivery.Delays.Wake();
         }
 
         if (!_isInFlight && !world.IsHealed && NowUs >= _nextUs && _waiting.Count < WaitingMax)

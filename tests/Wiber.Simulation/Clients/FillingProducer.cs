@@ -90,7 +90,7 @@ internal sealed class FillingProducer(World world, IReadOnlyList<SimulatedNode> 
             string topic = _isEnding || (_kept < KeptMax && _sent % 10 == 0) ? Kept : Large;
             ulong number = ClientOracle.NumberOf(0, _sent + 1, 0);
             Proposal proposal = Encode(topic, number);
-            if (_call.Leader.Budget.Take(proposal.Record.Length) is not null)
+            if (_call.Leader.Budget.FullDisk is not null)
             {
                 _rejections++;
                 world.Tally.Add("batches rejected for a full disk");

@@ -86,7 +86,7 @@ internal sealed class ProducerConnection(World world, Random random, SimulatedNo
         else
         {
             PendingProposal proposal = attempt.Propose(inTurn.Value);
-            if (node.Offer(new Proposed(proposal)))
+            if (node.Propose(proposal))
             {
                 _runs.NoteProposed(target.Topic, target.Partition, proposal, Task.CompletedTask);
             }

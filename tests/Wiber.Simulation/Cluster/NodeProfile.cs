@@ -1,4 +1,5 @@
 using Wiber.Node.Background.Archiving;
+using Wiber.Node.Background.Retention;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -32,6 +33,7 @@ internal sealed class NodeProfile
         ArchivePageBytes = random.Next(1, 8_000);
         Archive = new ArchiveOptions
         {
+            IsThrottled = false,
             SettleMs = random.Next(2) == 0 ? 0 : random.Next(5_000),
             StepBytes = random.Next(1_000, 50_000),
             FileBytesMax = random.Next(2_000, 200_000),
@@ -111,17 +113,25 @@ internal sealed class NodeProfile
         };
     }
 
-    public RaftOptions Raft(NodeId self, Func<EntryTime> now, Func<LogIndex, bool> hasMessagesThrough) =>
-        _shared with { Self = self, Random = _random, Now = now, HasMessagesThrough = hasMessagesThrough };
+    public RaftOptions Narrow(RaftOptions options) => _shared with { Self = options.Self, Random = _random, Now = options.Now };
 
-    public ReplicaOptions Replica(Random random) => new()
+    public ReplicaOptions Narrow(ReplicaOptions options) => options with
     {
         ProposalTimeoutTicks = 200,
-        ProposalTimeoutAfterLossTicks = ElectionTimeoutTicksMax,
-        FirstReadId = (ulong)random.NextInt64(),
         ProposalsPendingMax = ProposalsPendingMax,
-        ApplyInflightMax = random.Next(2, 50),
-        ApplyJobBytesMax = random.Next(200, 5_000),
-        SweepTicks = random.Next(1, 11),
+        ApplyInflightMax = _random.Next(2, 50),
+        ApplyJobBytesMax = _random.Next(200, 5_000),
+        SweepTicks = _random.Next(1, 11),
+    };
+
+    /// <summary>The ledger does not measure an injected full disk.</summary>
+    public RetentionParts Narrow(RetentionParts parts, Func<bool> isFull) => parts with
+    {
+        Limits = () => Retention,
+        IsAtReserve = () => !WaitsForFollowers || isFull() || parts.IsAtReserve(),
+        IsDiskFull = () => isFull() || parts.IsDiskFull(),
+        FinishedAgeMs = 500,
+        SnapshotIdleMs = 20 * CompactionUs / 1000,
+        IndexedMessagesPerChunk = 16,
     };
 }

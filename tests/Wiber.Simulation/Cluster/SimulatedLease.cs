@@ -52,7 +52,7 @@ internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJo
         {
             node.Heartbeat(request.Group, request.Member, request.JoinedAt);
             _exchange = new LeaseExchange(
-                node.Broker, node.FailingWorkers, this, request, [.. request.Failures.Select(Describe)], outlook, waitMs);
+                node.Broker, node.Runtime.Delivery.FailingWorkers, this, request, [.. request.Failures.Select(Describe)], outlook, waitMs);
             Step();
         }
     });
@@ -125,7 +125,7 @@ internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJo
     {
         Mutant mutant = world.Mutant == Mutant.ScanSkipsJobAfterBlindVote && node.SinceBlindVoteUs < 5_000_000 ? Mutant.ScanSkipsJob : world.Mutant;
         var batch = ProposalBatch.Of(JobMutants.Change(mutant, command));
-        batch.Submit(group => node.Offer(new Proposed(group)), () => After(world.Random.Next(world.Plan.ApplyDelayUsMax), () =>
+        batch.Submit(group => node.Propose(group[0]), () => After(world.Random.Next(world.Plan.ApplyDelayUsMax), () =>
         {
             ApplyOutcome? outcome = batch.Results[0].Outcome;
             if (outcome is not null)

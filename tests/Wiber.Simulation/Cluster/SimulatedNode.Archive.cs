@@ -1,7 +1,9 @@
+using Wiber.Node.Background;
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Simulation.Checks;
@@ -13,28 +15,27 @@ namespace Wiber.Simulation.Cluster;
 // The archiver's thread, and its requests to other nodes.
 internal sealed partial class SimulatedNode
 {
-    private ArchiveStore? _archive;
-    private Archiver? _archiver;
     private ArchiveRecord _archiveRecord;
     private LogIndex _reclaimedAt;
 
-    /// <summary>Returns another node if a request from this one reaches it now.</summary>
-    public Func<NodeId, SimulatedNode?> Connect { private get; set; } = _ => null;
-
     /// <summary>Whether the archive has nothing left to fetch, repair or reclaim.</summary>
-    public bool IsArchiveAtRest => _archiver is { IsReclaiming: false, Status.IsComplete: true } && !HasCorruptArchive;
+    public bool IsArchiveAtRest => Archiver is { IsReclaiming: false, Status.IsComplete: true } && !HasCorruptArchive;
 
     /// <summary>Makes the node's requests for archived messages fail.</summary>
     public bool IsFetchBlocked { get; set; }
 
-    public bool KnowsOfArchiveLoss => IsUp && !_archiver!.Status.IsComplete;
+    public bool KnowsOfArchiveLoss => IsUp && !Archiver.Status.IsComplete;
+
+    private Archiver Archiver => Runtime.Storage.Archiver;
+
+    private ArchiveView View => _data!.Archive.View;
 
     private bool HasCorruptArchive => _archiveRecord.CorruptFile is not null;
 
     /// <summary>Flips a bit in an archive file, which the node must repair. Returns false if there is no such file.</summary>
     public bool RotArchive()
     {
-        if (_broker is not { HasArchive: true } || _archive is not { View.Files: { Length: > 0 } files })
+        if (_data is not { Broker.HasArchive: true, Archive.View.Files: { Length: > 0 } files })
         {
             return false;
         }
@@ -50,29 +51,9 @@ internal sealed partial class SimulatedNode
         return true;
     }
 
-    private void OpenArchiver(StateCheckpoint checkpoint)
-    {
-        // A corrupt checkpoint is given up as on a full disk.
-        _archiveRecord.Recover(_archive!.View, _disk, _store!.PreviousIndex);
-        _archiveRecord.NoteDisk(_isDamaged);
-        _archiveRecord.CheckRebuildable(checkpoint.Applied, _broker!.AppliedIndex, _store!.PreviousIndex);
-
-        int life = Life;
-        _reclaimedAt = LogIndex.Zero;
-        _archiver = new Archiver(_services!.CreateArchiverParts() with
-        {
-            Fetch = request => Fetch(request, life),
-            Pace = () => Interleave(life),
-            Options = _profile.Archive,
-        });
-        After(_profile.ArchiveUs, Archive);
-    }
-
-    private bool HasMessagesThrough(LogIndex index) => _world.Mutant == Mutant.SnapshotBeforeFetch || _archiver!.TryCover(index);
-
     private void Archive()
     {
-        ArchiveView before = _archive!.View;
+        ArchiveView before = View;
         bool hasWorked;
         try
         {
@@ -90,7 +71,7 @@ internal sealed partial class SimulatedNode
             return;
         }
 
-        ArchiveView view = _archive.View;
+        ArchiveView view = View;
         _world.Tally.Add("archive files repaired", _archiveRecord.Follow(view, _disk) ? 1 : 0);
         if (!ReferenceEquals(view, before))
         {
@@ -112,14 +93,16 @@ internal sealed partial class SimulatedNode
         bool hasWorked = false;
         try
         {
-            hasWorked = _archiver!.Run(NowMs);
+            ArchiveJob job = Runtime.Storage.Archiving;
+            job.Run(NowMs);
+            hasWorked = job.IntervalMs == 0;
         }
         catch (FileAccessException)
         {
             _world.Tally.Add("locked manifests and checkpoints");
         }
 
-        _archiveRecord.EndRun(_archiver!.Removable);
+        _archiveRecord.EndRun(Archiver.Removable);
         _disk.PowerLossAt = null;
         return hasWorked;
     }
@@ -139,7 +122,7 @@ internal sealed partial class SimulatedNode
     private void CheckReclaim(ArchiveView view)
     {
         LogIndex reclaimedAt =
-            _world.Mutant == Mutant.ReclaimReportedEarly ? _broker!.ReclaimRequestedAt : _archiver!.Status.ReclaimedAt;
+            _world.Mutant == Mutant.ReclaimReportedEarly ? Broker.ReclaimRequestedAt : Archiver.Status.ReclaimedAt;
         if (reclaimedAt > _reclaimedAt && !_checker.IsForked)
         {
             _reclaimedAt = reclaimedAt;
@@ -152,7 +135,7 @@ internal sealed partial class SimulatedNode
     {
         if (!_checker.IsForked)
         {
-            TryRead(() => _world.Oracle.ReadAll(Name, IncompleteThrough, _broker!));
+            TryRead(() => _world.Oracle.ReadAll(Name, IncompleteThrough, Broker));
         }
     }
 
@@ -167,8 +150,8 @@ internal sealed partial class SimulatedNode
         catch (ArchiveCorruptException exception)
         {
             Check.That(
-                HasCorruptArchive || (_archiveRecord.MayLackFiles && _archiver!.Status.LacksRange)
-                    || (_isDamaged && _store!.HasSuspects) || _archive!.View.Through < _refetchesThrough,
+                HasCorruptArchive || (_archiveRecord.MayLackFiles && Archiver.Status.LacksRange)
+                    || (_isDamaged && Log.HasSuspects) || View.Through < _refetchesThrough,
                 $"{Name} cannot read its archive: {exception.Message}");
             _world.Tally.Add("reads that found a corrupt archive");
             return false;
@@ -189,26 +172,22 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    private ArchivePage? Fetch(CopyRequest request, int life)
+    ArchivePage? IPeers.FetchArchive(NodeId peer, CopyRequest request, ReplicaStatus status)
     {
-        Interleave(life);
-        NodeId[] peers = [.. Membership.Members.Select(member => (NodeId?)member.Id).Append(Leader).OfType<NodeId>().Distinct()];
-        _world.Random.Shuffle(peers);
-        foreach (NodeId peer in peers.Where(peer => peer != Id && !IsFetchBlocked))
+        Interleave(Life);
+        if (IsFetchBlocked || Calls.Connect(this, peer)?.Serve(ArchivePage.EncodeRequest(request)) is not { } body
+            || ArchivePage.Decode(body) is not { } page)
         {
-            if (Connect(peer)?.Serve(ArchivePage.EncodeRequest(request)) is { } body && ArchivePage.Decode(body) is { } page)
-            {
-                _world.Tally.Add("archive blocks fetched", page.Blocks.Count);
-                return _world.Mutant switch
-                {
-                    Mutant.FetchedBlockDropped => page with { Blocks = [.. page.Blocks.SkipLast(1)] },
-                    Mutant.OmissionsNotReported => page with { OmittedAt = LogIndex.Zero },
-                    _ => page,
-                };
-            }
+            return null;
         }
 
-        return null;
+        _world.Tally.Add("archive blocks fetched", page.Blocks.Count);
+        return _world.Mutant switch
+        {
+            Mutant.FetchedBlockDropped => page with { Blocks = [.. page.Blocks.SkipLast(1)] },
+            Mutant.OmissionsNotReported => page with { OmittedAt = LogIndex.Zero },
+            _ => page,
+        };
     }
 
     private byte[]? Serve(byte[] request)
@@ -217,7 +196,7 @@ internal sealed partial class SimulatedNode
         TryServe(() =>
         {
             using var page = new MemoryStream();
-            if (ArchivePage.TryServe(_broker!, _archive!.View, ArchivePage.DecodeRequest(request)!, _profile.ArchivePageBytes, page))
+            if (ArchivePage.TryServe(Broker, View, ArchivePage.DecodeRequest(request)!, _profile.ArchivePageBytes, page))
             {
                 body = page.ToArray();
             }
@@ -229,10 +208,4 @@ internal sealed partial class SimulatedNode
 
         return body;
     }
-
-    /// <summary>The last entry that the log may delete because it is archived.</summary>
-    private LogIndex FindArchived() =>
-        _world.Mutant == Mutant.SegmentsRemovedBeforeArchived && _broker!.HasArchive
-            ? _brokerStore.Flush()
-            : _archiver!.Removable;
 }

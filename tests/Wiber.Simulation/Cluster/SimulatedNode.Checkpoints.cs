@@ -11,7 +11,7 @@ internal sealed partial class SimulatedNode
 
     private void Freeze()
     {
-        _delta = _broker!.TryFreeze();
+        _delta = Broker.TryFreeze();
         if (_delta is not null)
         {
             After(DiskDelayUs(), Checkpoint);
@@ -35,7 +35,7 @@ internal sealed partial class SimulatedNode
             return;
         }
 
-        _broker!.Written();
+        Broker.Written();
         _delta = null;
         if (_world.Random.Next(3) == 0)
         {

@@ -20,13 +20,11 @@ internal sealed partial class SimulatedNode
 
     private const int EntriesPerDigestCheck = 16;
 
-    private JobLane? _digestLane;
-    private SimulatedLane? _digestTimer;
     private TopicState? _altered;
 
-    public DigestJob Digests { get; private set; } = null!;
+    public DigestJob Digests => Runtime.Health.Digests;
 
-    public bool ReportsDispute => Digests.IsDisputed && _digestLane!.FailingJobs.Any();
+    public bool ReportsDispute => Digests.IsDisputed && _lanes.Any(lane => lane.FailingJobs.Contains(Digests.Name));
 
     /// <summary>Changes a topic's retention in this node's memory only.</summary>
     public void AlterRetention(string name, long retentionMessages)
@@ -52,34 +50,16 @@ internal sealed partial class SimulatedNode
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_state")]
     private static extern ref AppliedState StateOf(MessageBroker broker);
 
-    private void OpenDigests()
-    {
-        var parts = new DigestParts(Id, Broker)
-        {
-            Status = ReadStatus,
-            IsConnected = IsConnected,
-            Poll = PollDigests,
-            RebuildAllowedAtMs = _lifecycle.RebuildAllowedAtMs,
-        };
-        _altered = null;
-        Digests = new DigestJob(parts, NullLogger.Instance);
-        _digestLane = new JobLane(NullLogger.Instance, Digests);
-        _digestTimer = new SimulatedLane(_world, this, _digestLane);
-    }
-
-    private void PollDigests(Member member, PeerDigestsRequest request, Action<PeerDigests?> onEnd)
+    void IPeers.PollDigests(Member member, PeerDigestsRequest request, Action<PeerDigests?> onEnd)
     {
         Check.That(!Digests.IsDiverged || _altered is not null || _checker.IsForked, $"{Name} was outvoted although its state was not altered");
         After(_world.Random.Next(_world.Plan.DelayUsMax), () =>
         {
             Check.That(!Digests.IsDisputed || _world.WasStateAltered || _checker.IsForked, $"{Name} disputes a state although none was altered");
-            PeerDigests? report = Connect(member.Id) is { } peer ? peer.Digests.Report(request, peer.IsHealthy && !peer.KnowsOfArchiveLoss) : null;
+            PeerDigests? report = Calls.Connect(this, member.Id)?.Runtime.Health.Health.ReportDigests(request);
             _world.Tally.Add("digests reported", report?.Digests.Count ?? 0);
             After(_world.Random.Next(_world.Plan.DelayUsMax), () =>
-            {
-                onEnd(report is not null && _world.Mutant == Mutant.DigestsIgnored ? report with { Version = 0 } : report);
-                _digestTimer!.Wake();
-            });
+                onEnd(report is not null && _world.Mutant == Mutant.DigestsIgnored ? report with { Version = 0 } : report));
         });
     }
 

@@ -1,103 +1,98 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Background;
-using Wiber.Node.Background.Backups;
-using Wiber.Node.Background.Bootstrap;
+using Wiber.Node.Background.Archiving;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Consumers;
-using Wiber.Node.Background.Delays;
-using Wiber.Node.Background.Leases;
+using Wiber.Node.Background.Recovery;
 using Wiber.Node.Background.Retention;
-using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Retention;
-using Wiber.Node.Clock;
+using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using Wiber.Node.Storage.Space;
+using Wiber.Simulation.Checks;
 using Wiber.Simulation.Runs;
 
 namespace Wiber.Simulation.Cluster;
 
-// The node's real background jobs.
-internal sealed partial class SimulatedNode
+// Schedules the background jobs of the real assembly, and narrows or breaks its options.
+internal sealed partial class SimulatedNode : IJobScheduler
 {
-    /// <summary>Low enough that runs reach it.</summary>
-    private const int HeldKeysMax = 200;
+    private readonly List<JobLane> _lanes = [];
 
-    private SimulatedLane? _delivery;
+    public long NowMs => _world.Events.NowUs / 1000;
 
-    public SimulatedDispatcher Dispatcher { get; private set; } = null!;
+    CancellationToken IJobScheduler.Stopping => CancellationToken.None;
 
-    private long NowMs => _world.Events.NowUs / 1000;
-
-    public FailingWorkers FailingWorkers { get; private set; } = null!;
-
-    public void WakeDelayedDelivery() => _delivery?.Wake();
-
-    private void StartJobs(HybridClock times)
+    public void Add(IReadOnlyList<IJob> jobs, JobSignal? signal = null)
     {
-        Dispatcher = new SimulatedDispatcher(_world, Broker);
-        FailingWorkers = new FailingWorkers(Broker.Groups, () => ReadStatus().Role == Role.Leader);
-        StartLane(FailingWorkers);
-        StartDiskWatch();
-        _digestTimer!.Wake();
-        StartRetention(times);
-        StartLane(new VersionRaiser(Broker, ReadStatus, () => _world.Load.VersionAt(_world.Events.NowUs), NullLogger.Instance));
-        _sessions = new GroupSessions(Broker.Groups, () => NowMs, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);
-        if (_world.Mutant != Mutant.SilenceUnnoticed)
+        if (jobs.Where(job => !IsOmitted(job)).ToArray() is not [var first, ..] scheduled)
         {
-            StartLane(new GroupSessionWatch(Broker, _sessions, ReadStatus, NullLogger.Instance));
+            return;
         }
 
-        if (_world.Mutant != Mutant.TransactionTimeoutIgnored)
+        var lane = new JobLane(NullLogger.Instance, scheduled);
+        var timer = new SimulatedLane(_world, this, lane, first is ExpiryClock ? _profile.CompactionUs : null);
+        _lanes.Add(lane);
+        lane.Succeeded += AfterRound;
+        signal?.Signaled += timer.Wake;
+        timer.Wake();
+    }
+
+    public void AddBlocking(IJob job, JobSignal? signal = null)
+    {
+        if (job is ArchiveJob && !IsOmitted(job))
         {
-            StartLane(new TransactionWatch(Broker, ReadStatus, NullLogger.Instance, HeldKeysMax));
+            After(_profile.ArchiveUs, Archive);
+            return;
         }
 
-        var delays = new DelayedDelivery(ReadCalendar, WakeDelayedDelivery);
-        _delivery = StartLane(new DelayedDeliveryJob(Broker, ReadStatus, delays, Budget, NullLogger.Instance));
+        (job is RecoveryJob ? signal : null)?.Signaled += () =>
+        {
+            Check.That(_isDamaged, $"{Name} suspects an intact log");
+            _world.Tally.Add("corrupt segments found while serving");
+        };
+        Add([job], signal);
     }
 
-    private void StartRetention(HybridClock times)
+    private bool IsOmitted(IJob job) => job.Name == _world.OmittedJob
+        || (job, _world.Mutant) is (GroupSessionWatch, Mutant.SilenceUnnoticed) or (TransactionWatch, Mutant.TransactionTimeoutIgnored)
+        || (job is ClockSynchronizer && !_world.Load.SynchronizesClocks);
+
+    private void AfterRound(IJob job)
     {
-        SynchronizedClock clock = _synchronizer?.Clock ?? new SynchronizedClock(Clock, new DriftLimit(DriftPpmMax));
-        var expiry = new ExpiryClock(_owned!, clock, ReadRetentionClock, () => new ElapsedTime(_world.Events.NowUs), () => times.LatestUs)
+        if (_world.Mutant == Mutant.LogIgnoresReserve)
         {
-            HasLeader = () => ReadStatus().Leader is not null,
-        };
-        var ages = new EntryAgeWatch(_owned!, Broker, _store!, times, expiry, ReadRetentionClock);
-        var parts = new RetentionParts(Broker, _store!, _snapshots!, new BackupHold(), ages, NullLogger.Instance)
+            _space.MayFallBehind = false;
+        }
+
+        foreach (SeenTime seen in job is EntryAgeWatch ages ? ages.Seen : [])
         {
-            Status = ReadStatus,
-            Limits = () => _profile.Retention,
-            FlushState = () => _world.Mutant == Mutant.PrefixRemovedBeforeFlush ? Broker.AppliedIndex : _brokerStore.Flush(),
-            Archived = FindArchived,
-            IsReclaiming = () => _archiver!.IsReclaiming,
-            IsAtReserve = () => !_profile.WaitsForFollowers || _brokerStore.IsFull || _space.Level >= SpaceLevel.Reserve,
-            MayHoldLog = follower => _diskWatch?.MayHoldLog(follower) != false,
-            IsDiskFull = () => _brokerStore.IsFull || Budget.FullDisk is not null,
-            IsStateConfirmed = () => Digests.IsConfirmed,
-            IsTopicConfirmed = topic => _world.Mutant == Mutant.RetentionNotConfirmed || Digests.IsTopicConfirmed(topic),
-            RequestRemovePrefix = _storage!.RequestRemovePrefix,
-            FinishedAgeMs = 500,
-            SnapshotIdleMs = 20 * _profile.CompactionUs / 1000,
-        };
-        var lane = new JobLane(NullLogger.Instance, parts.CreateJobs());
-        lane.Succeeded += job =>
-        {
-            foreach (SeenTime seen in job == ages ? ages.Seen : [])
-            {
-                _checker.Dated(Name, seen.TimestampUs, seen.SeenUs + _world.Events.NowUs - expiry.Read().RunningUs);
-            }
-        };
-        new SimulatedLane(_world, this, lane, _profile.CompactionUs).Wake();
-        StartLane(new KeyIndexJob(parts, messagesPerChunk: 16));
+            _checker.Dated(Name, seen.TimestampUs, seen.SeenUs + _world.Events.NowUs - Runtime.Clocks.Expiry.Read().RunningUs);
+        }
     }
 
-    private SimulatedLane StartLane(IJob job)
+    private object Decorate(object options, int life) => options switch
     {
-        var lane = new SimulatedLane(_world, this, new JobLane(NullLogger.Instance, job));
-        lane.Wake();
-        return lane;
-    }
-
-    private ReplicaStatus ReadStatus() => _replica!.Status;
+        PersistentState state => StorageMutants.Change(_world.Mutant, state, () => ReadAll(Log)),
+        RaftOptions raft => _profile.Narrow(raft) with
+        {
+            HasMessagesThrough = _world.Mutant == Mutant.SnapshotBeforeFetch ? _ => true : raft.HasMessagesThrough,
+            VoteLimit = _world.Mutant == Mutant.VotesBeforeAskingPeers ? () => Runtime.Health.Votes.GetLimit(true) : raft.VoteLimit,
+        },
+        ReplicaOptions replica => _profile.Narrow(replica) with
+        {
+            HandoverTicks = _world.Mutant == Mutant.LeaderIgnoresItsDisk ? 1_000_000 : replica.HandoverTicks,
+            IsDiskFull = _world.Mutant == Mutant.LeaderIgnoresOtherDisks ? () => _world.Events.NowUs < _hungUntilUs : replica.IsDiskFull,
+            IsDiverged = _world.Mutant == Mutant.DivergedLeaderStays ? () => false : replica.IsDiverged,
+        },
+        ArchiverParts archiver => archiver with { Pace = () => Interleave(life), Options = _profile.Archive },
+        RetentionParts retention => _profile.Narrow(retention, () => _brokerStore.IsFull) with
+        {
+            FlushState = _world.Mutant == Mutant.PrefixRemovedBeforeFlush ? () => Broker.AppliedIndex : retention.FlushState,
+            Archived = () => _world.Mutant == Mutant.SegmentsRemovedBeforeArchived && Broker.HasArchive ? _brokerStore.Flush() : retention.Archived(),
+            IsTopicConfirmed = _world.Mutant == Mutant.RetentionNotConfirmed ? _ => true : retention.IsTopicConfirmed,
+        },
+        TransactionWatch => new TransactionWatch(Broker, GetStatus, NullLogger.Instance, heldKeysMax: 200),
+        _ => options,
+    };
 }

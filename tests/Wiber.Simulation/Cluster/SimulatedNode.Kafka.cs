@@ -21,10 +21,10 @@ internal sealed partial class SimulatedNode
     /// </summary>
     public CoordinatedGroup? Coordinate(string group)
     {
-        bool isLeading = _core!.Role == Role.Leader
-            && (_coordinatedTerm == _core.CurrentTerm
-                || (_core.TermAt(_core.CommitIndex) == _core.CurrentTerm && AppliedIndex >= _core.CommitIndex));
-        if (!isLeading || _coordinatedTerm != _core.CurrentTerm)
+        bool isLeading = Core.Role == Role.Leader
+            && (_coordinatedTerm == Core.CurrentTerm
+                || (Core.TermAt(Core.CommitIndex) == Core.CurrentTerm && AppliedIndex >= Core.CommitIndex));
+        if (!isLeading || _coordinatedTerm != Core.CurrentTerm)
         {
             foreach (SimulatedCoordination each in _coordinations.Values)
             {
@@ -32,7 +32,7 @@ internal sealed partial class SimulatedNode
             }
 
             _coordinations.Clear();
-            _coordinatedTerm = isLeading ? _core.CurrentTerm : null;
+            _coordinatedTerm = isLeading ? Core.CurrentTerm : null;
         }
 
         if (!isLeading)
@@ -43,7 +43,7 @@ internal sealed partial class SimulatedNode
         if (!_coordinations.TryGetValue(group, out SimulatedCoordination? coordination))
         {
             coordination = new SimulatedCoordination(new CoordinatedGroup(
-                group, () => _broker!.Groups.FindClassic(group), _world.Events.NowUs / 1000, _world.NextGuid));
+                group, () => Broker.Groups.FindClassic(group), _world.Events.NowUs / 1000, _world.NextGuid));
             _coordinations.Add(group, coordination);
         }
 
@@ -59,7 +59,7 @@ internal sealed partial class SimulatedNode
 
     private void LookAtKafka()
     {
-        foreach (string group in _broker!.Groups.ListClassic().Order(StringComparer.Ordinal))
+        foreach (string group in Broker.Groups.ListClassic().Order(StringComparer.Ordinal))
         {
             Coordinate(group);
         }
@@ -92,7 +92,7 @@ internal sealed partial class SimulatedNode
         {
             var proposal = new PendingProposal(Proposal.Of(EntryKind.Command, next.Encode()));
             (coordination.Command, coordination.Pending) = (next, proposal);
-            After(_world.Random.Next(_world.Plan.ApplyDelayUsMax + 1), () => Offer(new Proposed(proposal)));
+            After(_world.Random.Next(_world.Plan.ApplyDelayUsMax + 1), () => Propose(proposal));
         }
     }
 

@@ -17,12 +17,20 @@ internal sealed partial class SimulatedNode
     private ReplicaEvent.PrefixRemoved? _prefixRemoved;
     private LogIndex _commitBefore;
     private long _turns;
+    private ReplicaStatus? _status;
 
     /// <summary>The membership as of the last tick, as others are told of it.</summary>
     public Membership Membership { get; private set; } = Membership.Unknown;
 
     /// <summary>The leader as of the last tick.</summary>
     public NodeId? Leader { get; private set; }
+
+    /// <summary>As in the daemon, the status is up to a tick old, except for the role and the leader.</summary>
+    public ReplicaStatus GetStatus() => _status!;
+
+    void IReplicaHost.Attach(Replica replica) => (_replica, _status) = (replica, replica.Status);
+
+    bool IReplicaHost.TryBring(ReplicaEvent next) => Offer(next);
 
     /// <summary>Queues an event. False if the node is down or has too much to do.</summary>
     public bool Offer(ReplicaEvent next)
@@ -68,6 +76,7 @@ internal sealed partial class SimulatedNode
         _prefixRemoved?.Deliver(_replica);
         _prefixRemoved = null;
         _replica.Flush();
+        _status = (_replica.Role, _replica.Leader) == (_status!.Role, _status.Leader) ? _status : _replica.Status;
         Look();
         if (_inbox.Count > 0)
         {
@@ -78,17 +87,17 @@ internal sealed partial class SimulatedNode
 
     private void Look()
     {
-        _checker.Acted(Id, _core!, _commitBefore);
-        _timerWatch!.Look(_core!);
-        _quorumWatch!.Look(_core!);
-        _commitBefore = _core!.CommitIndex;
-        _world.Trace.Mix(_core.CurrentTerm.Value << 32 | _core.CommitIndex.Value);
+        _checker.Acted(Id, Core, _commitBefore);
+        _timerWatch!.Look(Core);
+        _quorumWatch!.Look(Core);
+        _commitBefore = Core.CommitIndex;
+        _world.Trace.Mix(Core.CurrentTerm.Value << 32 | Core.CommitIndex.Value);
         if (++_turns % 64 == 0)
         {
             Check.That(_replica!.Status.ProposalsPending <= _profile.ProposalsPendingMax, $"{Name}: too many proposals wait");
         }
 
-        if (Record.AwaitsState && AppliedIndex >= _core.PreviousIndex)
+        if (Record.AwaitsState && AppliedIndex >= Core.PreviousIndex)
         {
             Record.AwaitsState = false;
             IsStateLost = false;
@@ -104,7 +113,7 @@ internal sealed partial class SimulatedNode
                 next.Deliver(_replica!);
                 _timerWatch!.Ticked();
                 _quorumWatch!.Ticked();
-                (Membership, Leader, _tickStatus) = (_core!.Membership, _core.Leader, ReadStatus());
+                (Membership, Leader, _status) = (Core.Membership, Core.Leader, _replica!.Status);
                 break;
             case ReplicaEvent.Received received:
                 Receive(received);
@@ -120,9 +129,9 @@ internal sealed partial class SimulatedNode
 
     private void Receive(ReplicaEvent.Received received)
     {
-        Term term = _core!.CurrentTerm;
+        Term term = Core.CurrentTerm;
         received.Deliver(_replica!);
-        _timerWatch!.Received(received.From, received.Message, term, _core);
+        _timerWatch!.Received(received.From, received.Message, term, Core);
         _quorumWatch!.Received(received.From);
     }
 

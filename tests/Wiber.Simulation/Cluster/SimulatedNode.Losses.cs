@@ -56,7 +56,7 @@ internal sealed partial class SimulatedNode
         Array.ForEach(lost, file => _disk.Delete(file.Path));
         _archiveRecord = loss.HasFlag(Losses.Manifest) ? new ArchiveRecord(Name) : _archiveRecord;
         _archiveRecord.MayLackFiles = lost.Length > 0 || loss.HasFlag(Losses.Manifest);
-        if (loss.HasFlag(Losses.ArchiveBlock) && _broker is { HasArchive: true } && files.Except(lost).ToArray() is { Length: > 0 } rest)
+        if (loss.HasFlag(Losses.ArchiveBlock) && _data is { Broker.HasArchive: true } && files.Except(lost).ToArray() is { Length: > 0 } rest)
         {
             using var file = ArchiveFile.Open(_disk, rest[_world.Random.Next(rest.Length)]);
             int position = _world.Random.Next((int)(file.Listed.Bytes - ArchiveFile.IndexBytes(file.Blocks.Length)));

@@ -8,12 +8,25 @@ using Wiber.Simulation.Runs;
 namespace Wiber.Simulation.Cluster;
 
 // What the daemon's threads and sockets do for the replica.
-internal sealed partial class SimulatedNode : IReplicaOutput
+internal sealed partial class SimulatedNode : IReplicaHost
 {
     private const int FullRetryUs = 300_000;
 
     private readonly Queue<ApplierJob> _applyJobs = new();
     private bool _isApplying;
+
+    public int HandoverOffers { get; private set; }
+
+    bool IReplicaHost.IsDiskFull => IsWaitingForSpace || _brokerStore.IsFull;
+
+    void IReplicaHost.RequestRemovePrefix(LogIndex lastRemoved) => _storage!.RequestRemovePrefix(lastRemoved);
+
+    void IReplicaHost.OnHandover(NodeId target, string reason)
+    {
+        HandoverOffers++;
+        _world.Tally.Add($"handovers: {reason}");
+        _world.Trace.Line(Name, $"offers leadership to {target}: {reason}");
+    }
 
     void IReplicaOutput.Persist(PersistBatch batch)
     {
@@ -21,14 +34,14 @@ internal sealed partial class SimulatedNode : IReplicaOutput
             Name,
             $"writes {batch.Sequence}: {batch.HardState} {batch.Chunks.Count} chunks, "
                 + $"reset {batch.Reset?.Link.Index}, from {batch.TruncateFrom}, {batch.Entries.Count} entries");
-        _checker.Written(Id, _core!, batch);
+        _checker.Written(Id, Core, batch);
         _storage!.Persist(batch);
     }
 
     void IReplicaOutput.Send(NodeId to, RaftMessage message)
     {
         _world.Trace.Line(Name, $"-> {to} {message}");
-        _checker.Sent(Id, _core!, Record, to, message);
+        _checker.Sent(Id, Core, Record, to, message);
         _network.Send(Id, to, message);
     }
 
@@ -39,7 +52,7 @@ internal sealed partial class SimulatedNode : IReplicaOutput
         _world.Tally.Add("loads from disk");
         After(DiskDelayUs(), () =>
         {
-            IReadOnlyList<LogEntry>? entries = _store!.TryLoad(request);
+            IReadOnlyList<LogEntry>? entries = Log.TryLoad(request);
             After(entries is null ? LogStore.ReloadMs * 1_000 : 0, () => Offer(new ReplicaEvent.Loaded(request.Peer, entries ?? [])));
         });
     }
@@ -50,14 +63,14 @@ internal sealed partial class SimulatedNode : IReplicaOutput
 
     void IReplicaOutput.MembersChanged(Membership membership)
     {
-        _networkMembers = membership;
+        Members = membership;
         _world.Trace.Line(Name, $"members: {membership}");
         _world.Trace.Mix((ulong)membership.Members.Count);
     }
 
     void IReplicaOutput.Apply(ApplyJob job)
     {
-        _store!.RaiseFloor(job.To);
+        Log.RaiseFloor(job.To);
         Enqueue(job);
     }
 
@@ -68,7 +81,7 @@ internal sealed partial class SimulatedNode : IReplicaOutput
         {
             piece = _world.Chance(20)
                 ? null
-                : _snapshots!.Read(request.SnapshotId, request.Offset, request.BytesMax, request.StateIndexMin);
+                : _data!.Snapshots.Read(request.SnapshotId, request.Offset, request.BytesMax, request.StateIndexMin);
         }
         catch (BrokerStoreException exception)
         {
@@ -126,7 +139,7 @@ internal sealed partial class SimulatedNode : IReplicaOutput
         }
 
         _applier!.Run(job);
-        _checker.Restored(Id, _broker!);
+        _checker.Restored(Id, Broker);
         CheckDigest();
         ReadEverything();
     }
@@ -138,21 +151,21 @@ internal sealed partial class SimulatedNode : IReplicaOutput
         for (LogIndex index = job.From; index <= job.To; index = index.Next)
         {
             // It may be gone by now, if a snapshot comes next.
-            LogEntry? entry = job.Entries?[position] ?? _store!.Read(index, index, ReadBytesMax).FirstOrDefault();
+            LogEntry? entry = job.Entries?[position] ?? Log.Read(index, index, ReadBytesMax).FirstOrDefault();
             PendingProposal[] waiting = [.. job.Waiting.Where(pending => pending.Index == index)];
             _applier!.Run(new ApplyJob(index, index, entry is null ? null : [entry], waiting));
-            if (_broker!.AppliedIndex == index && entry is not null)
+            if (Broker.AppliedIndex == index && entry is not null)
             {
                 _checker.FollowTime(Id, entry);
             }
 
-            if (_broker.AppliedIndex == index && entry is not null && _altered is null)
+            if (Broker.AppliedIndex == index && entry is not null && _altered is null)
             {
-                _checker.Applied(Id, entry, _broker);
+                _checker.Applied(Id, entry, Broker);
                 CheckDigest();
                 if (_world.Mutant == Mutant.AppliedTwice)
                 {
-                    _broker.Apply(entry);
+                    Broker.Apply(entry);
                 }
             }
 
@@ -162,12 +175,12 @@ internal sealed partial class SimulatedNode : IReplicaOutput
 
     private void Install(InstallJob job)
     {
-        using (Stream? snapshot = _store!.OpenReceivedSnapshot(job.SnapshotId))
+        using (Stream? snapshot = Log.OpenReceivedSnapshot(job.SnapshotId))
         {
             Check.That(snapshot is not null, $"{Name}: the snapshot that is to be installed is gone");
-            bool isInstalled = _broker!.Install(snapshot!);
+            bool isInstalled = Broker.Install(snapshot!);
             _world.Tally.Add("snapshots taken over", isInstalled ? 1 : 0);
-            _world.Trace.Line(Name, $"took over a snapshot: state at {_broker.AppliedIndex}");
+            _world.Trace.Line(Name, $"took over a snapshot: state at {Broker.AppliedIndex}");
         }
 
         _storage!.DropSnapshot(job.SnapshotId);

@@ -21,8 +21,6 @@ internal sealed partial class SimulatedNode
     private NodeLifecycle _lifecycle = new();
     private OwnedDisk? _owned;
     private FolderRecovery? _recovery;
-    private RecoveryJob? _recoveryJob;
-    private RecoveryServices<MemoryBrokerStore>? _services;
     private LogIndex _refetchesThrough;
 
     public CopyCensus Census { private get; set; } = null!;
@@ -30,13 +28,13 @@ internal sealed partial class SimulatedNode
     /// <summary>Whether the process serves or recovers.</summary>
     public bool IsRunning => IsUp || _recovery is not null;
 
-    public RecoveryAction.Wait? Wait => IsUp ? _recoveryJob!.Wait : _recovery?.Wait;
+    public RecoveryAction.Wait? Wait => IsUp ? Runtime.Health.Recovery.Wait : _recovery?.Wait;
 
     public bool IsInConflict => _recovery?.Fault is Fault.Conflict;
 
     public bool HasUncertainEnd => UncertainEnd.IsRecorded(_disk) || (_mayBeTorn && _recovery is not null);
 
-    public bool HasCutWrite => IsUp && _store!.TornBytes > 0;
+    public bool HasCutWrite => IsUp && Log.TornBytes > 0;
 
     public bool HasCountedRepair => _disk.Paths.Contains(RepairHistory.Path);
 
@@ -82,7 +80,8 @@ internal sealed partial class SimulatedNode
 
     private void Recover()
     {
-        _recovery = new FolderRecovery(CreatePorts().CreateParts(CreateLogOptions()), StoredIndex, _lifecycle.Unusable);
+        var ports = new RecoveryPorts(_owned!, AskLogs, () => Config!.Nodes, () => Clock.WallUs / 1_000, NullLogger.Instance);
+        _recovery = new FolderRecovery(ports.CreateParts(CreateLogOptions()), StoredIndex, _lifecycle.Unusable);
         After((_lifecycle.DelayMs * 1_000L) + DiskDelayUs(), StepRecovery);
     }
 
@@ -200,33 +199,7 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    private void OpenRecoveryServices(NodeData<MemoryBrokerStore> data)
-    {
-        _services = new RecoveryServices<MemoryBrokerStore>(CreatePorts(), data, _profile.ElectionTimeoutTicksMax * World.TickUs / 1_000);
-        if (_world.Mutant == Mutant.CutWriteForgotten)
-        {
-            _services.Votes.LowerUncertain(default);
-        }
-    }
-
-    private VoteLimit GetVoteLimit() =>
-        _services!.LimitVotes(_world.Mutant == Mutant.VotesBeforeAskingPeers ? _tickStatus! with { KnowsCommitIndex = true } : _tickStatus!);
-
-    /// <summary>Only a suspect segment wakes one of these jobs.</summary>
-    private Action AddRecoveryJob(IJob job)
-    {
-        SimulatedLane lane = StartLane(job);
-        return () =>
-        {
-            Check.That(_isDamaged, $"{Name} suspects an intact log");
-            _world.Tally.Add("corrupt segments found while serving");
-            lane.Wake();
-        };
-    }
-
-    private RecoveryPorts CreatePorts() => new(_owned!, AskPeers, () => Config!.Nodes, () => NowMs, NullLogger.Instance);
-
-    private List<PeerLog> AskPeers(IReadOnlyList<Member> members, PeerLogRequest request) => IsFetchBlocked && request.Messages is not null
+    public IReadOnlyList<PeerLog> AskLogs(IReadOnlyList<Member> members, PeerLogRequest request) => IsFetchBlocked && request.Messages is not null
         ? []
         : [.. members.Select(member => Calls.Connect(this, member.Id.Value)?.Respond(PeerLogCodec.Encode(request))).OfType<PeerLog>()];
 
@@ -234,7 +207,7 @@ internal sealed partial class SimulatedNode
     {
         PeerLogRequest request = PeerLogCodec.DecodeRequest(body)!.Value;
         PeerLog? log = null;
-        Guard(() => log = IsUp ? _recoveryJob!.Report(request) : _recovery!.Report(request));
+        Guard(() => log = IsUp ? Runtime.Health.Recovery.Report(request) : _recovery!.Report(request));
         _world.Tally.Add("files searched for another node", log?.Messages is null ? 0 : 1);
         return log is null ? null : PeerLogCodec.DecodeResponse(PeerLogCodec.Encode(_world.Mutant switch
         {

@@ -16,7 +16,6 @@ namespace Wiber.Simulation.Cluster;
 internal sealed partial class SimulatedNode
 {
     private SpaceLedger _space = SpaceLedger.Unlimited;
-    private DiskWatch? _diskWatch;
     private bool _ignoresFreedSpace;
 
     // A node that replaces an exhausted voter must store messages that were admitted for that voter's disk.
@@ -25,17 +24,14 @@ internal sealed partial class SimulatedNode
     /// <summary>The size of the disk; null if it is unlimited. Set it before the first start.</summary>
     public long? CapacityBytes { get; set; }
 
-    public DiskBudget Budget { get; private set; } = new();
-
-    /// <summary>Whether a connection to another node is open, even if it loses messages.</summary>
-    public Func<NodeId, bool> IsConnected { private get; set; } = _ => false;
+    public DiskBudget Budget => Runtime.Storage.Disk.Budget;
 
     public bool IsWaitingForSpace => _storage!.IsWaitingForSpace;
 
     /// <summary>Whether the node must rebuild, and a second copy of its files would reach into the reserve.</summary>
     public bool LacksSpaceToRebuild => HasLostVote && _space.Measure() is { ReserveBytes: > 0 } usage && usage.HeadroomBytes < _disk.UsedBytes;
 
-    public string DescribeDisk() => $"{_disk.UsedBytes} of {CapacityBytes} bytes used, archive {_archive!.View.Bytes}";
+    public string DescribeDisk() => $"{_disk.UsedBytes} of {CapacityBytes} bytes used, archive {View.Bytes}";
 
     private void OpenLedger()
     {
@@ -46,7 +42,6 @@ internal sealed partial class SimulatedNode
 
         long reserve = capacity / 5;
         _space = new SpaceLedger(() => Measure(), () => reserve, _owned) { BallastBytes = reserve / 8 };
-        Budget = new DiskBudget(_space);
         _disk.OnSync = () =>
         {
             // On these tiny disks, a second manifest is a large part of the space for metadata.
@@ -66,42 +61,12 @@ internal sealed partial class SimulatedNode
     /// <summary>The injected full disk is not measured, like a quota.</summary>
     private Volume Measure() => new(CapacityBytes!.Value - _disk.UsedBytes, CapacityBytes.Value);
 
-    private void StartDiskWatch()
+    void IPeers.PollDisk(Member member, Action<PeerDisk?> onEnd)
     {
-        if (CapacityBytes is null)
-        {
-            return;
-        }
-
-        var usage = new UsageMeter(Broker, _store!, _archiver!, () => 0);
-        var parts = new DiskWatchParts(Id, _space, Broker, _archiver!, usage)
-        {
-            Status = ReadStatus,
-            IsWaitingForSpace = () => IsWaitingForSpace,
-            IsConnected = IsConnected,
-            Poll = PollDisk,
-        };
-        _diskWatch = new DiskWatch(parts, Budget, NullLogger.Instance);
-        var lane = new JobLane(NullLogger.Instance, _diskWatch);
-        lane.Succeeded += _ => AfterDiskWatch();
-        new SimulatedLane(_world, this, lane).Wake();
-        StartLane(usage);
-    }
-
-    private void PollDisk(Member member, Action<PeerDisk?> onEnd)
-    {
-        PeerDisk? report = Connect(member.Id)?._diskWatch!.Report();
+        PeerDisk? report = Calls.Connect(this, member.Id)?.Runtime.Health.Health.ReportDisk();
         _ignoresFreedSpace |= _world.Mutant == Mutant.FreedSpaceIgnored && Budget.FullDisk is not null;
         report = report is not null && _ignoresFreedSpace ? report with { HeadroomBytes = 0 } : report;
         _replacesVoter = report is { IsExhausted: true } || (_replacesVoter && _space.Level >= SpaceLevel.Low);
         After(_world.Random.Next(_world.Plan.DelayUsMax), () => onEnd(report));
-    }
-
-    private void AfterDiskWatch()
-    {
-        if (_world.Mutant == Mutant.LogIgnoresReserve)
-        {
-            _space.MayFallBehind = false;
-        }
     }
 }

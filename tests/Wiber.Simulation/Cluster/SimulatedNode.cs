@@ -1,25 +1,29 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Configuration;
 using Wiber.Node;
+using Wiber.Node.Background;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Clock;
 using Wiber.Node.Host;
+using Wiber.Node.Host.Composition;
+using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Simulation.Checks;
+using Wiber.Simulation.Members;
+using Wiber.Simulation.Runs;
 using Wiber.Simulation.StateStore;
 using Wiber.Simulation.Storage;
 
 namespace Wiber.Simulation.Cluster;
 
 /// <summary>
-/// A whole node: the real core, replica, log store and broker, with a queue of events in place of the daemon's loop and simulated
-/// time in place of its threads. It can lose its process, its power, its disk, or time, and starts again from what its disk then
-/// holds.
+/// A machine that runs the daemon's <see cref="NodeRuntime"/>, with events in place of threads and sockets. It can lose its process,
+/// its power, its disk or time, and restarts from the contents of its disk.
 /// </summary>
 internal sealed partial class SimulatedNode
 {
@@ -32,12 +36,9 @@ internal sealed partial class SimulatedNode
 
     private SimulatedDisk _disk;
     private MemoryBrokerStore _brokerStore = new();
-    private LogStore? _store;
+    private NodeData? _data;
     private SimulatedStorage? _storage;
-    private MessageBroker? _broker;
-    private SnapshotSource? _snapshots;
     private Applier? _applier;
-    private RaftCore? _core;
     private Replica? _replica;
     private TimerWatch? _timerWatch;
     private QuorumWatch? _quorumWatch;
@@ -52,7 +53,7 @@ internal sealed partial class SimulatedNode
         Id = new NodeId(profile.Name);
         Record = new DurableRecord(profile.Name);
         _archiveRecord = new ArchiveRecord(profile.Name);
-        Clock = new SimulatedClock(world.Events, world.Load.SynchronizesClocks ? profile.DriftPpm % DriftPpmMax : profile.DriftPpm);
+        Clock = new SimulatedClock(world.Events, world.Load.SynchronizesClocks ? profile.DriftPpm % SimulatedReadings.DriftPpmMax : profile.DriftPpm);
     }
 
     public string Name => _profile.Name;
@@ -71,20 +72,28 @@ internal sealed partial class SimulatedNode
 
     public DurableRecord Record { get; private set; }
 
-    public MessageBroker Broker => _broker!;
+    public MessageBroker Broker => _data!.Broker;
 
-    public RaftCore Core => _core!;
+    /// <summary>The services of the current or the last process.</summary>
+    public NodeRuntime Runtime { get; private set; } = null!;
+
+    public RaftCore Core => Runtime.Replication.Core;
+
+    /// <summary>A disk that was repaired often stays unreliable for days, and the node keeps serving.</summary>
+    public bool IsHealthy => GetStatus().KnowsCommitIndex && Runtime.Health.Health.Verdict.IsReady();
 
     /// <summary>
     /// Reads may lack messages up to this entry if a later one removes them. It is 0 when the node would allow a backup.
     /// </summary>
     public LogIndex IncompleteThrough =>
-        _broker!.HasArchive && _broker.AppliedIndex >= _archive!.View.Marks.OmittedAt ? LogIndex.Zero : _store!.PreviousIndex;
+        Broker.HasArchive && Broker.AppliedIndex >= View.Marks.OmittedAt ? LogIndex.Zero : Log.PreviousIndex;
 
     public LogIndex AppliedIndex => _applier!.AppliedIndex;
 
     /// <summary>The cluster.toml that the process read when it started.</summary>
     public ClusterConfig? Config { get; private set; }
+
+    private LogStore Log => _data!.Log;
 
     /// <summary>Some nodes have a file system that reserves no space. Background work sometimes finds a file locked.</summary>
     private SimulatedDisk NewDisk() => new()
@@ -118,7 +127,7 @@ internal sealed partial class SimulatedNode
     {
         if (IsUp)
         {
-            Guard(_store!.Finish);
+            Guard(Log.Finish);
         }
 
         Kill();
@@ -214,51 +223,60 @@ internal sealed partial class SimulatedNode
 
     private void Open()
     {
-        _delta = null;
+        (_delta, _altered, _reclaimedAt, _isFenced) = (null, null, LogIndex.Zero, false);
         int life = Life;
         var disk = new ArchiveDisk(LyingDisk.Over(_owned!, _world.Mutant), _world.Mutant, () => life != Life);
         LogIndex stored = StoredIndex;
-        var data = new NodeData<MemoryBrokerStore>(disk, CreateLogOptions(), OpenState, NullLogger.Instance, DigestRowsPerSlice);
-        (_store, _archive, _broker) = (data.Log, data.Archive, data.Broker);
-        _world.Tally.Add("state stores restored from a checkpoint", _broker.AppliedIndex > stored ? 1 : 0);
-        IReadOnlyList<LogEntry> entries = ReadAll(_store);
-        RecoveredLog recovered = _store.Recovered with { State = data.State };
-        Record.Recover(recovered, entries);
-        Identify(recovered.Disk);
-        recovered = StorageMutants.Change(_world.Mutant, recovered, entries);
-        OpenRecoveryServices(data);
-        OpenArchiver(data.Checkpoint);
-        _checker.Restored(Id, _broker);
-        CheckDigest();
-        OpenDigests();
-        Check.That(
-            _broker.AppliedIndex >= _store.PreviousIndex || Record.AwaitsState,
-            $"{Name}: its log begins behind {_store.PreviousIndex}, but its broker's state is that of {_broker.AppliedIndex}");
-        _snapshots = new SnapshotSource(data.Reader, _brokerStore, () => (ulong)_world.Random.NextInt64());
-        _storage = new SimulatedStorage(_world, this, _disk, _store, Record);
-        _applier = new Applier(
-            _broker, _store, Install, exception => throw new SimulationException($"{Name} could not apply", exception));
-        OpenCoordinator();
+        _data = new NodeData(disk, CreateLogOptions(), OpenState, _world.Random, NullLogger.Instance, DigestRowsPerSlice);
+        _world.Tally.Add("state stores restored from a checkpoint", Broker.AppliedIndex > stored ? 1 : 0);
+        CheckRecovered(_data);
+        _storage = new SimulatedStorage(_world, this, _disk, Log, Record);
+        _applier = new Applier(Broker, Log, Install, exception => throw new SimulationException($"{Name} could not apply", exception));
         _timerWatch = new TimerWatch(Name, _profile.ElectionTimeoutTicksMax);
         _quorumWatch = new QuorumWatch(Name, _profile.ElectionTimeoutTicksMin);
-        HybridClock clock = OpenClocks();
-        clock.Observe(recovered.LatestHybridTime);
-        _core = new RaftCore(_profile.Raft(Id, clock.NextTime, HasMessagesThrough) with { VoteLimit = GetVoteLimit }, recovered.State);
-        _replica = new Replica(_core, this, clock, WithFaults(_services!.WithHealth(_profile.Replica(_world.Random), Digests)), NoteRole);
-        Membership = _core.Membership;
-        _commitBefore = _core.CommitIndex;
-        IsUp = true;
-        _world.Tally.Add("starts");
-        _world.Tally.Add("last writes cut at startup", _store.TornBytes > 0 ? 1 : 0);
-        _world.Trace.Line(
-            Name,
-            $"starts on disk {Id.Disk:x}: {recovered.State.HardState}, log {recovered.State.Previous.Index} to {recovered.State.Last.Index}, "
-                + $"applied {_broker.AppliedIndex}, {_store.TornBytes} torn bytes, members {_core.Membership}");
+        (Addresses, Dispatcher) = (new NodeAddresses(Config!), new SimulatedDispatcher(_world, Broker));
+        Assemble(_data, life);
+        (Membership, _commitBefore, IsUp) = (Core.Membership, Core.CommitIndex, true);
+        OpenCoordinator();
         After(_world.Random.Next(World.TickUs), Tick);
         After(_profile.CheckpointUs, Freeze);
-        StartJobs(clock);
-        _recoveryJob = _services!.AddJobs(AddRecoveryJob, ReadStatus, _archiver!, Digests, _snapshots, scrubState: _ => { });
-        StartFounder();
+    }
+
+    private void Assemble(NodeData data, int life)
+    {
+        var settings = new LiveSettings(Config!, ClusterFile.EntryOf(Name), () => Config!);
+        var clocks = new SimulatedReadings(_world, Clock, Broker);
+        Runtime = new NodeRuntime(new NodeEnvironment(settings, _owned!, data, clocks, _world.Random, this, this, this, NullLogger.Instance)
+        {
+            RebuildAllowedAtMs = _lifecycle.RebuildAllowedAtMs,
+            Decorator = options => Decorate(options, life),
+        });
+        if (_world.Mutant == Mutant.CutWriteForgotten)
+        {
+            Runtime.Health.Votes.LowerUncertain(default);
+        }
+    }
+
+    private void CheckRecovered(NodeData data)
+    {
+        Record.Recover(Log.Recovered with { State = data.State }, ReadAll(Log));
+        Identify(data.Self.Disk);
+
+        // A corrupt checkpoint is discarded as on a full disk.
+        _archiveRecord.Recover(View, _disk, Log.PreviousIndex);
+        _archiveRecord.NoteDisk(_isDamaged);
+        _archiveRecord.CheckRebuildable(data.Checkpoint.Applied, Broker.AppliedIndex, Log.PreviousIndex);
+        _checker.Restored(Id, Broker);
+        CheckDigest();
+        Check.That(
+            Broker.AppliedIndex >= Log.PreviousIndex || Record.AwaitsState,
+            $"{Name}: its log starts after {Log.PreviousIndex}, but its state is that of {Broker.AppliedIndex}");
+        _world.Tally.Add("starts");
+        _world.Tally.Add("last writes cut at startup", Log.TornBytes > 0 ? 1 : 0);
+        _world.Trace.Line(
+            Name,
+            $"starts on disk {Id.Disk:x}: {data.State.HardState}, log {Log.PreviousIndex} to {Log.LastIndex}, "
+            + $"applied {Broker.AppliedIndex}, {Log.TornBytes} torn bytes");
     }
 
     private LogStoreOptions CreateLogOptions() => new()
@@ -308,14 +326,13 @@ internal sealed partial class SimulatedNode
         _durableSequence = 0;
         _resumeUs = 0;
         _isFailureExpected = false;
-        _snapshots?.Dispose();
+        _lanes.Clear();
+        _data?.Snapshots.Dispose();
     }
 
-    private void NoteRole(RoleChange change)
+    void IReplicaHost.OnRoleChanged(RoleChange change)
     {
         _timerWatch!.Changed(change);
-        _synchronizer?.Wake();
-        WakeDelayedDelivery();
         _world.Trace.Line(Name, $"is {change.Role} in term {change.Term}: {change.Reason}");
         _world.Trace.Mix((ulong)change.Role);
         _world.Tally.Add($"became {change.Role}");

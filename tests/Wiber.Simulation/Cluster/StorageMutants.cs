@@ -16,28 +16,15 @@ internal static class StorageMutants
         _ => batch,
     };
 
-    public static RecoveredLog Change(Mutant mutant, RecoveredLog recovered, IReadOnlyList<LogEntry> entries)
+    public static PersistentState Change(Mutant mutant, PersistentState state, Func<IReadOnlyList<LogEntry>> readLog) => mutant switch
     {
-        PersistentState state = recovered.State;
-        if (mutant == Mutant.VoteForgottenAtStart)
+        Mutant.VoteForgottenAtStart => state with { HardState = state.HardState with { VotedFor = null } },
+        Mutant.LastEntryForgottenAtStart when readLog() is [.., var last, _] => state with
         {
-            return recovered with { State = state with { HardState = state.HardState with { VotedFor = null } } };
-        }
-
-        if (mutant != Mutant.LastEntryForgottenAtStart || entries.Count < 2)
-        {
-            return recovered;
-        }
-
-        LogLink last = LogLink.To(entries[^2].Header);
-        return recovered with
-        {
-            State = state with
-            {
-                Last = last,
-                Terms = [.. state.Terms.Where(term => term.FirstIndex <= last.Index)],
-                Memberships = [.. state.Memberships.Where(membership => membership.Index <= last.Index)],
-            },
-        };
-    }
+            Last = LogLink.To(last.Header),
+            Terms = [.. state.Terms.Where(term => term.FirstIndex <= last.Index)],
+            Memberships = [.. state.Memberships.Where(membership => membership.Index <= last.Index)],
+        },
+        _ => state,
+    };
 }

@@ -20,6 +20,9 @@ internal sealed record World(
 {
     public const int TickUs = 10_000;
 
+    /// <inheritdoc cref="SimulationOptions.OmittedJob"/>
+    public string? OmittedJob { get; init; }
+
     /// <summary>Nothing bad happens any more: the cluster has to show that it recovers.</summary>
     public bool IsHealed { get; set; }
 

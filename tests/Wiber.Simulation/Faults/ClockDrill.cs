@@ -249,7 +249,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
                 if ((pending is null || (pending.Task.IsCompleted && pending.Task.Result.Outcome is null)) && Leader is { } leader)
                 {
                     pending = new PendingProposal(encode());
-                    leader.Offer(new Proposed(pending));
+                    leader.Propose(pending);
                 }
 
                 return pending is { Task.IsCompleted: true } && pending.Task.Result.Outcome is not null;

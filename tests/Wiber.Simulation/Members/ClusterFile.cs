@@ -11,9 +11,17 @@ internal sealed class ClusterFile
     private const int PeerPort = 2;
 
     private readonly List<string> _names;
+    private readonly Client.Configuration.RaftOptions _raft;
 
-    public ClusterFile(IEnumerable<string> names)
+    public ClusterFile(IEnumerable<string> names, Node.Raft.RaftOptions raft)
     {
+        const int TickMs = World.TickUs / 1_000;
+        _raft = new()
+        {
+            ElectionTimeoutMsMin = raft.ElectionTimeoutTicksMin * TickMs,
+            ElectionTimeoutMsMax = raft.ElectionTimeoutTicksMax * TickMs,
+            HeartbeatMs = raft.HeartbeatTicks * TickMs,
+        };
         _names = [.. names];
         Config = Write();
     }
@@ -25,6 +33,8 @@ internal sealed class ClusterFile
 
     /// <summary>How a node is entered in the file.</summary>
     public static Member MemberOf(NodeId id, MemberRole role) => new(id, role, id.Value, Port, PeerPort);
+
+    public static NodeConfig EntryOf(string name) => new() { Id = name, Host = name, Port = Port, PeerPort = PeerPort };
 
     /// <summary>Which machine has this address.</summary>
     public static int NumberOf(Uri address) => NodeProfile.NumberOf(address.Host);
@@ -46,6 +56,6 @@ internal sealed class ClusterFile
         NodeProfile.ClusterName,
         "cluster.toml",
         "data",
-        new Wiber.Client.Configuration.RaftOptions(),
-        _names.Select(name => new NodeConfig { Id = name, Host = name, Port = Port, PeerPort = PeerPort }));
+        _raft,
+        _names.Select(EntryOf));
 }

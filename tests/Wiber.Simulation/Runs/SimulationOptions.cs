@@ -25,4 +25,7 @@ public sealed record SimulationOptions(int Seed, int Ticks, int Nodes = 0, Mutan
             or Mutant.MemoryIgnoresOwners;
         init;
     }
+
+    /// <summary>The name of a background job that no node runs, which the run should notice.</summary>
+    public string? OmittedJob { get; init; }
 }

@@ -87,6 +87,7 @@ public sealed partial class SimulationRun
         _world = new World(events, random, new Trace(events, trace), plan, load, new Tally(), options.Mutant, oracle)
         {
             RunTick = Tick,
+            OmittedJob = options.OmittedJob,
         };
         int machines = voters + (plan.ChangeInterval > 0 ? SpareMachines : 0);
         _network = new SimulatedNetwork(_world, machines);
@@ -104,14 +105,12 @@ public sealed partial class SimulationRun
             var node = new SimulatedNode(_world, _checker, new NodeProfile(number, random, raft, retention), _network);
             node.Calls = calls;
             node.Census = _census;
-            node.Connect = peer => calls.Connect(node, peer);
-            node.IsConnected = peer => calls.IsConnected(node, peer);
             node.CapacityBytes = load.FillsDisks ? random.Next(2, 5) * 100_000 : null;
             _nodes.Add(node);
         }
 
         _network.Attach(Deliver);
-        var file = new ClusterFile(_nodes.Take(voters).Select(node => node.Name));
+        var file = new ClusterFile(_nodes.Take(voters).Select(node => node.Name), raft);
         var budget = new LossBudget(_nodes, _checker);
         _operator = new ClusterOperator(_world, _nodes, file, budget, calls);
         _faults = new FaultInjector(_world, _nodes, _network, file, budget);

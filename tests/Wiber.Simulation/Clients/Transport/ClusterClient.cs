@@ -84,7 +84,7 @@ internal sealed class ClusterClient
     /// <summary>Handles an attempt that appends entries.</summary>
     public Func<Attempt?> Propose(SimulatedNode node, PendingProposal[] pending)
     {
-        _world.Events.After(TravelUs(), () => Array.ForEach(pending, each => node.Offer(new Proposed(each))));
+        _world.Events.After(TravelUs(), () => Array.ForEach(pending, each => node.Propose(each)));
         return () => Array.TrueForAll(pending, static each => each.Task.IsCompleted)
             ? Translate([.. pending.Select(each => each.Task.Result)])
             : null;

@@ -28,7 +28,7 @@ public class SingleNode : IAsyncLifetime
     private readonly string _folder = Directory.CreateTempSubdirectory("wiber-openapi-").FullName;
     private CancellationTokenSource _stopping = new();
     private NodeSecurity? _security;
-    private NodeServices? _services;
+    private DaemonNode? _services;
     private NodeServer? _server;
     private OpenApiDocument? _document;
     private Exception? _failure;
@@ -148,9 +148,7 @@ public class SingleNode : IAsyncLifetime
         _security = NodeSecurity.Load(cluster, node, NullLogger.Instance);
         var physical = new PhysicalDisk(node.DataDirectory);
         _disk = OwnedDisk.Claim(physical, token: 1);
-        _services = NodeServices.Open(
-            cluster,
-            node,
+        _services = DaemonNode.Open(new DaemonParts(
             new LiveSettings(cluster, node, () => new ClusterConfig(cluster.Name, cluster.FilePath, "data", cluster.Raft, [node])
             {
                 Limits = cluster.Limits,
@@ -161,12 +159,11 @@ public class SingleNode : IAsyncLifetime
             physical.Deleted,
             _security,
             new ShiftedClockSource(ClockSource, new ClockShift(ClockOffsetMs, DriftPpm: 0)),
-            rebuildAllowedAtMs: 0,
-            Log,
+            Log.CreateLogger(node.Id),
             exception => _failure = exception,
-            _stopping.Token);
+            _stopping.Token));
         _server = NodeWebServer.Build(
-            api => _services.AddTo(api.AddSingleton(loggers).AddSingleton<INodeLifetime>(Lifetime)), [IPAddress.Loopback]);
+            api => _services.Export(api.AddSingleton(loggers).AddSingleton<INodeLifetime>(Lifetime)), [IPAddress.Loopback]);
         await _server.StartAsync();
         _services.Start(Get<TokenChanges>());
         await TestCluster.WaitUntilAsync(IsReadyAsync, "the node to be ready");

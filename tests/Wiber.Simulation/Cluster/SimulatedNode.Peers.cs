@@ -1,4 +1,7 @@
+using Wiber.Node.Background;
 using Wiber.Node.Background.Bootstrap;
+using Wiber.Node.Background.ClockSync;
+using Wiber.Node.Clock;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -7,58 +10,59 @@ using Wiber.Simulation.Runs;
 
 namespace Wiber.Simulation.Cluster;
 
-// The requests of bootstrap, rejoin and retirement.
-internal sealed partial class SimulatedNode
+// The requests of bootstrap, rejoin, retirement and clock synchronization.
+internal sealed partial class SimulatedNode : IPeers
 {
-    private Founder? _founder;
-    private SimulatedLane? _founderTimer;
-    private NodeAddresses? _addresses;
     private bool _isFenced;
-
-    // As in the daemon, the status is up to a tick older than the network's members.
-    private ReplicaStatus? _tickStatus;
-    private Membership _networkMembers = Membership.Unknown;
 
     public PeerCalls Calls { private get; set; } = null!;
 
-    public bool IsRetired => _services!.Retirement.IsRetired;
+    public NodeAddresses Addresses { get; private set; } = null!;
+
+    public Membership Members { get; set; } = Membership.Unknown;
+
+    public Func<MembershipClaim?> Claim { private get; set; } = () => null;
+
+    public ClockSynchronizer Synchronizer => Runtime.Clocks.Synchronizer;
+
+    public bool IsRetired => Runtime.Replication.Retirement.IsRetired;
+
+    int IPeers.AllowedVersion => _world.Load.VersionAt(_world.Events.NowUs);
 
     /// <summary>Whether the node has been a member, and knows the address of one of these nodes.</summary>
     public bool CanLearnRemovalFrom(IEnumerable<SimulatedNode> members) => !Membership.IsUnknown
         && members.Any(member => Membership.FindName(member.Name) is not null || Config!.FindNode(member.Name) is not null);
 
-    private void StartFounder()
+    /// <summary>Whether a connection is open, even if it loses messages.</summary>
+    bool IPeers.IsConnected(NodeId peer) => IsUp && Calls.IsConnected(this, peer) && !(_world.Mutant == Mutant.RetirementNeverEnds && IsRetired);
+
+    void IPeers.Identify(Uri peer, Action<PeerIdentity?> onEnd) =>
+        Calls.Ask(this, ClusterFile.NumberOf(peer), asked => asked.DescribeIdentity(), ExpectResponse(onEnd, null));
+
+    void IPeers.Join(Uri leader, JoinRequest request, Action<JoinResult> onEnd) =>
+        Join(ClusterFile.NumberOf(leader), ExpectResponse(onEnd, new JoinResult(Failure: "failed")));
+
+    void IPeers.MeasureClock(Member member, bool hasWallJumped, Action<(ClockExchange Sample, ClockAnnouncement Announcement)?> onEnd)
     {
-        (_addresses, _tickStatus, _isFenced) = (new NodeAddresses(Config!), ReadStatus(), false);
-        var parts = new FounderParts(Config!, Id, _addresses, _services!.Retirement)
-        {
-            Status = () => _tickStatus,
-            TryBring = Offer,
-            Connect = members => _networkMembers = members,
-            IsConnected = peer => IsConnected(peer) && !(_world.Mutant == Mutant.RetirementNeverEnds && IsRetired),
-            TakeFenced = TakeFenced,
-            Identify = (address, onEnd) => Calls.Ask(
-                this, ClusterFile.NumberOf(address), peer => peer.DescribeIdentity(), ExpectResponse(onEnd, null)),
-            Join = (leader, _, onEnd) => Join(ClusterFile.NumberOf(leader), ExpectResponse(onEnd, new JoinResult(Failure: "failed"))),
-        };
-        _founder = _services.CreateFounder(parts, isDataMissing: () => false);
-        _founderTimer = StartLane(_founder);
+        (long sentUs, onEnd) = (Clock.MonotonicUs, ExpectResponse(onEnd, null, ClockExchange.DelayUsMax));
+        Calls.Ask(this, NodeProfile.NumberOf(member.Id.Value), asked => asked.Synchronizer.Respond(hasWallJumped), time => onEnd(
+            new ClockExchange(sentUs, time.ReceivedUs, time.SentUs, Clock.MonotonicUs) is { IsUsable: true } sample ? (sample, time.Clock) : null));
     }
 
     private PeerIdentity DescribeIdentity()
     {
-        PeerIdentity identity = IdentityEndpoint.Describe(Config!, Id, _addresses!, _tickStatus!, _networkMembers, LogIndex.Zero);
+        PeerIdentity identity = IdentityEndpoint.Describe(Config!, Id, Addresses, GetStatus(), Members, LogIndex.Zero);
         return _world.Mutant == Mutant.RemovalNotReported ? identity with { IsMembershipCommitted = false } : identity;
     }
 
     private bool Rejects(MembershipClaim? claim) =>
-        claim is not null && _world.Mutant != Mutant.RemovalNotReported && PeerFence.Rejects(claim, _tickStatus!, _networkMembers);
+        claim is not null && _world.Mutant != Mutant.RemovalNotReported && PeerFence.Rejects(claim, GetStatus(), Members);
 
     /// <summary>The simulated network has no streams, so each round presents the claim as a reconnect would.</summary>
-    private bool TakeFenced()
+    bool IPeers.TakeFenced()
     {
-        MembershipClaim? claim = _founder!.Claim;
-        foreach (NodeId id in _networkMembers.Members.Select(member => member.Id).Where(id => id != Id))
+        MembershipClaim? claim = Claim();
+        foreach (NodeId id in Members.Members.Select(member => member.Id).Where(id => id != Id))
         {
             Calls.Ask(this, NodeProfile.NumberOf(id.Value), peer => peer.Id == id && peer.Rejects(claim), isGone => _isFenced |= isGone);
         }
@@ -68,11 +72,11 @@ internal sealed partial class SimulatedNode
     }
 
     /// <summary>Ends a request once: with its response, with a connection error, or occasionally with a timeout.</summary>
-    private Action<T> ExpectResponse<T>(Action<T> onEnd, T failure)
+    private Action<T> ExpectResponse<T>(Action<T> onEnd, T failure, long? timeoutUs = null)
     {
         int life = Life;
         bool hasEnded = false;
-        After(_world.Chance(20) ? 5_000_000 : _world.Random.Next(40_000, 400_000), () => End(failure));
+        After(timeoutUs ?? (_world.Chance(20) ? 5_000_000 : _world.Random.Next(40_000, 400_000)), () => End(failure));
         return End;
 
         void End(T result)
@@ -81,7 +85,6 @@ internal sealed partial class SimulatedNode
             {
                 hasEnded = true;
                 onEnd(result);
-                _founderTimer!.Wake();
             }
         }
     }
@@ -90,7 +93,7 @@ internal sealed partial class SimulatedNode
     private void Join(int number, Action<JoinResult> onEnd)
     {
         _world.Tally.Add("joins asked for");
-        (NodeId id, MembershipClaim? claim) = (Id, _founder!.Claim);
+        (NodeId id, MembershipClaim? claim) = (Id, Claim());
         Calls.Reach(Number, number, leader =>
         {
             if (leader.Rejects(claim))
@@ -106,7 +109,7 @@ internal sealed partial class SimulatedNode
         void Admit(SimulatedNode leader, PeerIdentity applicant)
         {
             bool isNameTaken = MembershipClaim.ShowsAdmission(applicant);
-            if (applicant.Disk != DiskText.Of(id.Disk) || (isNameTaken && leader._networkMembers.Find(id) is not null))
+            if (applicant.Disk != DiskText.Of(id.Disk) || (isNameTaken && leader.Members.Find(id) is not null))
             {
                 return;
             }

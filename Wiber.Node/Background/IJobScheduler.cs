@@ -1,0 +1,16 @@
+namespace Wiber.Node.Background;
+
+/// <summary>Runs background jobs in real or in simulated time.</summary>
+internal interface IJobScheduler
+{
+    /// <summary>The monotonic clock that jobs receive.</summary>
+    public long NowMs { get; }
+
+    public CancellationToken Stopping { get; }
+
+    /// <summary>Adds a <see cref="JobLane"/>.</summary>
+    public void Add(IReadOnlyList<IJob> jobs, JobSignal? signal = null);
+
+    /// <summary>Adds a job that blocks for long periods and proposes nothing.</summary>
+    public void AddBlocking(IJob job, JobSignal? signal = null);
+}

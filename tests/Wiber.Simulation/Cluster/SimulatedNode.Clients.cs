@@ -1,0 +1,75 @@
+using System.Text;
+using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Clock;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+using Wiber.Simulation.Checks;
+
+namespace Wiber.Simulation.Cluster;
+
+// The requests of clients, after a protocol has decoded them.
+internal sealed partial class SimulatedNode
+{
+    public SimulatedDispatcher Dispatcher { get; private set; } = null!;
+
+    public Timestamp Timestamp => Synchronizer.Timestamp;
+
+    /// <summary>Passes a client's proposal through the real admission. Returns false if the node is down or overloaded.</summary>
+    public bool Propose(PendingProposal pending)
+    {
+        Problem? problem = null;
+        if (!IsUp || (Core.Role == Role.Leader && !TryServe(() => problem = Admit(pending.Proposal))))
+        {
+            return false;
+        }
+
+        if (problem is null)
+        {
+            return Offer(new Proposed(pending));
+        }
+
+        _world.Tally.Add($"rejected by admission: {problem.Code}");
+        _world.Trace.Line(Name, $"rejects a proposal: {problem.Detail}");
+        pending.End(new ProposalResult(ProposalStatus.Overloaded));
+        return true;
+    }
+
+    /// <summary>Returns the member's assignment, or null if its session has ended.</summary>
+    public MemberAssignment? Heartbeat(string group, string member, LogIndex joinedAt)
+    {
+        MemberAssignment? assignment = Broker.Groups.FindAssignment(group, member);
+        if (assignment?.Member.JoinedAt != joinedAt)
+        {
+            return null;
+        }
+
+        Runtime.Delivery.Sessions.NoteHeard(group, member);
+        return assignment;
+    }
+
+    private Problem? Admit(Proposal proposal)
+    {
+        (AdmissionControl admission, EncodedBatch batch) = (Runtime.Delivery.Admission, new(proposal, LargestPayloadBytes: 0));
+        if (proposal.Kind == EntryKind.Messages && MessageBatchReader.TryOpen(batch.Body, out MessageBatchReader header, out _))
+        {
+            // A protocol's lookup of the topic can be outdated, so the state machine must still meet deleted topics and partitions.
+            var destination = new BatchDestination(Encoding.ASCII.GetString(header.Topic), int.MaxValue, int.MaxValue);
+            return admission.CheckBatch(default, destination, batch) ?? admission.TakeDiskSpace(default, batch);
+        }
+
+        Check.That(BrokerCommand.TryDecode(batch.Body, out BrokerCommand? command), $"a client has sent an invalid command");
+        try
+        {
+            admission.RequireCommand(default, command!);
+            return null;
+        }
+        catch (ProblemException exception)
+        {
+            return exception.Problem;
+        }
+    }
+}

@@ -1,0 +1,45 @@
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Clock;
+using Wiber.Node.Host.Composition;
+using Wiber.Simulation.Runs;
+
+namespace Wiber.Simulation.Cluster;
+
+/// <summary>Only the clock drill synchronizes clocks. In other runs, every fault of a wall clock reaches the timestamps.</summary>
+internal sealed class SimulatedReadings(World world, SimulatedClock machine, MessageBroker broker) : NodeClocks(machine, DriftPpmMax, broker)
+{
+    public const int DriftPpmMax = 50;
+
+    private SimulatedClock Machine => (SimulatedClock)Clock.Source;
+
+    private bool IsSynchronized => world.Load.SynchronizesClocks;
+
+    public override bool IsConfirmed() => !IsSynchronized || base.IsConfirmed();
+
+    public override ClockReading ReadForTimestamps() =>
+        world.Mutant == Mutant.TimestampsIgnoreSleep ? new ClockReading(Clock.ReadCalendar(followsSteps: false).Time.Us, 0)
+        : IsSynchronized ? base.ReadForTimestamps()
+        : new ClockReading(Machine.WallUs, null);
+
+    public override ClockReading ReadForExpiry()
+    {
+        Clock.PeersSettledUs = world.Mutant == Mutant.RetentionFollowsSteps ? long.MaxValue : Clock.PeersSettledUs;
+        return IsSynchronized ? base.ReadForExpiry() : new ClockReading(Machine.WallUs, 0);
+    }
+
+    public override ElapsedTime ReadElapsed() => world.Mutant == Mutant.TimestampsStopWhileAhead ? default : base.ReadElapsed();
+
+    public override ElapsedTime ReadRunningTime() => new(world.Events.NowUs);
+
+    public override CalendarReading ReadCalendar()
+    {
+        CalendarReading reading = IsSynchronized ? base.ReadCalendar() : new CalendarReading(new CalendarTime(Machine.TrueUs), IsAgreed: true);
+        return world.Mutant switch
+        {
+            Mutant.DelayedDeliveredEarly => reading with { Time = reading.Time + TimeSpan.FromSeconds(1) },
+            Mutant.CalendarIgnoresSteps => Clock.ReadCalendar(followsSteps: false),
+            Mutant.CalendarFollowsOneClock => reading with { Time = new CalendarTime(Machine.WallUs) },
+            _ => reading,
+        };
+    }
+}
