@@ -11,6 +11,7 @@ using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Retention;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Host;
 using Wiber.Node.Peers;
