@@ -59,7 +59,7 @@ internal sealed class ProposalBatch(params Proposal[] proposals)
 
     private sealed class Part(ProposalBatch batch, int slot, Action? resume) : PendingProposal(batch.Proposals[slot])
     {
-        protected override void GoOn(in ProposalResult result, bool isHere)
+        protected override void OnCompleted(in ProposalResult result, bool mayInline)
         {
             batch._results[slot] = result;
             if (Interlocked.Decrement(ref batch._pendingCount) == 0)

@@ -10,7 +10,16 @@ using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Host;
 
-/// <summary>Carries out the replica's output with the daemon's threads and sockets.</summary>
+/// <summary>
+/// Carries out the replica's output with the daemon's threads and sockets. A publish takes these steps:
+/// <list type="number">
+/// <item>The client connection's thread admits it, and runs a round of the <see cref="ReplicaLoop"/>, which sends it to the followers.</item>
+/// <item>On each follower, the peer connection's thread runs a round, which appends it.</item>
+/// <item>On every node, the <see cref="StorageThread"/> writes and syncs it, and runs a round. A follower's round sends its response.</item>
+/// <item>On the leader, a follower's response or its own sync commits it. That thread then runs the <see cref="Applier"/>, which
+/// responds to the client.</item>
+/// </list>
+/// </summary>
 internal sealed class ReplicaHost : IReplicaHost, IAsyncDisposable
 {
     // The core's limits keep less than this in flight, even while the disk hangs.
@@ -31,7 +40,7 @@ internal sealed class ReplicaHost : IReplicaHost, IAsyncDisposable
         _checkpointer = new BrokerCheckpointer(data.Broker, data.Store, onDiskFull: _diskFull.Note);
         var installer = new SnapshotInstaller(data.Log, data.Broker, _diskFull.Note, logger, stopping);
         Applier = new Applier(data.Broker, data.Log, installer.Install, onFatal);
-        Loop = new ReplicaLoop(TimeSpan.FromMilliseconds(ReplicationServices.TickMs), EndRound, GoOn, onFatal);
+        Loop = new ReplicaLoop(TimeSpan.FromMilliseconds(ReplicationServices.TickMs), FlushOutput, Applier.RunQueued, onFatal);
         Storage = new StorageThread(data.Log, WriteOptions, Loop.ReportDurable, onFatal, _diskFull.Note, Loop.ReportPrefixRemoved);
     }
 
@@ -99,46 +108,11 @@ internal sealed class ReplicaHost : IReplicaHost, IAsyncDisposable
         _checkpointer.Dispose();
     }
 
-    /// <summary>Messages go first: while they are on their way, this node's disk works.</summary>
-    private void EndRound()
+    /// <summary>Sends before it writes, so that the followers' syncs overlap with this node's.</summary>
+    private void FlushOutput()
     {
         _network.Flush();
-        Storage.Begin();
-    }
-
-    /// <summary>Clients of a leader wait for what is applied, the leader of a follower for what is written.</summary>
-    private void GoOn()
-    {
-        if (Loop.Status.Role == Role.Leader)
-        {
-            ApplyQueued();
-            Storage.Write();
-        }
-        else
-        {
-            Storage.Write();
-            Applier.RunQueued();
-        }
-    }
-
-    /// <summary>Applies what is queued, and tells all who wait for it before anything that this leads to is written.</summary>
-    private void ApplyQueued()
-    {
-        if (DiskWait.OfThisThread is not { IsHeld: false } wait)
-        {
-            Applier.RunQueued();
-            return;
-        }
-
-        wait.IsHeld = true;
-        try
-        {
-            Applier.RunQueued();
-        }
-        finally
-        {
-            wait.IsHeld = false;
-        }
+        Storage.Wake();
     }
 
     private Task LoadSnapshotAsync(SnapshotLoad request) => ReportAsync(

@@ -40,7 +40,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
         socket.Dispose();
     }
 
-    /// <summary>Serves it to its end, or until another thread does.</summary>
+    /// <summary>Serves the connection to its end.</summary>
     public void Run()
     {
         Stream? connection = null;
@@ -54,8 +54,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
             Authenticate(connection);
             if (ServeRequests(connection) is { } stream)
             {
-                options.Streams!.Serve(stream, () => End(connection));
-                return;
+                options.Streams!.Serve(stream);
             }
         }
         catch (Exception exception) when (exception is IOException or SocketException or ObjectDisposedException or AuthenticationException)

@@ -64,26 +64,23 @@ internal sealed class PeerEndpoint(
         return Task.CompletedTask;
     }
 
-    /// <summary>Reads a stream on the calling thread, to its end unless another thread goes on with it.</summary>
-    /// <param name="stream">The stream, which was taken.</param>
-    /// <param name="onEnded">Called at its end.</param>
-    public void Serve(PeerStream stream, Action onEnded)
+    /// <summary>Reads an accepted stream to its end, on the calling thread.</summary>
+    public void Serve(PeerStream stream)
     {
         PeerStream? main = stream.Hello.IsControl
             ? _streams.GetValueOrDefault(stream.Hello.From)
             : _streams.AddOrUpdate(stream.Hello.From, stream, (_, earlier) => Replace(earlier, stream));
 
         // The two streams of a link end together. After a kill, the end of the main stream waits behind its backlog.
-        new SteadyWork("peer", () => main is { IsClosing: false } && TryRead(stream, main), () =>
+        while (main is { IsClosing: false } && TryRead(stream, main))
         {
-            main?.IsClosing = true;
-            if (stream == main)
-            {
-                End(stream);
-            }
+        }
 
-            onEnded();
-        }).Run();
+        main?.IsClosing = true;
+        if (stream == main)
+        {
+            End(stream);
+        }
     }
 
     public PeerLiveness Liveness => network.Liveness;

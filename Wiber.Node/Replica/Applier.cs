@@ -6,23 +6,23 @@ using Wiber.Node.Storage;
 namespace Wiber.Node.Replica;
 
 /// <summary>
-/// Applies committed entries to the broker, in order and off the loop, and answers the proposals among them. Like the loop it has no
-/// thread: what takes a moment is done by who brought it, the rest by the thread pool.
+/// Applies committed entries to the broker in order, outside the loop's rounds, and completes their proposals. It has no thread:
+/// the thread whose round committed the entries applies small jobs, and the thread pool those that are large or may block.
 /// </summary>
 internal sealed class Applier : IAsyncDisposable
 {
     private const int ReadBytesMax = 4 * 1024 * 1024;
 
-    /// <summary>As much takes a fraction of a millisecond.</summary>
+    /// <summary>A job within these two limits takes a fraction of a millisecond.</summary>
     private const int LightEntriesMax = 256;
 
     private const long LightBytesMax = 128 * 1024;
 
-    /// <summary>Jobs that who brought one does before the pool goes on; he has a connection to attend to.</summary>
+    /// <summary>After this many jobs, the calling thread returns to its connection or its disk.</summary>
     private const int LightJobsMax = 4;
 
-    /// <summary>Those who wait for a job and go on one after the other on one thread.</summary>
-    private const int ToldTogetherMax = 64;
+    /// <summary>The proposals that one thread completes in a row.</summary>
+    private const int NotifiedTogetherMax = 64;
 
     // Bounded by the replica, which hands over no more than ReplicaOptions.ApplyInflightMax entries ahead.
     private readonly ConcurrentQueue<ApplierJob> _jobs = new();
@@ -44,14 +44,14 @@ internal sealed class Applier : IAsyncDisposable
     /// <param name="broker">The state machine.</param>
     /// <param name="log">Where entries are that are no longer in memory.</param>
     /// <param name="install">Puts a received snapshot into the broker.</param>
-    /// <param name="onFatal">Told when the state can no longer be trusted.</param>
+    /// <param name="onFatal">Notified when the state can no longer be trusted.</param>
     public Applier(MessageBroker broker, LogStore log, Action<InstallJob> install, Action<Exception> onFatal)
     {
         _broker = broker;
         _log = log;
         _install = install;
         _onFatal = onFatal;
-        _runAll = _ => RunQueued(isPatient: true);
+        _runAll = _ => RunQueued(mayBlock: true);
         _appliedIndex = broker.AppliedIndex.Value;
         Signal = new AppliedSignal(broker.AppliedIndex);
     }
@@ -64,15 +64,15 @@ internal sealed class Applier : IAsyncDisposable
     /// <summary>For readers that must not answer before an index is applied.</summary>
     public AppliedSignal Signal { get; }
 
-    /// <summary>Queues a job; jobs follow each other without a gap. <see cref="RunQueued()"/> has it done.</summary>
+    /// <summary>Queues a job for <see cref="RunQueued()"/>. Jobs must be consecutive.</summary>
     public void Enqueue(ApplierJob job) => _jobs.Enqueue(job);
 
-    /// <summary>Does what is queued, here if that takes but a moment.</summary>
+    /// <summary>Runs small jobs on this thread, and moves the others to the thread pool.</summary>
     public void RunQueued()
     {
         if (!_jobs.IsEmpty && _turn.Ask())
         {
-            RunQueued(isPatient: false);
+            RunQueued(mayBlock: false);
         }
     }
 
@@ -82,14 +82,14 @@ internal sealed class Applier : IAsyncDisposable
         _isOver = true;
         if (_turn.Ask())
         {
-            RunQueued(isPatient: true);
+            RunQueued(mayBlock: true);
         }
 
         await _ended.Task;
         _stop.Dispose();
     }
 
-    private void RunQueued(bool isPatient)
+    private void RunQueued(bool mayBlock)
     {
         bool isLast;
         var done = new List<ApplyJob>();
@@ -99,13 +99,13 @@ internal sealed class Applier : IAsyncDisposable
             isLast = _isOver;
             while (TakeNext() is { } job)
             {
-                if (!isPatient && (done.Count == LightJobsMax || !IsLight(job)))
+                if (!mayBlock && (done.Count == LightJobsMax || !IsLight(job)))
                 {
                     _deferred = job;
 
-                    // With the turn, which nobody else can have until it is done.
+                    // The pool thread inherits the turn.
                     ThreadPool.UnsafeQueueUserWorkItem(_runAll, null, preferLocal: false);
-                    done.ForEach(Tell);
+                    done.ForEach(Notify);
                     return;
                 }
 
@@ -115,17 +115,17 @@ internal sealed class Applier : IAsyncDisposable
                     done.Add(apply);
                 }
 
-                if (isPatient && !_jobs.IsEmpty)
+                if (mayBlock && !_jobs.IsEmpty)
                 {
-                    // Who waits for these must not wait for all that follow.
-                    ThreadPool.UnsafeQueueUserWorkItem(static jobs => jobs.ForEach(Tell), done, preferLocal: false);
+                    // These responses must not wait for the remaining jobs.
+                    ThreadPool.UnsafeQueueUserWorkItem(static jobs => jobs.ForEach(Notify), done, preferLocal: false);
                     done = [];
                 }
             }
         }
         while (!_turn.TryEnd());
 
-        done.ForEach(Tell);
+        done.ForEach(Notify);
         if (isLast)
         {
             // Those who take the turn later find that nothing may be applied any more.
@@ -143,29 +143,29 @@ internal sealed class Applier : IAsyncDisposable
     private bool IsLight(ApplierJob job) => job is ApplyJob { Bytes: <= LightBytesMax, Entries.Count: <= LightEntriesMax }
         && !_broker.MayWait;
 
-    /// <summary>Has those go on who wait for a job, the last of them on this thread.</summary>
-    private static void Tell(ApplyJob job)
+    /// <summary>Completes the proposals of a job: the last ones on this thread, and the others in the thread pool.</summary>
+    private static void Notify(ApplyJob job)
     {
         int first = 0;
-        for (; job.Waiting.Count - first > ToldTogetherMax; first += ToldTogetherMax)
+        for (; job.Waiting.Count - first > NotifiedTogetherMax; first += NotifiedTogetherMax)
         {
             ThreadPool.UnsafeQueueUserWorkItem(
-                static part => Tell(part.Waiting, part.first, ToldTogetherMax), (job.Waiting, first), preferLocal: false);
+                static part => Notify(part.Waiting, part.first, NotifiedTogetherMax), (job.Waiting, first), preferLocal: false);
         }
 
-        Tell(job.Waiting, first, job.Waiting.Count - first);
+        Notify(job.Waiting, first, job.Waiting.Count - first);
     }
 
-    private static void Tell(IReadOnlyList<PendingProposal> waiting, int first, int count)
+    private static void Notify(IReadOnlyList<PendingProposal> waiting, int first, int count)
     {
         for (int i = first; i < first + count; i++)
         {
-            waiting[i].Tell(isHere: true);
+            waiting[i].Notify(mayInline: true);
         }
 
         for (int i = first; i < first + count; i++)
         {
-            waiting[i].EndTelling();
+            waiting[i].FlushResponses();
         }
     }
 
@@ -179,7 +179,7 @@ internal sealed class Applier : IAsyncDisposable
 
         try
         {
-            RunUntold(job);
+            Execute(job);
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
@@ -194,19 +194,17 @@ internal sealed class Applier : IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// Runs one job on the caller's thread; the next one must follow it. For who has a thread, or a simulation, of its own.
-    /// </summary>
+    /// <summary>Runs one job on the calling thread. The simulator uses it instead of the queue.</summary>
     internal void Run(ApplierJob job)
     {
-        RunUntold(job);
+        Execute(job);
         foreach (PendingProposal pending in job is ApplyJob apply ? apply.Waiting : [])
         {
-            pending.Tell(isHere: false);
+            pending.Notify(mayInline: false);
         }
     }
 
-    private void RunUntold(ApplierJob job)
+    private void Execute(ApplierJob job)
     {
         try
         {
@@ -269,7 +267,7 @@ internal sealed class Applier : IAsyncDisposable
         }
     }
 
-    /// <summary>What became of whatever a job has not answered is not known.</summary>
+    /// <summary>A proposal that its job has not reached has an unknown outcome.</summary>
     private static void SettleRest(ApplierJob job)
     {
         foreach (PendingProposal pending in job is ApplyJob apply ? apply.Waiting : [])

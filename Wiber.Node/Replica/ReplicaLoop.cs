@@ -6,35 +6,31 @@ using Wiber.Node.Storage;
 namespace Wiber.Node.Replica;
 
 /// <summary>
-/// The one event loop of a node. A round of it takes what has queued up, feeds it to the replica, and lets the replica act once
-/// for all of it: what queues while the disk works is the next batch, so group commit needs no timer.
+/// The node's event loop. A round feeds all queued events to the replica, and then sends and queues its output. It never waits for
+/// the disk. Proposals that arrive during a write form the next batch, so group commit needs no timer.
 /// </summary>
 /// <remarks>
-/// The loop has no thread of its own. Who brings an event runs the round for it, unless one is under way: to wake another thread
-/// takes longer than most rounds (docs/internals/tuning.md). Those that follow go to the thread pool, so that nobody who brings an event is
-/// kept; threads that may wait for the disk (<see cref="DiskWait"/>) have time for some of them.
+/// The loop has no thread, because waking one takes longer than most rounds. The thread that queues an event runs one round, unless a
+/// round is in progress. Events that arrive meanwhile are handled in the thread pool.
 /// </remarks>
 internal sealed class ReplicaLoop : IAsyncDisposable
 {
-    /// <summary>Events that wait; a full queue refuses proposals and slows peers down.</summary>
+    /// <summary>A full queue rejects proposals and blocks peer connections.</summary>
     public const int EventsMax = 16_384;
 
-    /// <summary>Events handled before the replica acts, so that a flood of one kind does not delay the rest.</summary>
+    /// <summary>Keeps a flood of one kind of event from delaying the others.</summary>
     private const int EventsPerRoundMax = 2_048;
 
-    /// <summary>Rounds in a row before what is committed is applied, and other work of the pool has its turn.</summary>
+    /// <summary>After this many rounds, a pool thread applies the committed entries and yields.</summary>
     private const int RoundsInPoolMax = 16;
 
-    /// <summary>The same for a thread that writes what they lead to itself.</summary>
-    private const int PatientRoundsMax = 4;
-
-    /// <summary>A tick while nothing goes on is what an idle node pays for: so many are told at once.</summary>
+    /// <summary>The ticks between two wake-ups of an idle node.</summary>
     private const int IdleTicks = 10;
 
-    /// <summary>As many while something goes on; no timeout is more exact.</summary>
+    /// <summary>The ticks between two wake-ups of a busy node, and thus the resolution of its timeouts.</summary>
     private const int BusyTicks = 2;
 
-    /// <summary>For so long after something went on they are told often: to ask for that anew wakes the clock.</summary>
+    /// <summary>A node counts as busy for this long after its last work, because each change to busy wakes the tick thread.</summary>
     private const int BusyTicksMin = 50;
 
     private readonly Channel<ReplicaEvent> _events = Channel.CreateBounded<ReplicaEvent>(
@@ -44,10 +40,10 @@ internal sealed class ReplicaLoop : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly WorkTurn _turn = new();
-    private readonly Action _onRoundEnded;
-    private readonly Action _afterRounds;
+    private readonly Action _flushOutput;
+    private readonly Action _applyCommitted;
     private readonly Action<Exception> _onFatal;
-    private readonly Action<object?> _goOn;
+    private readonly Action<object?> _continueInPool;
 
     private readonly TickClock _clock;
     private Replica _replica = null!;
@@ -63,18 +59,16 @@ internal sealed class ReplicaLoop : IAsyncDisposable
     // Never disposed: callers may still hold the token, and a source without a timer owns no resources.
     private volatile CancellationTokenSource _leaderChanged = new();
 
-    /// <param name="tickInterval">How long the core's tick is.</param>
-    /// <param name="onRoundEnded">Called behind every round: what the replica sent may go on its way.</param>
-    /// <param name="afterRounds">
-    /// Called by whoever ran rounds, when another one may run the next already: for what may take longer.
-    /// </param>
-    /// <param name="onFatal">Told when the replica's state can no longer be trusted.</param>
-    public ReplicaLoop(TimeSpan tickInterval, Action onRoundEnded, Action afterRounds, Action<Exception> onFatal)
+    /// <param name="tickInterval">The length of the core's tick.</param>
+    /// <param name="flushOutput">Starts the sends and the write of a round. It is the round's last step.</param>
+    /// <param name="applyCommitted">Runs on the same thread after the round, when another thread can already run the next.</param>
+    /// <param name="onFatal">Stops the node.</param>
+    public ReplicaLoop(TimeSpan tickInterval, Action flushOutput, Action applyCommitted, Action<Exception> onFatal)
     {
-        _onRoundEnded = onRoundEnded;
-        _afterRounds = afterRounds;
+        _flushOutput = flushOutput;
+        _applyCommitted = applyCommitted;
         _onFatal = onFatal;
-        _goOn = _ => RunRounds(RoundsInPoolMax);
+        _continueInPool = _ => RunRounds(RoundsInPoolMax);
         _clock = new TickClock(tickInterval, RunRound);
     }
 
@@ -108,10 +102,7 @@ internal sealed class ReplicaLoop : IAsyncDisposable
         _isRunning = true;
     }
 
-    /// <summary>
-    /// Queues proposals that are appended all or none, one behind the other. False if the node has too much to do; nothing was
-    /// appended then.
-    /// </summary>
+    /// <summary>Queues proposals to append consecutively, all or none. Returns false if the queue is full.</summary>
     public bool TryPropose(params IReadOnlyList<PendingProposal> group)
     {
         if (!_proposals.TryAdd(group))
@@ -123,7 +114,7 @@ internal sealed class ReplicaLoop : IAsyncDisposable
         return true;
     }
 
-    /// <summary>Queues proposals of which each is appended or not; those for which there is no room end so.</summary>
+    /// <summary>Queues independent proposals. Those that do not fit complete as overloaded.</summary>
     public void ProposeEach(IReadOnlyList<PendingProposal> proposals)
     {
         foreach (PendingProposal proposal in proposals)
@@ -139,8 +130,7 @@ internal sealed class ReplicaLoop : IAsyncDisposable
 
     private void BeginProposals()
     {
-        // The last disk that is waited for starts the next round; the barrier keeps the question behind the queuing, or both sides
-        // could miss each other.
+        // The end of a write starts the next round. Without the barrier, that round and this thread could miss each other.
         Interlocked.MemoryBarrier();
         if (!_isWriting || _proposals.HasLarge)
         {
@@ -148,7 +138,7 @@ internal sealed class ReplicaLoop : IAsyncDisposable
         }
     }
 
-    /// <summary>Queues an event. False if the node has too much to do; then it is lost.</summary>
+    /// <summary>Queues an event and runs a round. Returns false if the queue is full.</summary>
     public bool TryBring(ReplicaEvent next)
     {
         bool isQueued = _events.Writer.TryWrite(next);
@@ -160,10 +150,7 @@ internal sealed class ReplicaLoop : IAsyncDisposable
         return isQueued;
     }
 
-    /// <summary>
-    /// Queues events that came together, and runs one round for all. For who may block: while the queue is full it waits, which
-    /// slows peers down.
-    /// </summary>
+    /// <summary>Queues events and runs one round for all. It blocks while the queue is full, which slows the peer down.</summary>
     /// <exception cref="ChannelClosedException">The node is going down.</exception>
     public void Bring(IReadOnlyList<ReplicaEvent> together)
     {
@@ -171,8 +158,7 @@ internal sealed class ReplicaLoop : IAsyncDisposable
         {
             if (!_events.Writer.TryWrite(together[i]))
             {
-                // Elsewhere: who writes to the disk between two of them may find that others bring what comes behind them.
-                ThreadPool.UnsafeQueueUserWorkItem(static loop => loop.RunRound(), this, preferLocal: false);
+                RunRound();
                 _events.Writer.WriteAsync(together[i]).AsTask().GetAwaiter().GetResult();
             }
         }
@@ -194,21 +180,14 @@ internal sealed class ReplicaLoop : IAsyncDisposable
     /// <summary>Every write up to this sequence is on disk.</summary>
     public void ReportDurable(ulong sequence)
     {
-        // Threads that write one behind the other may report at the same time.
-        ulong known = Volatile.Read(ref _durableSequence);
-        while (known < sequence)
-        {
-            ulong before = Interlocked.CompareExchange(ref _durableSequence, sequence, known);
-            known = before == known ? sequence : before;
-        }
-
+        Volatile.Write(ref _durableSequence, sequence);
         RunRound();
     }
 
     /// <summary>The oldest entries, up to this one, were removed from the disk.</summary>
     public void ReportPrefixRemoved(LogLink last)
     {
-        // Beside the queue, like what is durable: the disk's thread cannot wait for room in it.
+        // The storage thread must not block on a full queue.
         Volatile.Write(ref _prefixRemoved, new ReplicaEvent.PrefixRemoved(last));
         RunRound();
     }
@@ -243,12 +222,12 @@ internal sealed class ReplicaLoop : IAsyncDisposable
         _stop.Dispose();
     }
 
-    /// <summary>Runs a round, here and now unless one is under way, which another follows then.</summary>
+    /// <summary>Runs a round on this thread. If one is in progress, it requests another and returns.</summary>
     private void RunRound()
     {
         if (_isRunning && _turn.Ask())
         {
-            RunRounds(DiskWait.OfThisThread is null ? 1 : PatientRoundsMax);
+            RunRounds(roundsMax: 1);
         }
     }
 
@@ -264,13 +243,13 @@ internal sealed class ReplicaLoop : IAsyncDisposable
 
             if (_turn.TryEnd())
             {
-                _afterRounds();
+                _applyCommitted();
                 return;
             }
         }
 
-        ThreadPool.UnsafeQueueUserWorkItem(_goOn, null, preferLocal: false);
-        _afterRounds();
+        ThreadPool.UnsafeQueueUserWorkItem(_continueInPool, null, preferLocal: false);
+        _applyCommitted();
     }
 
     private void HandleWaiting()
@@ -293,7 +272,7 @@ internal sealed class ReplicaLoop : IAsyncDisposable
             NoteWriting();
             NoteLeader();
             NoteTicks();
-            _onRoundEnded();
+            _flushOutput();
             Counters.NoteRound(handled, Stopwatch.GetTimestamp() - started);
         }
 #pragma warning disable CA1031
@@ -306,7 +285,7 @@ internal sealed class ReplicaLoop : IAsyncDisposable
         }
     }
 
-    /// <summary>Tells the time that went by, before what came meanwhile: to a timeout that begins now it does not count.</summary>
+    /// <summary>Delivers elapsed ticks before the events, so that they do not count toward a timeout that an event starts.</summary>
     private void Tick()
     {
         int ticks = _clock.Take();
@@ -342,7 +321,7 @@ internal sealed class ReplicaLoop : IAsyncDisposable
     }
 
     /// <summary>
-    /// While the disks write what came before, small proposals would only wait behind it, and cost every follower a message and a
+    /// While the disks write what came before, small proposals would only wait for them, and cost every follower a message and a
     /// sync of their own: they wait while <see cref="Replica.IsWriting"/>, and form one batch. A large proposal ends the wait, and
     /// so does a tick, because a disk may hang or be far away.
     /// </summary>
@@ -363,7 +342,7 @@ internal sealed class ReplicaLoop : IAsyncDisposable
         return handled;
     }
 
-    /// <summary>Who waits for a leader waits for nothing else, so this must not wait for the next tick.</summary>
+    /// <summary>Publishes a change of the leader immediately, because requests wait for it.</summary>
     private void NoteLeader()
     {
         if (_replica.Role == _status.Role && _replica.Leader == _status.Leader)
@@ -388,7 +367,7 @@ internal sealed class ReplicaLoop : IAsyncDisposable
         }
     }
 
-    /// <summary>Proposals that came while this round began saw disks at work, and asked for no round of their own.</summary>
+    /// <summary>Proposals that were queued during a write requested no round, so the end of the write must.</summary>
     private void NoteWriting()
     {
         bool wasWriting = _isWriting;
@@ -399,7 +378,7 @@ internal sealed class ReplicaLoop : IAsyncDisposable
         }
     }
 
-    /// <summary>Says when time matters again.</summary>
+    /// <summary>Schedules the next wake-up of the tick thread.</summary>
     private void NoteTicks()
     {
         if (_isWriting || _proposals.Count > 0 || _replica.IsBusy || !_replica.IsAt(_status))
@@ -407,12 +386,12 @@ internal sealed class ReplicaLoop : IAsyncDisposable
             _busyTicksLeft = BusyTicksMin;
         }
 
-        // Whose timeout runs out looks again half way: the whole rest at once could be the time of a pause with messages unread.
+        // A follower wakes halfway to its timeout, so that after a pause it reads its messages before the timeout expires.
         int due = _replica.Role == Role.Leader ? _replica.TicksUntilDue : (_replica.TicksUntilDue + 1) / 2;
         _clock.Need(Math.Min(due, _busyTicksLeft > 0 ? BusyTicks : IdleTicks));
     }
 
-    /// <summary>Answers everyone who still waits, queued or not: the node is going down.</summary>
+    /// <summary>Completes all proposals and events, because the node is stopping.</summary>
     private void EndWaiting()
     {
         _events.Writer.TryComplete();
@@ -425,26 +404,4 @@ internal sealed class ReplicaLoop : IAsyncDisposable
 
         _ended.TrySetResult();
     }
-}
-
-/// <summary>
-/// Lets one of many callers do the work of all: who asks first has the turn, and what others ask for meanwhile is done before the
-/// turn ends. Nobody waits, and nothing that was asked for is missed.
-/// </summary>
-internal sealed class WorkTurn
-{
-    private const int Free = 0;
-    private const int Taken = 1;
-    private const int AskedFor = 2;
-
-    private int _state;
-
-    /// <summary>Asks for work that is there to see. True if the caller has the turn now and must begin.</summary>
-    public bool Ask() => Interlocked.Exchange(ref _state, AskedFor) == Free;
-
-    /// <summary>Before looking for work: what is asked for from now on makes <see cref="TryEnd"/> fail.</summary>
-    public void Begin() => Interlocked.Exchange(ref _state, Taken);
-
-    /// <summary>After the work: false if more was asked for, and the caller must begin again.</summary>
-    public bool TryEnd() => Interlocked.CompareExchange(ref _state, Free, Taken) == Taken;
 }

@@ -3,19 +3,11 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Storage;
 
 /// <summary>
-/// Writes a store, one thread at a time: syncs block, and must not block the thread pool. A thread that may wait for the disk
-/// (<see cref="DiskWait"/>) writes what it has queued itself, which wakes nobody; for all others there is one here. What queues while
-/// one sync runs is made durable by the next: that is the group commit. The callbacks run on the thread that writes and must be
-/// short.
+/// The only thread that writes and syncs the log, so a hanging disk blocks no heartbeat. The batches that queue during one sync share
+/// the next (group commit). The callbacks run on this thread.
 /// </summary>
 internal sealed class StorageThread : IDisposable
 {
-    /// <summary>Writes in a row by a thread that has other work, too.</summary>
-    private const int WritesInRowMax = 4;
-
-    /// <summary>A thread that waits for longer is relieved of its other work.</summary>
-    private const int LongWaitMs = 20;
-
     private readonly LogStore _store;
     private readonly StorageThreadOptions _options;
     private readonly Action<ulong> _onDurable;
@@ -25,25 +17,21 @@ internal sealed class StorageThread : IDisposable
     private readonly Thread _thread;
 
     private readonly object _gate = new();
-    private readonly Queue<PersistBatch> _queue = new();
+    private readonly List<PersistBatch> _queue = [];
     private readonly WriteLatency _latency = new();
     private long _queuedBytes;
     private ulong? _lastSequence;
     private LogIndex _removePrefix = LogIndex.Zero;
     private bool _isRemoving;
-    private bool _isTaken;
-    private bool _hasFailed;
-    private DiskWait? _waiting;
-    private long _waitsSince;
     private volatile bool _isStopping;
 
     /// <summary>Starts the thread.</summary>
-    /// <param name="store">What it writes; it stays the caller's to dispose.</param>
+    /// <param name="store">The log. The caller disposes it.</param>
     /// <param name="options">Limits.</param>
     /// <param name="onDurable">Called with the sequence of the last batch that is durable, and so are all before it.</param>
     /// <param name="onFailed">Called once when the disk failed; nothing is written after that.</param>
-    /// <param name="onDiskFull">Called with true when the disk is full, and with false when there is room again.</param>
-    /// <param name="onPrefixRemoved">Called with the entry in front of the first one left, after segments were removed.</param>
+    /// <param name="onDiskFull">Called with true when the disk is full, and with false when it has space again.</param>
+    /// <param name="onPrefixRemoved">Called with the last entry of the removed segments.</param>
     public StorageThread(
         LogStore store,
         StorageThreadOptions options,
@@ -88,10 +76,7 @@ internal sealed class StorageThread : IDisposable
         }
     }
 
-    /// <summary>
-    /// Queues a batch, to be written once <see cref="Begin"/> and <see cref="Write"/> are called. False if the queue is full, or
-    /// nothing is written any more: try again after the next durable batch.
-    /// </summary>
+    /// <summary>Queues a batch for the next <see cref="Wake"/>. Returns false if the queue is full or the thread has stopped.</summary>
     public bool TryEnqueue(PersistBatch batch)
     {
         long bytes = Bytes(batch);
@@ -106,57 +91,21 @@ internal sealed class StorageThread : IDisposable
 
             Invariant.Require(_lastSequence is null || batch.Sequence == _lastSequence + 1);
             _lastSequence = batch.Sequence;
-            _queue.Enqueue(batch);
+            _queue.Add(batch);
             _queuedBytes += bytes;
             return true;
         }
     }
 
-    /// <summary>
-    /// Wakes the thread for what is queued, unless the caller writes that itself, or somebody is at it. Sees to it that nobody's
-    /// other work waits long for the disk.
-    /// </summary>
-    public void Begin()
+    /// <summary>Starts to write the queued batches. It does not wait for the disk.</summary>
+    public void Wake()
     {
-        DiskWait? late = null;
         lock (_gate)
         {
-            if (_waiting is not null && Environment.TickCount64 - _waitsSince > LongWaitMs)
-            {
-                (late, _waiting) = (_waiting, null);
-            }
-
-            if (_queue.Count > 0 && !_isTaken && DiskWait.OfThisThread is null)
+            if (_queue.Count > 0)
             {
                 Monitor.PulseAll(_gate);
             }
-        }
-
-        late?.Relieve();
-    }
-
-    /// <summary>Writes what is queued if the calling thread may wait for that, unless another one is at it.</summary>
-    public void Write()
-    {
-        // What is reported leads here again, and is written by the loop below.
-        if (DiskWait.OfThisThread is not { IsHeld: false } wait)
-        {
-            DiskWait.OfThisThread?.Deferred = this;
-            return;
-        }
-
-        wait.IsHeld = true;
-        var batches = new List<PersistBatch>();
-        int writes = 0;
-        while (writes < WritesInRowMax && TryTake(batches) && TryPersist(batches, wait))
-        {
-            writes++;
-        }
-
-        wait.IsHeld = false;
-        if (writes == WritesInRowMax)
-        {
-            Wake();
         }
     }
 
@@ -170,7 +119,7 @@ internal sealed class StorageThread : IDisposable
         }
     }
 
-    /// <summary>Returns when all is gone that was asked to be removed before.</summary>
+    /// <summary>Blocks until the requested removals have ended.</summary>
     public void WaitForRemovals()
     {
         lock (_gate)
@@ -182,7 +131,7 @@ internal sealed class StorageThread : IDisposable
         }
     }
 
-    /// <summary>Makes durable what is queued, unless the disk is full or failed, and ends the thread.</summary>
+    /// <summary>Writes the queued batches, unless the disk is full or failed, and ends the thread.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -212,111 +161,50 @@ internal sealed class StorageThread : IDisposable
 
     private void Run()
     {
-        var batches = new List<PersistBatch>();
-        while (TakeAll(batches) && TryPersist(batches, null))
-        {
-            // What it leads to may be written by another thread already.
-        }
-    }
-
-    /// <summary>Writes batches and says so. False if the disk failed: then the turn is never free again.</summary>
-    private bool TryPersist(List<PersistBatch> batches, DiskWait? wait)
-    {
         try
         {
-            if (batches.Count > 0)
+            for (List<PersistBatch> batches = []; TakeAll(batches); batches.Clear())
             {
-                Persist(batches, wait);
+                if (batches is [.., var last])
+                {
+                    MeasureAndPersist(batches);
+                    RemoveRequestedPrefix(isWriteWaiting: true);
+                    _onDurable(last.Sequence);
+                }
+                else
+                {
+                    RemoveRequestedPrefix(isWriteWaiting: false);
+                }
             }
-
-            if (wait is null)
-            {
-                RemoveRequestedPrefix(isWriteWaiting: batches.Count > 0);
-            }
-
-            Release(isAway: wait is not null);
-            if (batches.Count > 0)
-            {
-                ulong last = batches[^1].Sequence;
-                batches.Clear();
-                _onDurable(last);
-            }
-
-            return true;
         }
-        catch (Exception e)
+        catch (Exception exception)
         {
             lock (_gate)
             {
                 _isStopping = true;
-                _hasFailed = true;
                 _queue.Clear();
                 Monitor.PulseAll(_gate);
             }
 
-            _onFailed(e);
-            return false;
+            _onFailed(exception);
         }
     }
 
-    private bool TryTake(List<PersistBatch> batches)
-    {
-        lock (_gate)
-        {
-            // Only the storage thread removes segments, so other writers must not starve it.
-            return !_isTaken && _removePrefix == LogIndex.Zero && (_isTaken = TakeQueued(batches));
-        }
-    }
-
-    /// <summary>Gives the turn back.</summary>
-    /// <param name="isAway">Whether who had it has other work now, so that the thread writes what has queued meanwhile.</param>
-    private void Release(bool isAway)
-    {
-        lock (_gate)
-        {
-            _isTaken = false;
-            if ((isAway && _queue.Count > 0) || _removePrefix > LogIndex.Zero || _isStopping)
-            {
-                Monitor.PulseAll(_gate);
-            }
-        }
-    }
-
-    public void Wake()
-    {
-        lock (_gate)
-        {
-            if (_queue.Count > 0 && !_isTaken)
-            {
-                Monitor.PulseAll(_gate);
-            }
-        }
-    }
-
-    /// <summary>Waits for work and takes all of it. False when there is none and there will be none.</summary>
+    /// <summary>Waits for work, and takes all queued batches. Returns false when the thread must end.</summary>
     private bool TakeAll(List<PersistBatch> batches)
     {
         lock (_gate)
         {
-            while (!_hasFailed && (_isTaken || (_queue.Count == 0 && _removePrefix == LogIndex.Zero && !_isStopping)))
+            while (_queue.Count == 0 && _removePrefix == LogIndex.Zero && !_isStopping)
             {
                 Monitor.Wait(_gate);
             }
 
-            _isTaken = true;
-            return !_hasFailed && (TakeQueued(batches) || _removePrefix > LogIndex.Zero);
+            batches.AddRange(_queue);
+            _queue.Clear();
+            _queuedBytes = 0;
+            return batches.Count > 0 || _removePrefix > LogIndex.Zero;
         }
-    }
-
-    private bool TakeQueued(List<PersistBatch> batches)
-    {
-        while (_queue.TryDequeue(out PersistBatch? batch))
-        {
-            batches.Add(batch);
-        }
-
-        _queuedBytes = 0;
-        return batches.Count > 0;
     }
 
     private void RemoveRequestedPrefix(bool isWriteWaiting)
@@ -362,40 +250,18 @@ internal sealed class StorageThread : IDisposable
         return _store.RemovePrefix(LogIndex.Min(lastRemoved, _store.Spans.First().Last)).Index > before;
     }
 
-    /// <summary>Persists, and waits for room as long as the disk is full: nothing of it was promised to anyone yet.</summary>
-    private void Persist(List<PersistBatch> batches, DiskWait? wait)
+    private void MeasureAndPersist(List<PersistBatch> batches)
     {
-        wait?.Enter();
-        BeginWrite(wait);
-        try
-        {
-            Delay.Wait();
-            Persist(batches);
-        }
-        finally
-        {
-            EndWrite();
-            wait?.Leave();
-        }
-    }
-
-    private void BeginWrite(DiskWait? wait)
-    {
+        long startedMs = Environment.TickCount64;
+        Delay.Wait();
+        Persist(batches);
         lock (_gate)
         {
-            (_waiting, _waitsSince) = (wait, Environment.TickCount64);
+            _latency.Record(startedMs, Environment.TickCount64);
         }
     }
 
-    private void EndWrite()
-    {
-        lock (_gate)
-        {
-            _waiting = null;
-            _latency.Record(_waitsSince, Environment.TickCount64);
-        }
-    }
-
+    /// <summary>Retries while the disk is full. That is safe, because none of the batches is acknowledged yet.</summary>
     private void Persist(List<PersistBatch> batches)
     {
         bool wasFull = false;
@@ -421,7 +287,7 @@ internal sealed class StorageThread : IDisposable
 
                 if (!TryPersistFirst(batches, _store.CountForRetry(batches, error)))
                 {
-                    WaitForRoom();
+                    WaitForSpace();
                 }
 
                 RemoveRequestedPrefix(isWriteWaiting: false);
@@ -451,12 +317,12 @@ internal sealed class StorageThread : IDisposable
         return true;
     }
 
-    private void WaitForRoom()
+    private void WaitForSpace()
     {
         long deadline = Environment.TickCount64 + _options.DiskFullRetryMs;
         lock (_gate)
         {
-            // A batch that is queued meanwhile pulses too, but makes no room; removing old segments does.
+            // A batch that is queued meanwhile pulses too, but frees no space; removing old segments does.
             long left = _options.DiskFullRetryMs;
             for (; left > 0 && !_isStopping && _removePrefix == LogIndex.Zero; left = deadline - Environment.TickCount64)
             {

@@ -11,10 +11,8 @@ using Wiber.Node.Storage;
 namespace Wiber.Node.Api.Connections;
 
 /// <summary>
-/// A connection of a client, below whatever protocol it speaks. It has two pipes, as the web server's own transport has. But while a
-/// client asks one thing after the other, a thread blocks on its connection, handles what comes, and may write to the disk itself: to
-/// pass each request through the runtime's event loop and its thread pool wakes two threads, and the disk's is a third
-/// (docs/internals/tuning.md). Clients that are quiet have no thread.
+/// The transport of a client connection, with two pipes like Kestrel's. A busy connection has a thread that blocks on the socket and
+/// runs the handlers inline, because asynchronous I/O would wake two threads per request. Idle connections share the thread pool.
 /// </summary>
 internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocketFeature, IMemoryPoolFeature
 {
@@ -52,7 +50,7 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
     private TaskCompletionSource? _resumed;
     private long _pausedBytes;
 
-    /// <summary>Passes on what came last; true if more may come. One object, as two threads may set it when the disk is slow.</summary>
+    /// <summary>The flush of the last received bytes. Its result is false at the end of the input.</summary>
     private Task<bool> _passing = Task.FromResult(true);
     private Exception? _shutdownReason;
     private bool _isShutDown;
@@ -248,15 +246,9 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
             return false;
         }
 
-        var work = new SteadyWork("client", TryReceive, () =>
-        {
-            _threads.Return();
-            _receives = 0;
-            _ = ReceiveAllAsync();
-        });
         try
         {
-            new Thread(work.Run) { IsBackground = true, Name = "client" }.Start();
+            new Thread(ServeWhileBusy) { IsBackground = true, Name = "client" }.Start();
             return true;
         }
         catch (OutOfMemoryException)
@@ -267,7 +259,18 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
         }
     }
 
-    /// <summary>Waits for what comes and has it handled; false when the client is quiet or gone, or its input is not taken.</summary>
+    private void ServeWhileBusy()
+    {
+        while (TryReceive())
+        {
+        }
+
+        _threads.Return();
+        _receives = 0;
+        _ = ReceiveAllAsync();
+    }
+
+    /// <summary>Receives and handles input. Returns false if the client is idle or has closed, or the input pipe is full.</summary>
     private bool TryReceive()
     {
         s_served = this;
@@ -288,11 +291,7 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
                 return true;
             }
 
-            // Handlers run inline. One that waited for a full or hanging disk could not respond, so the write follows it.
-            DiskWait wait = DiskWait.OfThisThread!;
-            wait.IsHeld = true;
             _passing = PassAsync(received);
-            wait.WriteDeferred(mayWait: _passing is { IsCompletedSuccessfully: true, Result: true });
         }
 #pragma warning disable CA1031 // As above.
         catch (Exception error)

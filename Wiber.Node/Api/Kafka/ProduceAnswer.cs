@@ -190,7 +190,7 @@ internal sealed class ProduceAnswer(
                 .ConvertAll(encoded =>
                     new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, encoded))
                     {
-                        IsAnsweredAtOnce = true,
+                        ContinuesInline = true,
                     });
             return new ProducedPart(data.Index, batches, KafkaError.None, null)
             {

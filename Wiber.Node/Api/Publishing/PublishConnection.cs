@@ -307,9 +307,9 @@ internal sealed class PipelinedMessage(
         use.Span?.Dispose();
     }
 
-    public override void EndTelling() => connection.Flush();
+    public override void FlushResponses() => connection.Flush();
 
-    protected override void GoOn(in ProposalResult result, bool isHere) => connection.Answer(this, result);
+    protected override void OnCompleted(in ProposalResult result, bool mayInline) => connection.Answer(this, result);
 }
 
 /// <summary>What goes on with a message until it is answered.</summary>

@@ -59,7 +59,7 @@ internal sealed class PublishEndpoint(
         PublishResult result = expectedOffset is { } expected
             ? await publisher.StoreConditionalAsync(Caller.Of(request), topic, batch, expected)
             : await publisher.StoreAsync(
-                Caller.Of(request), topic, batch, asked ?? AcksText.ForProposal(topic.Config.Acks), isAnsweredAtOnce: batch.Count == 1);
+                Caller.Of(request), topic, batch, asked ?? AcksText.ForProposal(topic.Config.Acks), continuesInline: batch.Count == 1);
         if (result.Status == ProposalStatus.Accepted)
         {
             context.Response.StatusCode = StatusCodes.Status202Accepted;

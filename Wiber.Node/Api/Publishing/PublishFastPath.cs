@@ -123,7 +123,7 @@ internal sealed class PublishFastPath(
 internal sealed class FastPathProposal(PublishFastPath fastPath, FastPathConnection connection, AdmittedBatch batch, LimitUse held)
     : PendingBatch(batch)
 {
-    protected override void GoOn(in ProposalResult result, bool isHere)
+    protected override void OnCompleted(in ProposalResult result, bool mayInline)
     {
         held.Dispose();
         fastPath.Respond(connection, result, Arrived);

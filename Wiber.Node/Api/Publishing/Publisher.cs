@@ -143,10 +143,10 @@ internal sealed partial class Publisher(
     /// <param name="topic">Their topic.</param>
     /// <param name="batch">At least one message. It is used up.</param>
     /// <param name="acks">What to wait for.</param>
-    /// <param name="isAnsweredAtOnce">See <see cref="PendingProposal.IsAnsweredAtOnce"/>.</param>
+    /// <param name="continuesInline">See <see cref="PendingProposal.ContinuesInline"/>.</param>
     /// <exception cref="ProblemException">They are rejected.</exception>
     public Task<PublishResult> StoreAsync(
-        in Caller caller, TopicDescription topic, RoutedBatch batch, ProposalAcks acks, bool isAnsweredAtOnce = false)
+        in Caller caller, TopicDescription topic, RoutedBatch batch, ProposalAcks acks, bool continuesInline = false)
     {
         if (batch.HasDelayed)
         {
@@ -158,7 +158,7 @@ internal sealed partial class Publisher(
         {
             parts[part] = new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, batch.Seal(part)), acks)
             {
-                IsAnsweredAtOnce = isAnsweredAtOnce,
+                ContinuesInline = continuesInline,
             };
         }
 

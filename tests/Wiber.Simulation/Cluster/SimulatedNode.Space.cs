@@ -64,6 +64,7 @@ internal sealed partial class SimulatedNode
     void IPeers.PollDisk(Member member, Action<PeerDisk?> onEnd)
     {
         PeerDisk? report = Calls.Connect(this, member.Id)?.Runtime.Health.Health.ReportDisk();
+        Check.That(report is not { IsUnreliable: false } || !Calls.Find(member.Id)!.KnowsOfArchiveLoss, $"{member.Id} lacks messages, but is margin");
         _ignoresFreedSpace |= _world.Mutant == Mutant.FreedSpaceIgnored && Budget.FullDisk is not null;
         report = report is not null && _ignoresFreedSpace ? report with { HeadroomBytes = 0 } : report;
         _replacesVoter = report is { IsExhausted: true } || (_replacesVoter && _space.Level >= SpaceLevel.Low);

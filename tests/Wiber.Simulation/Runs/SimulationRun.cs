@@ -1,4 +1,5 @@
 using Wiber.Node;
+using Wiber.Node.Background.Health;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -262,6 +263,7 @@ public sealed partial class SimulationRun
             "every former member retires");
         _world.Tally.Add("former members retired", _nodes.Count(node => node.IsRetired));
 
+        WaitFor(() => (members = FindMembersAtRest()) is not null && ReportsMargin(members), "the leader reports the margin");
         _isGuaranteed = true;
 
         // An election hides a leader that ignores a revert, so the last revert comes when no fault causes one.
@@ -422,6 +424,12 @@ public sealed partial class SimulationRun
         }
 
         return members;
+    }
+
+    private static bool ReportsMargin(List<SimulatedNode> members)
+    {
+        NodeHealth[] voters = [.. members.Where(node => node.Membership.IsVoter(node.Id)).Select(node => node.Runtime.Health.Health)];
+        return voters.Max(each => each.Margin) == Math.Max(0, voters.Count(each => each.CountsAsMargin) - Quorum.Size(voters.Length));
     }
 
     private static int CountSessions(SimulatedNode node) => node.Broker.Groups.ListSessions().Count + node.Broker.Groups.ListClassic().Count;

@@ -29,12 +29,12 @@ public sealed class RestoredHistoryTests
         AppendMembers(StoreFixture.Options.NewDisk, 2);
         _log.AppendCommand(new RaiseVersion(ClusterVersion.Newest, restoredTo));
         LogEntry[] entries = [.. Enumerable.Range(0, _log.Count).Select(position => _log[position])];
-        using (NodeData<MemoryBrokerStore> earlier = Open())
+        using (NodeData earlier = Open())
         {
             earlier.Log.Persist([StoreFixture.InTerm(2, replays ? entries : [])]);
         }
 
-        using NodeData<MemoryBrokerStore> node = Open();
+        using NodeData node = Open();
         foreach (LogEntry entry in entries)
         {
             Assert.Null(node.Broker.HistoryId);
@@ -46,8 +46,8 @@ public sealed class RestoredHistoryTests
         Assert.Equal(restoredTo, node.Broker.RestoredTo);
     }
 
-    private NodeData<MemoryBrokerStore> Open() =>
-        new(_disk, StoreFixture.Options with { Group = 1 }, _ => new MemoryBrokerStore(), NullLogger.Instance);
+    private NodeData Open() =>
+        new(_disk, StoreFixture.Options with { Group = 1 }, _ => new MemoryBrokerStore(), Random.Shared, NullLogger.Instance);
 
     private void AppendMembers(params ulong[] disks) => _log.Append(Proposal.Of(
         EntryKind.Membership,

@@ -68,6 +68,20 @@ public sealed class SimulationTests
         Enumerable.Range(firstSeed, 100),
         seed => SimulationRun.Run(new SimulationOptions(seed, Ticks, Nodes: 3, mutant)).Failure is not null);
 
+    [FullSearchTheory]
+    [InlineData("bootstrap", 1)]
+    [InlineData("cluster_version", 9)]
+    [InlineData("archive", 9)]
+    [InlineData("disk_watch", 9)]
+    [InlineData("segment_removal", 9)]
+    [InlineData("recovery", 3)]
+    [InlineData("scrub", 3)]
+    [InlineData("state_digest", 1)]
+    [InlineData("delayed_delivery", 2)]
+    public void A_missing_background_job_is_found(string job, int firstSeed) => Assert.Contains(
+        Enumerable.Range(0, 20),
+        i => SimulationRun.Run(new SimulationOptions(firstSeed + (60 * i), Ticks: 1_500, Nodes: 3) { OmittedJob = job }).Failure is not null);
+
     /// <summary>Every tenth seed has small disks.</summary>
     [FullSearchTheory]
     [InlineData(Mutant.LogIgnoresReserve, 9, "exhausted its own disk")]

@@ -257,71 +257,6 @@ public sealed class StorageThreadTests : IDisposable
         Assert.Empty(_durable);
     }
 
-    [Fact]
-    public void Who_may_wait_writes_what_it_has_queued_itself()
-    {
-        using StorageThread thread = Start();
-        var writers = new ConcurrentQueue<int>();
-        _disk.OnSync = () => writers.Enqueue(Environment.CurrentManagedThreadId);
-        int worker = 0;
-        ulong sequence = 0;
-        Work(() =>
-        {
-            worker = Environment.CurrentManagedThreadId;
-            Assert.True(Enqueue(thread, Next(++sequence)));
-            thread.Write();
-            Assert.Equal(sequence, Take(_durable));
-            return sequence < 3;
-        });
-
-        Assert.Equal([worker, worker, worker], writers);
-    }
-
-    [Fact]
-    public async Task Who_waits_long_for_the_disk_has_its_next_step_done_by_another_thread()
-    {
-        using StorageThread thread = Start();
-        _syncs.Reset();
-        _disk.OnSync = () => _syncs.Wait(Deadline);
-        var workers = new ConcurrentQueue<int>();
-        using var next = new ManualResetEventSlim();
-        Task work = Task.Run(() => Work(() =>
-        {
-            workers.Enqueue(Environment.CurrentManagedThreadId);
-            if (workers.Count == 1)
-            {
-                Assert.True(Enqueue(thread, Next(1)));
-                thread.Write();
-                return true;
-            }
-
-            next.Set();
-            return false;
-        }));
-
-        // As the loop does at its ticks.
-        Assert.True(SpinWait.SpinUntil(
-            () =>
-            {
-                thread.Begin();
-                return next.IsSet;
-            },
-            Deadline));
-        Assert.Empty(_durable);
-        ReleaseSyncs();
-        Assert.Equal(1ul, Take(_durable));
-        await work.WaitAsync(Deadline);
-        Assert.Equal(2, workers.Distinct().Count());
-    }
-
-    /// <summary>Does steps until one is the last, whoever does it.</summary>
-    private static void Work(Func<bool> step)
-    {
-        using var ended = new CountdownEvent(1);
-        new SteadyWork("test", step, () => ended.Signal()).Run();
-        Assert.True(ended.Wait(Deadline), "the work has no end");
-    }
-
     private static T Take<T>(BlockingCollection<T> from)
     {
         Assert.True(from.TryTake(out T? item, Deadline), "nothing came in time");
@@ -331,7 +266,7 @@ public sealed class StorageThreadTests : IDisposable
     private static bool Enqueue(StorageThread thread, PersistBatch batch)
     {
         bool isQueued = thread.TryEnqueue(batch);
-        thread.Begin();
+        thread.Wake();
         return isQueued;
     }
 
