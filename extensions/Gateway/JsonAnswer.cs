@@ -3,6 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
+using Wiber.Client.Api;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
 
@@ -96,16 +97,5 @@ internal static class JsonAnswer
                 $"the gateway does not support Content-Encoding {context.Request.Headers.ContentEncoding}; send the body uncompressed"));
 
     private static T Parse<T>(ReadOnlyMemory<byte> body, JsonTypeInfo<T> type)
-        where T : class
-    {
-        try
-        {
-            return JsonSerializer.Deserialize(body.Span, type)
-                ?? throw new ProblemException(GatewayProblem.Invalid("the request body must be a JSON object, not null"));
-        }
-        catch (JsonException error)
-        {
-            throw new ProblemException(GatewayProblem.Invalid($"the request body is not JSON of the expected form: {error.Message}"));
-        }
-    }
+        where T : class => JsonBody.Parse(new(body), type, detail => new ProblemException(GatewayProblem.Invalid(detail)));
 }

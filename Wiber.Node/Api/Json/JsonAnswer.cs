@@ -140,12 +140,7 @@ internal static class SmallBody
         ReadOnlySequence<byte> body = await ReadToEndAsync(request, bytesMax);
         try
         {
-            return Deserialize(body, type) ?? throw new ProblemException(refuse("the request body must be a JSON object, not null"));
-        }
-        catch (JsonException exception)
-        {
-            string place = exception.Path is { Length: > 1 } path ? $" at {path}" : "";
-            throw new ProblemException(refuse($"the request body is not a JSON object of the expected form{place}"));
+            return Client.Api.JsonBody.Parse(body, type, detail => new ProblemException(refuse(detail)));
         }
         finally
         {
@@ -162,14 +157,6 @@ internal static class SmallBody
         {
             throw new ProblemException(refuse($"{field} must not contain null"));
         }
-    }
-
-    private static T? Deserialize<T>(ReadOnlySequence<byte> body, JsonTypeInfo<T> type)
-        where T : class
-    {
-        var reader = new Utf8JsonReader(body);
-        T? value = JsonSerializer.Deserialize(ref reader, type);
-        return reader.Read() ? throw new JsonException("unexpected data after the JSON document") : value;
     }
 
     private static async Task<ReadOnlySequence<byte>> ReadToEndAsync(HttpRequest request, int bytesMax)
