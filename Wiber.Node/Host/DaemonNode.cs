@@ -42,7 +42,8 @@ internal sealed class DaemonNode : IAsyncDisposable
         var clocks = new NodeClocks(parts.Clock, Cluster.Clock.DriftPpmMax, data.Broker);
         var addresses = new NodeAddresses(Cluster, () => parts.Settings.Nodes);
         (_network, _client) = Connect(addresses, clocks.Clock);
-        _replica = new ReplicaHost(data, _network, new RoleLog(addresses, data.Self, logger), logger, parts.OnFatal, parts.Stopping);
+        var roles = new RoleLog(addresses, data.Self, _network.Contacts, logger);
+        _replica = new ReplicaHost(data, _network, roles, logger, parts.OnFatal, parts.Stopping);
         _jobs = new JobRunner(Loop.TryPropose, logger, parts.OnFatal);
         _peers = new HttpPeers(addresses, _network, _client, parts.Clock, logger, _jobs.Stopping);
         _access = new AccessServices(parts, data, _replica, addresses, _client);

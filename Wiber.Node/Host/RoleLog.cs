@@ -4,7 +4,7 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Host;
 
 /// <summary>Writes what happens to a node's role and to its group, one line that can be searched for each change.</summary>
-internal sealed class RoleLog(NodeAddresses addresses, NodeId self, ILogger logger)
+internal sealed class RoleLog(NodeAddresses addresses, NodeId self, PeerContacts contacts, ILogger logger)
 {
     private Role _role = Role.Follower;
     private Term _term = Term.Zero;
@@ -17,6 +17,12 @@ internal sealed class RoleLog(NodeAddresses addresses, NodeId self, ILogger logg
         {
             logger.LogInformation(
                 "[{Node}] STATE -> {Role} (term {Term}): {Reason}", self, Name(change.Role), change.Term, change.Reason);
+        }
+
+        if (_leader is { } lost && change.Leader != lost)
+        {
+            IEnumerable<NodeId> peers = lost == self ? _members.Voters.Where(id => id != self) : [lost];
+            logger.LogInformation("[{Node}] CONTACT: {Contacts}", self, string.Join("; ", peers.Select(contacts.Describe)));
         }
 
         if (change.Leader is { } leader && (change.Leader != _leader || change.Term != _term))

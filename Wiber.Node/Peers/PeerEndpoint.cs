@@ -140,8 +140,14 @@ internal sealed class PeerEndpoint(
             }
 
             var events = new List<ReplicaEvent>(messages.Count);
+            bool isMember = network.Members.Find(from) is not null;
             foreach (RaftMessage message in messages)
             {
+                if (isMember && !network.Isolation.IsFrom(from))
+                {
+                    network.Contacts.Note(from, message);
+                }
+
                 if (TryHandleLiveness(stream.Hello, message))
                 {
                     if (HasRetired(stream))

@@ -44,6 +44,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
     {
         Traffic = traffic;
         Liveness = liveness;
+        Contacts = new PeerContacts(liveness.Time);
         Connector = new PeerConnector(security.Tls) { Isolation = traffic.Isolation };
         _cluster = addresses.Cluster;
         _group = group;
@@ -73,6 +74,8 @@ internal sealed class PeerNetwork : IAsyncDisposable
 
     /// <summary>The rate of replicated data from all peers.</summary>
     public ReceiveRate Received { get; } = new();
+
+    public PeerContacts Contacts { get; }
 
     /// <summary>The timeouts that detect silent connections.</summary>
     public PeerLiveness Liveness { get; }
