@@ -62,7 +62,8 @@ public sealed partial class WiberClient
         var page = new PageRequest(start, limit, Wait: wait ?? default) { SentBack = "auto" };
         Task<FetchAnswer> SendAsync(PageRequest next) => FetchPageAsync(topic, next, partition, filter, consistency, order, cancellationToken);
 
-        Task<FetchAnswer> fetching = IsLocalLongPoll(page.Wait, consistency) && !start.IsLast && PoolRead(topic, partition, filter, order) is { } pooled
+        Task<FetchAnswer> fetching = IsLocalLongPoll(page.Wait, consistency) && !start.IsLast
+            && PoolRead(topic, partition, filter) is { } pooled
             ? LongPollAsync(pooled, page, SendAsync, cancellationToken)
             : SendAsync(page);
         return ClientTelemetry.RecordsReceive ? ClientTelemetry.ReceiveAsync(fetching) : fetching;
@@ -298,7 +299,7 @@ public sealed partial class WiberClient
             Time,
             cancellationToken)
         {
-            Pooled = PoolRead(topic, partition, filter, order),
+            Pooled = PoolRead(topic, partition, filter),
         };
 
     /// <summary>Reads once while receiving; nothing if there is no such topic.</summary>
@@ -316,7 +317,8 @@ public sealed partial class WiberClient
                 await Task.Delay(ReceivePause, Time, cancellationToken).ConfigureAwait(false);
                 return null;
             }
-            catch (WiberApiException error) when (error.AwaitsLeader && waitsForMajority && wait > TimeSpan.Zero)
+            catch (WiberApiException error)
+                when ((error.AwaitsLeader || error.AwaitsSecret) && waitsForMajority && wait > TimeSpan.Zero)
             {
                 await Task.Delay(ClusterPause, Time, cancellationToken).ConfigureAwait(false);
             }

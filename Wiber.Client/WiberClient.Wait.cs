@@ -19,14 +19,12 @@ public sealed partial class WiberClient : IWaitRoute
         _fetchPool ?? LazyInitializer.EnsureInitialized(ref _fetchPool, () => new FetchPool(new SharedPoll(this, Time), Time));
 
     /// <summary>Returns null for the Kafka bridge, which has no shared poll.</summary>
-    internal PooledRead? PoolRead(string topic, int? partition, MessageFilter? filter = null, TimestampOrder? order = null)
+    internal PooledRead? PoolRead(string topic, int? partition, MessageFilter? filter = null)
     {
         string? correlationId = topic == ReplyAddress.RepliesTopic ? filter?.Headers?.GetValueOrDefault(ReplyHeaders.CorrelationId) : null;
+        string? query = correlationId is null && filter?.ToQuery() is ['&', .. var parameters] ? parameters : null;
         return _options.Kafka is null
-            ? new PooledRead(FetchPool, new WaitedRead(topic, partition, CorrelationId: correlationId))
-            {
-                IsSelective = order is not null || !string.IsNullOrEmpty(filter?.ToQuery()),
-            }
+            ? new PooledRead(FetchPool, new WaitedRead(topic, partition, CorrelationId: correlationId) { Filter = query })
             : null;
     }
 

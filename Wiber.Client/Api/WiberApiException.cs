@@ -18,6 +18,7 @@ public sealed class WiberApiException : Exception
         Code = code;
         Status = status;
         Detail = detail;
+        AwaitsSecret = innerException is WiberApiException { AwaitsSecret: true };
         MayBeStored = code is WiberErrorCodes.OutcomeUnknown or WiberErrorCodes.SequenceTooOld or WiberErrorCodes.NoAnswer;
     }
 
@@ -37,7 +38,11 @@ public sealed class WiberApiException : Exception
     public bool IsTransient =>
         Code is WiberErrorCodes.Unreachable or WiberErrorCodes.NoLeader or WiberErrorCodes.NotLeader
             or WiberErrorCodes.Overloaded or WiberErrorCodes.OutcomeUnknown or WiberErrorCodes.ChangeInProgress
-        || Status is (int)HttpStatusCode.TooManyRequests or >= (int)HttpStatusCode.InternalServerError;
+        || Status is (int)HttpStatusCode.TooManyRequests or >= (int)HttpStatusCode.InternalServerError
+        || AwaitsSecret;
+
+    /// <summary>Whether the secret in the client's token file has stopped working. Every retry rereads the file.</summary>
+    internal bool AwaitsSecret { get; set; }
 
     /// <summary>Whether a node lacks a leader or is not ready, as a restarted node is until it has reached a leader.</summary>
     internal bool AwaitsLeader => Code is WiberErrorCodes.NoLeader or "not_ready";

@@ -20,9 +20,6 @@ internal sealed class PooledRead(FetchPool pool, WaitedRead read)
     // Whether the node holds back messages for sorting. Time releases them, which the shared poll does not report.
     private bool _isHolding;
 
-    /// <summary>Whether a filter or an order can leave a page empty although the shared poll has reported new messages.</summary>
-    public bool IsSelective { get; init; }
-
     /// <summary>The timestamp up to which the shared poll has confirmed that the read was only idle.</summary>
     public long IdleUntil { get; private set; }
 
@@ -76,7 +73,8 @@ internal sealed class PooledRead(FetchPool pool, WaitedRead read)
         }
         catch (WiberApiException error)
         {
-            _end = error.Code == WiberErrorCodes.UnknownTopic ? read : _end;
+            // A rejected read stays out of the shared poll, which it would fail for all the others.
+            _end = error.Code == WiberErrorCodes.UnknownTopic ? read with { Filter = null } : error.IsTransient ? _end : null;
             (_isIdle, _isHolding) = (false, false);
             throw;
         }
@@ -112,9 +110,8 @@ internal sealed class PooledRead(FetchPool pool, WaitedRead read)
 
         FetchAnswer page = await pool.FetchInTurnAsync(() => fetch(TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
 
-        // A reply in an open transaction is reported as ready until the transaction ends, and so is a selective read of a busy topic.
-        if (end is not null && page is { Messages.Count: 0, Complete: not false }
-            && (end.CorrelationId is null ? IsSelective : page.Cursor == end.Cursor))
+        // A reply in an open transaction is reported as ready until the transaction ends.
+        if (end is { CorrelationId: not null } && page is { Messages.Count: 0, Complete: not false } && page.Cursor == end.Cursor)
         {
             await PaceAsync(start, wait, cancellationToken).ConfigureAwait(false);
         }

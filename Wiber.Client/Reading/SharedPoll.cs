@@ -1,4 +1,7 @@
+using System.Diagnostics;
 using System.Globalization;
+using System.Net;
+using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Transport;
 
@@ -35,6 +38,7 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
     private long _lastSuccess;
     private long _unsupportedUntilMs;
     private volatile bool _isSupported;
+    private volatile bool _sendsFilters = true;
 
     /// <summary>The timestamp of the last successful poll.</summary>
     public long LastSuccess => Volatile.Read(ref _lastSuccess);
@@ -115,6 +119,8 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
 
     private async Task RunAsync(TimeSpan delay)
     {
+        // The poll serves all reads, not the trace that happens to start it.
+        Activity.Current = null;
         await Task.Delay(delay, time).ConfigureAwait(false);
         Waiter[] waiters;
         lock (_waiters)
@@ -158,14 +164,42 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
 
             _isSupported = true;
             double waitMs = Math.Clamp(waiters.Min(each => each.UntilMs) - time.NowMs(), WaitMin.TotalMilliseconds, WaitMax.TotalMilliseconds);
-            var request = new WaitRequest(Array.ConvertAll(waiters, each => each.Read), _id);
-            Complete(waiters, await route.WaitAsync(request, TimeSpan.FromMilliseconds(waitMs)).ConfigureAwait(false));
+            bool hasFilters = _sendsFilters;
+            WaitedRead[] reads = Array.ConvertAll(waiters, each => hasFilters ? each.Read : each.Read with { Filter = null });
+            WaitResponse response =
+                await route.WaitAsync(new(reads, _id), TimeSpan.FromMilliseconds(waitMs)).ConfigureAwait(false);
+            _sendsFilters = response.Cursors is not null;
+            Complete(waiters, response);
             return true;
+        }
+        catch (WiberApiException error) when (IsMissingRoute(error))
+        {
+            return false;
         }
         catch (WiberApiException error) when (!error.IsTransient && error.Code != WiberErrorCodes.QuotaExceeded)
         {
-            // An older node in a mixed cluster, or a rejection of one read. That read gets the error from its own fetch.
-            return false;
+            // A node of 0.5.0 rejects filters. The next response shows whether that was the cause.
+            _sendsFilters &= !error.IsOfRequestItself;
+            ReleaseAfterRejection(waiters);
+            return true;
+        }
+    }
+
+    /// <summary>An older node in a mixed cluster has responded, or a proxy that does not pass the route.</summary>
+    private static bool IsMissingRoute(WiberApiException error) => error.Code == WiberErrorCodes.InvalidAnswer
+        || (HttpStatusCode?)error.Status is HttpStatusCode.NotFound or HttpStatusCode.MethodNotAllowed;
+
+    /// <summary>Every read fetches once. Those that caused the rejection get their own errors, and the others return.</summary>
+    private void ReleaseAfterRejection(Waiter[] waiters)
+    {
+        lock (_waiters)
+        {
+            _nextPollMs = time.NowMs() + (long)WaitMin.TotalMilliseconds;
+        }
+
+        foreach (Waiter waiter in waiters.Where(Remove))
+        {
+            waiter.SetResult(true);
         }
     }
 
@@ -174,6 +208,7 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
         Volatile.Write(ref _lastSuccess, time.GetTimestamp());
         HashSet<int> ready = [.. response.Ready];
         TopicPosition? scanned = response.RepliesCursor is null ? null : TopicPosition.Parse(response.RepliesCursor);
+        var matched = response.Cursors?.ToDictionary(each => each.Key, each => TopicPosition.Parse(each.Value));
         long now = time.NowMs();
         for (int i = 0; i < waiters.Length; i++)
         {
@@ -182,13 +217,20 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
             {
                 waiter.SetResult(true);
             }
-            else if (waiter.Read is { CorrelationId: not null, Partition: { } partition } && scanned?[partition] is > 0 and var offset)
+            else if (waiter.Read is { CorrelationId: not null, Partition: { } partition } && scanned?[partition] > 0)
             {
-                string cursor = string.Create(CultureInfo.InvariantCulture, $"{scanned.TopicNumber}~{partition}-{offset}");
-                waiter.Read = waiter.Read with { Cursor = cursor };
+                waiter.Read = waiter.Read with { Cursor = CursorOf(scanned, partition) };
+            }
+            else if (waiter.Read is { Filter: not null } read && matched?.GetValueOrDefault(read.Topic) is { } end)
+            {
+                string cursor = read.Partition is { } one ? CursorOf(end, one) : response.Cursors![read.Topic];
+                waiter.Read = read with { Cursor = cursor };
             }
         }
     }
+
+    private static string CursorOf(TopicPosition position, int partition) =>
+        string.Create(CultureInfo.InvariantCulture, $"{position.TopicNumber}~{partition}-{position[partition]}");
 
     private void FallBack()
     {
@@ -206,12 +248,15 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
     private sealed class Waiter(WaitedRead read, long untilMs) : TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         private const int JsonOverheadBytes = 64;
+        private const int FilterOverheadBytes = 12;
 
         public WaitedRead Read { get; set; } = read;
 
         public long UntilMs => untilMs;
 
-        public int Bytes { get; } = JsonOverheadBytes + read.Topic.Length + (read.Cursor?.Length ?? 0) + (read.CorrelationId?.Length ?? 0);
+        public int Bytes { get; } = JsonOverheadBytes + read.Topic.Length + (read.Cursor?.Length ?? 0)
+            + (read.CorrelationId?.Length ?? 0)
+            + (read.Filter is { } filter ? FilterOverheadBytes + JsonEncodedText.Encode(filter).EncodedUtf8Bytes.Length : 0);
     }
 }
 

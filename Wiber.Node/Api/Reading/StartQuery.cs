@@ -181,13 +181,26 @@ internal static class FilterQuery
     private const int TextBytesMax = 1024;
 
     /// <exception cref="ProblemException">A parameter is unusable, or the caller may not read with this filter.</exception>
-    public static MessageFilter Read(HttpRequest request, long? fromUs = null)
+    public static MessageFilter Read(HttpRequest request, long? fromUs = null) =>
+        Read(request, Caller.Of(request), Query.Topic(request.HttpContext), fromUs);
+
+    /// <summary>Parses a query string that is part of a request body.</summary>
+    /// <exception cref="ProblemException">A parameter is unusable, or the caller may not read with this filter.</exception>
+    public static MessageFilter Parse(string query, Caller caller, string topic)
+    {
+        HttpRequest request = new DefaultHttpContext().Request;
+        request.QueryString = new QueryString($"?{query}");
+        Query.AllowOnly(request, Names);
+        return Read(request, caller, topic, fromUs: null);
+    }
+
+    private static MessageFilter Read(HttpRequest request, Caller caller, string topic, long? fromUs)
     {
         byte[]? text = Query.Utf8(request, "text", TextBytesMax);
         HeaderCondition[] headers = ReadHeaders(request);
         return new MessageFilter
         {
-            IsVisible = Authorization.Narrow(Caller.Of(request), Query.Topic(request.HttpContext), headers),
+            IsVisible = Authorization.Narrow(caller, topic, headers),
             Sender = Query.Utf8(request, "sender", MessageBatchLimits.SenderBytesMax),
             Recipient = Query.Utf8(request, "recipient", MessageBatchLimits.RecipientBytesMax),
             Key = ReadKey(request),

@@ -37,7 +37,7 @@ internal sealed class WaitEndpoint(
         WaitRequest request = await SmallBody.ReadAsync(
             context.Request, WaitJsonContext.Default.WaitRequest, Problem.InvalidArgument, SmallBody.LargeBytesMax);
         Caller caller = Caller.Of(context.Request);
-        var reads = new WaitedReads(broker, Admit(request, caller));
+        var reads = new WaitedReads(broker, Admit(request, caller), caller);
         gate.RequireState();
         limits.RequireAnswerRoom(caller);
         using MemoryUse held = limits.AnswerBytes.Hold(caller.Grant?.Name, reads.Bytes);
@@ -52,7 +52,10 @@ internal sealed class WaitEndpoint(
 
         try
         {
-            var response = new WaitResponse(await WaitAsync(context, reads, waitMs, ended), reads.RepliesCursor);
+            var response = new WaitResponse(await WaitAsync(context, reads, waitMs, ended), reads.RepliesCursor)
+            {
+                Cursors = reads.Cursors,
+            };
             await JsonAnswer.WriteAsync(
                 context.Response, json => JsonSerializer.Serialize(json, response, WaitJsonContext.Default.WaitResponse));
         }
@@ -119,7 +122,7 @@ internal sealed class WaitEndpoint(
                 Watch(changed, changes, waiting.Token);
                 if (reads.FindReady(changed) is [_, ..] found)
                 {
-                    // Even if the request has been replaced: the replies cursor is already past these replies.
+                    // Even if the request has been replaced: the cursors are already past these messages.
                     return found;
                 }
 

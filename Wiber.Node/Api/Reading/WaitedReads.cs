@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
@@ -10,7 +11,7 @@ using Problem = Wiber.Node.Api.Problems.Problem;
 namespace Wiber.Node.Api.Reading;
 
 /// <summary>Decides which reads of one request to <see cref="WaitEndpoint"/> are ready. Not thread-safe.</summary>
-internal sealed class WaitedReads(MessageBroker broker, WaitedRead[] reads)
+internal sealed class WaitedReads(MessageBroker broker, WaitedRead[] reads, Caller caller)
 {
     // Estimates. A cursor has a tree node for every few characters.
     private const int BytesPerRead = 256;
@@ -22,12 +23,21 @@ internal sealed class WaitedReads(MessageBroker broker, WaitedRead[] reads)
     private readonly TopicCursor[] _cursors = Array.ConvertAll(reads, read => ParseCursor(read.Cursor));
     private readonly ILookup<string, int> _byTopic = Enumerable.Range(0, reads.Length).ToLookup(index => reads[index].Topic);
     private readonly TopicCursor _scanned = TopicCursor.Start;
+    private readonly Dictionary<string, FilteredReads> _filtered = reads.Index()
+        .Where(each => each.Item is { Filter: not null, CorrelationId: null })
+        .GroupBy(each => each.Item.Topic, each => ToFiltered(each.Index, each.Item, caller))
+        .ToDictionary(topic => topic.Key, topic => new FilteredReads(broker, topic.Key, [.. topic]));
 
     public IEnumerable<string> Topics => _byTopic.Select(topic => topic.Key);
 
     /// <summary>The memory that the reads hold while they wait.</summary>
     public long Bytes => reads.Sum(
-        read => BytesPerRead + (BytesPerChar * (read.Topic.Length + (read.Cursor?.Length ?? 0L) + (read.CorrelationId?.Length ?? 0))));
+        read => (read.Filter is null ? BytesPerRead : 2 * BytesPerRead) + (BytesPerChar
+            * (read.Topic.Length + (read.Cursor?.Length ?? 0L) + (read.CorrelationId?.Length ?? 0) + (read.Filter?.Length ?? 0))));
+
+    /// <inheritdoc cref="WaitResponse.Cursors"/>
+    public Dictionary<string, string> Cursors => _filtered.Where(topic => topic.Value.Scanned.LastPartition >= 0)
+        .ToDictionary(topic => topic.Key, topic => topic.Value.Scanned.ToString());
 
     /// <inheritdoc cref="WaitResponse.RepliesCursor"/>
     public string? RepliesCursor => _scanned.LastPartition < 0 ? null : _scanned.ToString();
@@ -35,11 +45,13 @@ internal sealed class WaitedReads(MessageBroker broker, WaitedRead[] reads)
     /// <summary>Returns the indexes of the reads of these topics that have new messages, or whose topic was deleted.</summary>
     public int[] FindReady(IEnumerable<string> topics)
     {
-        List<int> ready = [];
+        HashSet<int> ready = [];
+        long budget = FilteredReads.BudgetBytes;
         List<int> replies = [];
         foreach (string topic in topics)
         {
             TopicCursor end = broker.FindEnd(topic, partition: null);
+            _filtered.GetValueOrDefault(topic)?.AddReady(end, ready, ref budget);
             foreach (int index in _byTopic[topic])
             {
                 (WaitedRead read, TopicCursor cursor) = (reads[index], _cursors[index]);
@@ -51,7 +63,8 @@ internal sealed class WaitedReads(MessageBroker broker, WaitedRead[] reads)
                 {
                     replies.Add(index);
                 }
-                else if (read.Partition is { } partition ? cursor[partition] < end[partition] : !cursor.HasReached(end))
+                else if (read.Filter is null
+                    && (read.Partition is { } partition ? cursor[partition] < end[partition] : !cursor.HasReached(end)))
                 {
                     ready.Add(index);
                 }
@@ -60,6 +73,9 @@ internal sealed class WaitedReads(MessageBroker broker, WaitedRead[] reads)
 
         return [.. ready.Concat(replies.GroupBy(index => reads[index].Partition!.Value).SelectMany(FindReplies)).Order()];
     }
+
+    private static FilteredRead ToFiltered(int index, WaitedRead read, Caller caller) =>
+        new(index, read.Partition, ParseCursor(read.Cursor), FilterQuery.Parse(read.Filter!, caller, read.Topic));
 
     private static TopicCursor ParseCursor(string? text) =>
         text is null ? TopicCursor.Start

@@ -25,6 +25,8 @@ public sealed class WaitTests(GuardedNode node) : IClassFixture<GuardedNode>, ID
     [InlineData("""{"topic":"shop.a","partition":-1}""", 400)]
     [InlineData("""{"topic":"shop.a","cursor":"x"}""", 400)]
     [InlineData("""{"topic":"shop.a","partition":0,"correlationId":"x"}""", 400)]
+    [InlineData("""{"topic":"shop.a","filter":"offset=1"}""", 400)]
+    [InlineData("""{"topic":"shop.a","filter":"header=x"}""", 400)]
     [InlineData("""{"topic":"shop.a"},{"topic":"bank.a"}""", 403)]
     [InlineData("""{"topic":"wiber.replies","partition":0,"correlationId":"short"}""", 403)]
     [InlineData($$"""{"topic":"wiber.replies","partition":0,"correlationId":"{{Own}}"},{"topic":"wiber.replies"}""", 403)]
@@ -50,6 +52,34 @@ public sealed class WaitTests(GuardedNode node) : IClassFixture<GuardedNode>, ID
         await WaitForWaitersAsync(1);
         await _client.DeleteTopicAsync("shop.life");
         Assert.Equal("[0]", (await second).Ready);
+    }
+
+    [Theory]
+    [InlineData("key=")]
+    [InlineData("sender=")]
+    [InlineData("recipient=")]
+    [InlineData("id=")]
+    [InlineData("header=h:")]
+    [InlineData("text=")]
+    public async Task A_message_makes_only_the_reads_ready_that_it_matches(string filter)
+    {
+        string topic = $"shop.by-{filter.Split('=')[0]}";
+        Task PublishAsync(string value) => _client.PublishAsync(topic, OutgoingMessage.Text(value) with
+        {
+            Key = value, Sender = value, Recipient = value, Id = value, HeaderList = [new("h", value)],
+        });
+        await PublishAsync("a");
+        var waiting = WaitAsync($$"""
+            {"topic":"{{topic}}","filter":"{{filter}}a","cursor":"0-1"},
+            {"topic":"{{topic}}","filter":"{{filter}}b&until=2000-01-01T00:00:00Z"},
+            {"topic":"{{topic}}","filter":"{{filter}}b","partition":1},
+            {"topic":"{{topic}}","filter":"{{filter}}b"}
+            """);
+
+        await PublishAsync("c");
+        await PublishAsync("b");
+
+        Assert.Equal("[3]", (await waiting).Ready);
     }
 
     [Fact]

@@ -96,11 +96,48 @@ public sealed class FetchPoolTests : IWaitRoute
     }
 
     [Theory]
-    [InlineData("id")]
-    [InlineData(null)]
-    public async Task An_uncommitted_reply_or_a_message_that_does_not_match_causes_a_backoff(string? correlationId)
+    [InlineData(400, true)]
+    [InlineData(401, true)]
+    [InlineData(403, true)]
+    [InlineData(404, false)]
+    public async Task Only_a_missing_route_ends_the_shared_poll(int status, bool continues)
     {
-        var read = new PooledRead(_pool, new WaitedRead(ReplyAddress.RepliesTopic, 0, CorrelationId: correlationId)) { IsSelective = true };
+        Task<bool> waiting = JoinAsync(new WaitedRead("t", 0));
+
+        (await NextPollAsync()).SetException(new WiberApiException("rejected", status, "rejected"));
+
+        Assert.Equal(continues, await waiting);
+        _ = JoinAsync(new WaitedRead("t", 0));
+        Assert.Equal(continues ? 1 : 0, _pool.Shared.Count);
+    }
+
+    [Fact]
+    public async Task A_filter_is_omitted_until_a_node_supports_it_and_its_cursor_then_advances()
+    {
+        var read = new WaitedRead("t", 1, "7~1-0") { Filter = "key=a" };
+        Task<bool> rejected = JoinAsync(read);
+        (await NextPollAsync()).SetException(new WiberApiException("invalid_argument", 400, "unknown field"));
+        await rejected;
+        _clock.Advance(TimeSpan.FromSeconds(1));
+        _ = JoinAsync(read);
+
+        await RespondAsync(read with { Filter = null }, cursors: null);
+        await RespondAsync(read with { Filter = null }, cursors: []);
+        await RespondAsync(read, new() { ["t"] = "7~0-3.1-9" });
+        await RespondAsync(read with { Cursor = "7~1-9" }, cursors: []);
+
+        async Task RespondAsync(WaitedRead expected, Dictionary<string, string>? cursors)
+        {
+            Poll poll = await NextPollAsync();
+            Assert.Equal(expected, Assert.Single(poll.Request.Reads!));
+            poll.SetResult(new WaitResponse([], null) { Cursors = cursors });
+        }
+    }
+
+    [Fact]
+    public async Task An_uncommitted_reply_causes_a_backoff()
+    {
+        var read = new PooledRead(_pool, new WaitedRead(ReplyAddress.RepliesTopic, 0, CorrelationId: "id"));
         Task<FetchAnswer> FetchAsync() => read.FetchAsync(TimeSpan.FromHours(1), _ => Task.FromResult(Empty), default);
         await FetchAsync();
         Assert.All(Enumerable.Range(0, FetchPool.LongPollsMax), _ => Assert.True(_pool.TryBeginLongPoll(isActive: true)));
