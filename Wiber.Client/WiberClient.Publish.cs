@@ -54,6 +54,11 @@ public sealed partial class WiberClient
             return [];
         }
 
+        if (messages is [{ FirstTry: null } only] && _options.Kafka is null && _publishing?.Find(PreferredNode) is not null)
+        {
+            return [await PublishCoreAsync(topic, only, acks, partition, cancellationToken).ConfigureAwait(false)];
+        }
+
         messages = await CorrectAsync(messages, cancellationToken).ConfigureAwait(false);
         MessageBatchWriter batch = TakeBatchWriter();
         bool isEncoded = _options.Kafka is null

@@ -13,6 +13,8 @@ public sealed partial class WiberClient
     [ThreadStatic]
     private static MessageBatchWriter? s_single;
 
+    private Uri PreferredNode => _sender.Policy.Run(static policy => policy.Links.Preferred);
+
     /// <summary>
     /// Publishes a message, and completes when it is acknowledged. Retries within the call never create duplicates. A second
     /// call publishes a second message, unless the message has its own <see cref="OutgoingMessage.Id"/> or comes from
@@ -51,91 +53,61 @@ public sealed partial class WiberClient
             return (await PublishCoreAsync(topic, [message], acks, partition, cancellationToken).ConfigureAwait(false))[0];
         }
 
-        BegunPublish? pipelined = TryBegin(topic, message, acks, partition, cancellationToken);
-        if (pipelined is null && FindHandshake() is { } handshake)
-        {
-            await handshake.WaitAtMost(Timing.StepMs, _options.Time, cancellationToken);
-            pipelined = TryBegin(topic, message, acks, partition, cancellationToken);
-        }
-
-        if (pipelined is not { } begun)
+        if (message.FirstTry is not null || (_options.CorrectTimestamps && IsToCorrect(message)))
         {
             IReadOnlyList<OutgoingMessage> corrected = await CorrectAsync([message], cancellationToken).ConfigureAwait(false);
-            PublishBody body = PublishBody.Of(corrected[0]);
             return await SendNumberedAsync(
-                corrected,
-                partition,
-                identity => ToMessages(topic, acks, identity, body, message.ExpectedOffset),
-                ReadSingle,
-                cancellationToken).ConfigureAwait(false);
+                corrected, partition, DescribeSingle(topic, corrected[0], acks, first: null), ReadSingle, cancellationToken)
+                .ConfigureAwait(false);
         }
 
-        Attempt first = await begun.Trying.ConfigureAwait(false);
-        if (first.Published is { } published)
+        long start = _options.Time.NowMs();
+        PublishWindow current = _window;
+        bool isConcurrent = current.HasInFlight;
+        (PublishWindow window, PublishIdentity identity) = current.TryOpen() is { } free
+            ? (current, free)
+            : await OpenWindowAsync([message], cancellationToken).ConfigureAwait(false);
+        identity = identity with { Partition = partition };
+        (Uri Node, Attempt Attempt)? first = null;
+        try
         {
-            begun.Window.Close(begun.Identity.Sequence);
+            PublishConnection? connection = _publishing?.Find(PreferredNode);
+            if (connection is null && isConcurrent && _publishing?.FindOpening(PreferredNode) is { } opening)
+            {
+                // Each caller of a burst would otherwise open a connection for one message.
+                await opening.WaitAtMost(Math.Min(Timing.StepMs, _options.CallTimeout.ToMs() / 4), Time, cancellationToken);
+                connection = _publishing.Find(PreferredNode);
+            }
+
+            cancellationToken.ThrowIfCancellationRequested();
+            if (connection is not null
+                && acks is not (< Acks.Quorum or > Acks.None)
+                && SingleMessage.TryEncode(topic, message, identity, s_single ??= new MessageBatchWriter())
+                && connection.TryPublish(s_single, topic, acks, partition is not null, start, cancellationToken) is { } trying)
+            {
+                first = (connection.Node, await trying.ConfigureAwait(false));
+            }
+        }
+        catch
+        {
+            window.Close(identity.Sequence);
+            throw;
+        }
+
+        if (first?.Attempt.Published is { } published)
+        {
+            window.Close(identity.Sequence);
             return published;
         }
 
         return await SendOpenAsync(
-            [message],
-            begun.Window,
-            begun.Identity,
-            identity => ToMessages(topic, acks, identity, PublishBody.Of(message)) with { First = (begun.Node, first) },
-            ReadSingle,
-            begun.Start,
-            cancellationToken).ConfigureAwait(false);
+            [message], window, identity, DescribeSingle(topic, message, acks, first), ReadSingle, start, cancellationToken)
+            .ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// Sends a message over the connection for single ones, if there is one to the node that calls go to first; nothing was done if not.
-    /// </summary>
-    private BegunPublish? TryBegin(
-        string topic, OutgoingMessage message, Acks? acks, int? partition, CancellationToken cancellationToken)
-    {
-        Uri node = _sender.Policy.Run(static policy => policy.Links.Preferred);
-        PublishWindow window = _window;
-        if (message.FirstTry is not null
-            || message.ExpectedOffset is not null
-            || acks is < Acks.Quorum or > Acks.None
-            || cancellationToken.IsCancellationRequested
-            || (_options.CorrectTimestamps && IsToCorrect(message))
-            || _publishing?.Find(node) is not { } connection
-            || window.TryOpen() is not { } opened)
-        {
-            return null;
-        }
-
-        PublishIdentity identity = opened with { Partition = partition };
-        s_single ??= new MessageBatchWriter();
-        if (SingleMessage.TryEncode(topic, message, identity, s_single)
-            && connection.TryPublish(s_single, topic, acks, partition is not null, cancellationToken) is { } trying)
-        {
-            return new BegunPublish(trying, node, window, identity, _options.Time.NowMs());
-        }
-
-        window.Close(identity.Sequence);
-        return null;
-    }
-
-    /// <summary>
-    /// Returns the opening of a publish connection that is worth a short wait: each concurrent caller would otherwise pay for a TLS
-    /// handshake to send one message. A caller with a deadline does not wait.
-    /// </summary>
-    private Task? FindHandshake() =>
-        _options.Deadline is null && _window.HasInFlight
-        && _sender.Policy.Run(static policy => policy.Links.Preferred) is { Scheme: "https" } node
-            ? _publishing?.FindOpening(node)
-            : null;
+    private Func<PublishIdentity, ApiRequest> DescribeSingle(
+        string topic, OutgoingMessage message, Acks? acks, (Uri Node, Attempt Attempt)? first) =>
+        identity => ToMessages(topic, acks, identity, PublishBody.Of(message), message.ExpectedOffset) with { First = first };
 
     private static PublishAnswer ReadSingle(Attempt answer) => Read(answer.Answer, WiberJsonContext.Default.PublishAnswer);
-
-    /// <summary>A message that is on its way.</summary>
-    /// <param name="Trying">The first attempt.</param>
-    /// <param name="Node">Where it went.</param>
-    /// <param name="Window">Where its number is open.</param>
-    /// <param name="Identity">Its number.</param>
-    /// <param name="Start">When the call began.</param>
-    private readonly record struct BegunPublish(
-        ValueTask<Attempt> Trying, Uri Node, PublishWindow Window, PublishIdentity Identity, long Start);
 }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.ComponentModel;
+using System.Diagnostics;
 using System.Text;
 using Wiber.Client.Api;
 
@@ -19,6 +20,8 @@ namespace Wiber.Client.Messages;
 ///  else:   12 problem details in JSON
 /// </code>
 /// The client chooses the request numbers. Responses carry them back and can arrive in any order.
+/// If the upgrade response has the header <c>Wiber-Trace</c>, a request may add 2 to byte 9. Its batch then follows a u16 length
+/// and a W3C trace context in ASCII: the 55 characters of <c>traceparent</c>, and then <c>tracestate</c>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class PublishFrame
@@ -41,6 +44,12 @@ public static class PublishFrame
     /// <summary>The maximum size of a request, which holds a batch of one message.</summary>
     public const int RequestBytesMax = RequestHeaderBytes + (2 * MessageBatchLimits.PayloadBytesMax);
 
+    internal const string TraceHeader = "Wiber-Trace";
+
+    private const byte PartitionFlag = 1;
+    private const byte TraceFlag = 2;
+    private const int TraceParentChars = 55;
+    private const int TraceStateCharsMax = 512;
     private const int StoredHeaderBytes = 33;
     private const long Unknown = -1;
 
@@ -53,7 +62,7 @@ public static class PublishFrame
         BinaryPrimitives.WriteInt32LittleEndian(target, RequestHeaderBytes - LengthBytes + batch.Length);
         BinaryPrimitives.WriteUInt32LittleEndian(target[4..], request.Number);
         target[8] = request.Acks is { } acks ? (byte)(acks + 1) : (byte)0;
-        target[9] = request.HasPartition ? (byte)1 : (byte)0;
+        target[9] = request.HasPartition ? PartitionFlag : (byte)0;
         BinaryPrimitives.WriteUInt16LittleEndian(target[10..], (ushort)Math.Min(request.LeaderWaitMs, ushort.MaxValue));
         BinaryPrimitives.WriteUInt32LittleEndian(target[12..], Crc32C.Compute(batch));
     }
@@ -63,7 +72,8 @@ public static class PublishFrame
     {
         request = default;
         batch = default;
-        if (frame.Length < RequestHeaderBytes - LengthBytes || frame[4] > (byte)Acks.None + 1 || frame[5] > 1)
+        if (frame.Length < RequestHeaderBytes - LengthBytes || frame[4] > (byte)Acks.None + 1
+            || frame[5] > (PartitionFlag | TraceFlag))
         {
             return false;
         }
@@ -72,8 +82,21 @@ public static class PublishFrame
         request = new PublishFrameRequest(
             BinaryPrimitives.ReadUInt32LittleEndian(frame),
             frame[4] == 0 ? null : (Acks)(frame[4] - 1),
-            frame[5] == 1,
+            (frame[5] & PartitionFlag) != 0,
             BinaryPrimitives.ReadUInt16LittleEndian(frame[6..]));
+        if ((frame[5] & TraceFlag) != 0)
+        {
+            if (!BinaryPrimitives.TryReadUInt16LittleEndian(batch, out ushort chars)
+                || chars < TraceParentChars
+                || chars > Math.Min(batch.Length - sizeof(ushort), TraceParentChars + TraceStateCharsMax))
+            {
+                return false;
+            }
+
+            request = request with { Trace = Encoding.ASCII.GetString(batch.Slice(sizeof(ushort), chars)) };
+            batch = batch[(sizeof(ushort) + chars)..];
+        }
+
         return Crc32C.Compute(batch) == BinaryPrimitives.ReadUInt32LittleEndian(frame[8..]);
     }
 
@@ -150,6 +173,34 @@ public static class PublishFrame
         };
     }
 
+    internal static void WriteRequest(IBufferWriter<byte> target, in PublishFrameRequest request, ReadOnlySpan<byte> batch)
+    {
+        int headBytes = RequestHeaderBytes + (request.Trace is null ? 0 : sizeof(ushort) + request.Trace.Length);
+        Span<byte> head = target.GetSpan(headBytes);
+        WriteRequestHeader(head, request, batch);
+        if (request.Trace is { } trace)
+        {
+            BinaryPrimitives.WriteInt32LittleEndian(head, headBytes - LengthBytes + batch.Length);
+            head[9] |= TraceFlag;
+            BinaryPrimitives.WriteUInt16LittleEndian(head[RequestHeaderBytes..], (ushort)trace.Length);
+            Encoding.ASCII.GetBytes(trace, head[(RequestHeaderBytes + sizeof(ushort))..]);
+        }
+
+        target.Advance(headBytes);
+        target.Write(batch);
+    }
+
+    internal static string? FormatTrace(Activity? activity) => activity is { IdFormat: ActivityIdFormat.W3C, Id: { } parent }
+        ? parent + (activity.TraceStateString is { Length: <= TraceStateCharsMax } state ? state : null)
+        : null;
+
+    /// <summary>As in HTTP, an invalid context starts a new trace.</summary>
+    internal static ActivityContext ParseTrace(string? trace)
+    {
+        string? state = trace?.Length > TraceParentChars ? trace[TraceParentChars..] : null;
+        return ActivityContext.TryParse(trace?[..TraceParentChars], state, isRemote: true, out var context) ? context : default;
+    }
+
     private static void WriteAnswerHeader(Span<byte> frame, int bytes, uint number, int status, int retryAfterSeconds)
     {
         BinaryPrimitives.WriteInt32LittleEndian(frame, bytes - LengthBytes);
@@ -165,7 +216,11 @@ public static class PublishFrame
 /// <param name="HasPartition">Whether the client chose the batch's partition. If false, the node chooses.</param>
 /// <param name="LeaderWaitMs">How long a node without a leader may wait for one.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PublishFrameRequest(uint Number, Acks? Acks, bool HasPartition, int LeaderWaitMs);
+public readonly record struct PublishFrameRequest(uint Number, Acks? Acks, bool HasPartition, int LeaderWaitMs)
+{
+    /// <summary>The caller's trace context, or null.</summary>
+    internal string? Trace { get; init; }
+}
 
 /// <summary>Represents the header common to all responses.</summary>
 /// <param name="Number">The request number.</param>

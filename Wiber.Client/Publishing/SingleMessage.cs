@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 
@@ -10,17 +9,14 @@ namespace Wiber.Client.Publishing;
 /// </summary>
 internal static class SingleMessage
 {
-    /// <summary>
-    /// Encodes a message. False if it is not valid, for nodes say what is wrong with one; if it is to be delivered later; if its time would
-    /// be rounded another way than in JSON; or if somebody traces the call, of which only HTTP tells the node.
-    /// </summary>
+    /// <summary>Encodes a message. Returns false if it needs JSON; see <see cref="EncodedBody.TryAdd"/>.</summary>
     /// <param name="topic">Its topic.</param>
     /// <param name="message">The message.</param>
     /// <param name="identity">How this try is numbered.</param>
     /// <param name="batch">Where to encode it.</param>
     public static bool TryEncode(string topic, OutgoingMessage message, PublishIdentity identity, MessageBatchWriter batch)
     {
-        if (!TopicName.TryValidate(topic, out _) || identity.Partition < 0 || Activity.Current is not null)
+        if (!TopicName.TryValidate(topic, out _) || identity.Partition < 0)
         {
             return false;
         }

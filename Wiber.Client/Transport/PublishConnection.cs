@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Threading.Tasks.Sources;
@@ -25,7 +26,6 @@ internal sealed class PublishConnection : IDisposable
     private readonly Dictionary<uint, PendingMessage> _pending = [];
     private readonly CancellationTokenSource _abandon = new();
     private readonly Stream _stream;
-    private readonly Uri _node;
     private readonly PolicyDriver _driver;
     private readonly Func<ClientPolicy, PendingRequest> _createRequest;
     private readonly Func<ByteCounts?> _sample;
@@ -42,10 +42,11 @@ internal sealed class PublishConnection : IDisposable
     private bool _isFlushQueued;
     private volatile bool _isBroken;
     private long _lastUsed;
+    private long _expiryDue;
 
     public PublishConnection(Stream stream, SocketMeter? meter, Uri node, Route route, PolicyDriver driver, WiberClientOptions options)
     {
-        (_stream, _node, _driver) = (stream, node, driver);
+        (_stream, Node, _driver) = (stream, node, driver);
         _deadlineMs = options.Deadline?.ToMs() ?? Timing.Forever;
         _lastUsed = driver.Time.NowMs();
 
@@ -65,18 +66,25 @@ internal sealed class PublishConnection : IDisposable
         BeginRead();
     }
 
+    public Uri Node { get; }
+
     public bool IsBroken => _isBroken;
+
+    /// <summary>Whether the node has sent <see cref="PublishFrame.TraceHeader"/>.</summary>
+    public bool AcceptsTrace { get; init; }
 
     /// <summary>Publishes a message. Returns null if the connection is already broken.</summary>
     /// <param name="message">A batch with the message, which is copied.</param>
     /// <param name="topic">Its topic.</param>
     /// <param name="acks">The acknowledgement level; null for the topic's.</param>
     /// <param name="hasPartition">Whether the caller has chosen the batch's partition.</param>
+    /// <param name="start">When the call began, from which its deadline counts.</param>
     /// <param name="cancellationToken">Ends the wait. The message may be stored.</param>
     public ValueTask<Attempt>? TryPublish(
-        MessageBatchWriter message, string topic, Acks? acks, bool hasPartition, CancellationToken cancellationToken)
+        MessageBatchWriter message, string topic, Acks? acks, bool hasPartition, long start, CancellationToken cancellationToken)
     {
-        var pending = new PendingMessage(this, topic, _driver.Time.NowMs());
+        var pending = new PendingMessage(this, topic, start);
+        string? trace = AcceptsTrace ? PublishFrame.FormatTrace(Activity.Current) : null;
         bool isDeferred;
         lock (_gate)
         {
@@ -87,13 +95,15 @@ internal sealed class PublishConnection : IDisposable
 
             pending.CancelWith(cancellationToken);
             _request ??= _driver.Begin(_createRequest, _abandon, _sample);
-            _lastUsed = pending.Sent;
+            _lastUsed = _driver.Time.NowMs();
+            if (start + _deadlineMs < _expiryDue)
+            {
+                ExpireAt(start + _deadlineMs, _lastUsed);
+            }
+
             _pending.Add(++_lastNumber, pending);
-            var request = new PublishFrameRequest(_lastNumber, acks, hasPartition, LeaderWaitMs: 0);
-            ReadOnlySpan<byte> batch = message.Body.Span;
-            PublishFrame.WriteRequestHeader(_next.GetSpan(PublishFrame.RequestHeaderBytes), request, batch);
-            _next.Advance(PublishFrame.RequestHeaderBytes);
-            _next.Write(batch);
+            var request = new PublishFrameRequest(_lastNumber, acks, hasPartition, LeaderWaitMs: 0) { Trace = trace };
+            PublishFrame.WriteRequest(_next, request, message.Body.Span);
 
             // Responses arrive in bursts. A write that is queued after their continuations carries all their next messages.
             isDeferred = Thread.CurrentThread.IsThreadPoolThread && _pending.Count + Volatile.Read(ref _resuming) > 1;
@@ -248,7 +258,7 @@ internal sealed class PublishConnection : IDisposable
             ? new RetryConditionHeaderValue(TimeSpan.FromSeconds(answer.RetryAfterSeconds))
             : null;
         return NodeResponse.Judge(
-            response, frame[(PublishFrame.AnswerHeaderBytes - PublishFrame.LengthBytes)..].ToArray(), _node);
+            response, frame[(PublishFrame.AnswerHeaderBytes - PublishFrame.LengthBytes)..].ToArray(), Node);
     }
 
     /// <summary>Writes the buffered messages, unless another thread is writing.</summary>
@@ -274,7 +284,7 @@ internal sealed class PublishConnection : IDisposable
         lock (_gate)
         {
             long now = _driver.Time.NowMs();
-            foreach ((uint number, PendingMessage late) in _pending.Where(each => now - each.Value.Sent >= _deadlineMs))
+            foreach ((uint number, PendingMessage late) in _pending.Where(each => now - each.Value.Start >= _deadlineMs))
             {
                 _pending.Remove(number);
                 late.Complete(Unanswered(null));
@@ -284,8 +294,8 @@ internal sealed class PublishConnection : IDisposable
             long idleAt = (_pending.Count > 0 ? now : _lastUsed) + Timing.ConnectionIdleMs;
             if (!_isBroken && now < idleAt)
             {
-                long next = Math.Min(idleAt, _pending.Values.Select(pending => pending.Sent).Append(now).Min() + _deadlineMs);
-                _expiry.Change(TimeSpan.FromMilliseconds(Math.Max(next - now, Timing.TickMs)), Timeout.InfiniteTimeSpan);
+                long next = Math.Min(idleAt, _pending.Values.Select(pending => pending.Start).Append(now).Min() + _deadlineMs);
+                ExpireAt(next, now);
                 return;
             }
 
@@ -293,6 +303,12 @@ internal sealed class PublishConnection : IDisposable
         }
 
         Dispose();
+    }
+
+    private void ExpireAt(long due, long now)
+    {
+        _expiryDue = due;
+        _expiry.Change(TimeSpan.FromMilliseconds(Math.Max(due - now, Timing.TickMs)), Timeout.InfiniteTimeSpan);
     }
 
     private void EndRequestIfIdle()
@@ -327,11 +343,13 @@ internal sealed class PublishConnection : IDisposable
         Error = new WiberApiException(
             WiberErrorCodes.Unreachable,
             null,
-            error is null ? $"{_node.Authority} did not respond in time" : $"the connection to {_node.Authority} was lost: {error.Message}",
+            error is null
+                ? $"{Node.Authority} did not respond in time"
+                : $"the connection to {Node.Authority} was lost: {error.Message}",
             error),
     };
 
-    private sealed class PendingMessage(PublishConnection connection, string topic, long sent)
+    private sealed class PendingMessage(PublishConnection connection, string topic, long start)
         : IValueTaskSource<Attempt>, IThreadPoolWorkItem
     {
         private ManualResetValueTaskSourceCore<Attempt> _end;
@@ -340,7 +358,7 @@ internal sealed class PublishConnection : IDisposable
 
         public string Topic => topic;
 
-        public long Sent => sent;
+        public long Start => start;
 
         public ValueTask<Attempt> Task => new(this, _end.Version);
 

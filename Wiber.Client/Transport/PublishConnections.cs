@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Net;
+using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Transport.Policy;
 
@@ -64,6 +66,8 @@ internal sealed class PublishConnections(RequestSender sender, WiberClientOption
 
     private async Task OpenAsync(Uri node, Slot slot)
     {
+        // The connection outlives the trace that happens to open it.
+        Activity.Current = null;
         PublishConnection? connection = null;
         long notBefore = Timing.Never;
         try
@@ -75,13 +79,18 @@ internal sealed class PublishConnections(RequestSender sender, WiberClientOption
             if (attempt is { Response: { StatusCode: HttpStatusCode.SwitchingProtocols } response, Connection: var (route, meter) })
             {
                 Stream stream = await response.Content.ReadAsStreamAsync().ConfigureAwait(false);
-                connection = new PublishConnection(stream, meter, node, route, sender.Policy, options);
+                connection = new PublishConnection(stream, meter, node, route, sender.Policy, options)
+                {
+                    AcceptsTrace = response.Headers.Contains(PublishFrame.TraceHeader),
+                };
             }
             else
             {
                 // Messages use ordinary requests meanwhile. A node that has declined is not asked again at once.
                 attempt?.Response?.Dispose();
-                notBefore = attempt?.Origin is null ? Timing.Never : options.Time.NowMs() + Timing.SetupMsMax;
+                bool isTemporary = attempt?.Error is { IsTransient: true } or { Code: WiberErrorCodes.Unauthorized };
+                int backoffMs = isTemporary ? Timing.RepeatMsMin : Timing.SetupMsMax;
+                notBefore = attempt?.Origin is null ? Timing.Never : options.Time.NowMs() + backoffMs;
             }
         }
         finally

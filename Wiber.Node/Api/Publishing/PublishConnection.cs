@@ -39,6 +39,7 @@ internal sealed class PublishConnectionEndpoint(
         }
 
         context.Response.Headers.Upgrade = PublishFrame.Protocol;
+        context.Response.Headers[PublishFrame.TraceHeader] = "true";
         Stream stream = await upgrade.UpgradeAsync();
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
 
@@ -187,7 +188,7 @@ internal sealed class PublishConnection(
                 request.Header.Number,
                 publisher.Place(caller, topic, request.Batch, request.Header.HasPartition),
                 AcksText.ForProposal(request.Header.Acks is { } asked ? (TopicAcks)asked : topic.Config.Acks),
-                new PipelinedUse(kind, NodeActivities.StartPublish(kind, request.Topic), held));
+                new PipelinedUse(kind, NodeActivities.StartPublish(kind, request.Topic, request.Header.Trace), held));
         }
         catch (ProblemException exception)
         {
@@ -293,6 +294,8 @@ internal sealed class PipelinedMessage(
     PublishConnection connection, uint number, PlacedMessage placed, ProposalAcks acks, PipelinedUse use)
     : PendingBatch(placed.Batch, acks)
 {
+    private readonly Activity? _replication = NodeActivities.StartReplication(use.Span, placed.Batch.Proposal.Record.Length);
+
     /// <summary>The client's number for it.</summary>
     public uint Number => number;
 
@@ -309,7 +312,12 @@ internal sealed class PipelinedMessage(
 
     public override void FlushResponses() => connection.Flush();
 
-    protected override void OnCompleted(in ProposalResult result, bool mayInline) => connection.Answer(this, result);
+    protected override void OnCompleted(in ProposalResult result, bool mayInline)
+    {
+        NodeActivities.NoteOutcome(_replication, result.Status);
+        _replication?.Dispose();
+        connection.Answer(this, result);
+    }
 }
 
 /// <summary>What goes on with a message until it is answered.</summary>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Wiber.Client.Messages;
 using Wiber.Node.Metrics;
 using Wiber.Node.Replica;
 
@@ -37,21 +38,24 @@ internal static class NodeActivities
     }
 
     /// <summary>A span of a message that came on a publishing connection; nothing if nobody wants it.</summary>
-    public static Activity? StartPublish(RequestKind kind, string topic)
+    public static Activity? StartPublish(RequestKind kind, string topic, string? trace)
     {
         if (!Source.HasListeners())
         {
             return null;
         }
 
-        // It ends on another thread, and what this one does next is not a part of it.
-        Activity? before = Activity.Current;
-        Activity? span = Source.StartActivity(kind.Name, ActivityKind.Server);
-        Activity.Current = before;
+        Activity? span = StartDetached(kind.Name, ActivityKind.Server, PublishFrame.ParseTrace(trace));
         span?.SetTag("messaging.system", "wiber");
         span?.SetTag("messaging.destination.name", topic);
         return span;
     }
+
+    /// <summary>The child span of <see cref="StartPublish"/>.</summary>
+    public static Activity? StartReplication(Activity? publish, long bytes) => publish is null
+        ? null
+        : StartDetached("replicate", ActivityKind.Internal, publish.Context)?
+            .SetTag("wiber.entries", 1).SetTag("wiber.bytes", bytes);
 
     public static void NoteStatus(Activity? span, int status)
     {
@@ -85,5 +89,14 @@ internal static class NodeActivities
                 ? ActivityStatusCode.Unset
                 : ActivityStatusCode.Error);
         }
+    }
+
+    /// <summary>Starts a span that ends on another thread, and so must not become this thread's current one.</summary>
+    private static Activity? StartDetached(string name, ActivityKind kind, ActivityContext parent)
+    {
+        Activity? before = Activity.Current;
+        Activity? span = Source.StartActivity(name, kind, parent);
+        Activity.Current = before;
+        return span;
     }
 }

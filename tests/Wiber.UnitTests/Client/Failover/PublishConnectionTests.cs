@@ -130,7 +130,7 @@ public sealed class PublishConnectionTests : IAsyncLifetime
         var batch = new MessageBatchWriter();
         batch.Begin("t", 0, 0, 0);
         Assert.True(batch.TryAdd(OutgoingMessage.Text("x").ToContent(), out _));
-        return await _connection.TryPublish(batch, "t", null, false, CancellationToken.None)!.Value.ConfigureAwait(false);
+        return await _connection.TryPublish(batch, "t", null, false, _clock.NowMs(), default)!.Value.ConfigureAwait(false);
     }
 
     private async Task RespondAsync(uint number = 1)
