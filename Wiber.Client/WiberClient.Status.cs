@@ -73,24 +73,26 @@ public sealed partial class WiberClient
     /// </summary>
     /// <returns>The cluster status. A node that does not respond in time is included with the information available.</returns>
     public async Task<ClusterStatus> GetClusterStatusAsync(CancellationToken cancellationToken = default) =>
-        (await SurveyAsync(cancellationToken).ConfigureAwait(false)).Status;
+        (await SurveyAsync(skipsDisconnected: false, cancellationToken).ConfigureAwait(false)).Status;
 
     /// <summary>Returns the result of <see cref="GetClusterStatusAsync"/>, and the response of each node.</summary>
-    internal async Task<(ClusterStatus Status, NodeStatus[] Responses)> SurveyAsync(CancellationToken cancellationToken)
+    internal async Task<(ClusterStatus Status, NodeStatus[] Responses)> SurveyAsync(
+        bool skipsDisconnected, CancellationToken cancellationToken)
     {
-        var refusals = new ConcurrentDictionary<Uri, WiberApiException>();
+        var survey = new Survey { SkipsDisconnected = skipsDisconnected };
         bool isFirst = View is null;
-        NodeStatus?[] answers = await AskAllAsync(_nodes, refusals, cancellationToken).ConfigureAwait(false);
-        ThrowIfShutOut(answers, refusals);
+        NodeStatus?[] answers = await AskAllAsync(_nodes, survey, cancellationToken).ConfigureAwait(false);
+        ThrowIfShutOut(answers, survey);
         NodeStatus?[] first = answers;
-        answers = await Task.WhenAll(_nodes.Select((node, i) => AskThroughOthersAsync(node, first[i], first, refusals, cancellationToken)))
+        answers = await Task.WhenAll(
+            _nodes.Select((node, i) => AskThroughOthersAsync(node, first[i], first, survey, cancellationToken)))
             .ConfigureAwait(false);
         IReadOnlyList<ClusterMember>? members = FindMembers([.. answers, .. first]);
         ClusterMember[] others = members?.Where(member => IsUnheardOf(member, answers) || HasMoved(member, answers)).ToArray() ?? [];
         NodeStatus?[] otherAnswers = await AskAllAsync(
-            others.Select(member => member.Url!), refusals, cancellationToken).ConfigureAwait(false);
+            others.Select(member => member.Url!), survey, cancellationToken).ConfigureAwait(false);
         otherAnswers = await Task.WhenAll(others.Zip(otherAnswers, (member, answer) =>
-            AskThroughOthersAsync(member.Url!, answer, first, refusals, cancellationToken))).ConfigureAwait(false);
+            AskThroughOthersAsync(member.Url!, answer, first, survey, cancellationToken))).ConfigureAwait(false);
         await _sender.Policy.WaitAsync(
             policy => !isFirst || !others.Any(member => policy.Links[member.Url!].IsVerifying(FirstVerificationMs)),
             cancellationToken).ConfigureAwait(false);
@@ -113,7 +115,7 @@ public sealed partial class WiberClient
                     CatchUp = CatchUpStatus.Of(Array.FindLast(all, answer => answer.Node == node.Id), leader),
                     Configured = node.Configured || (_config is null && _nodes.Any(IsAlias)),
                     Member = members?.Any(member => member.Id == node.Id),
-                    Problem = refusals.GetValueOrDefault(new Uri(node.Url)) is { } refusal ? Describe(refusal) : null,
+                    Problem = survey.Refusals.GetValueOrDefault(new Uri(node.Url)) is { } refusal ? Describe(refusal) : null,
                 })
                 .ToArray(),
         };
@@ -127,9 +129,9 @@ public sealed partial class WiberClient
     public async Task PreferLeaderAsync(CancellationToken cancellationToken = default)
     {
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var refusals = new ConcurrentDictionary<Uri, WiberApiException>();
+        var survey = new Survey();
         List<Task<(Uri Node, NodeStatus? Status)>> open =
-            _nodes.Select(node => AskForLeaderAsync(node, refusals, enough.Token)).ToList();
+            _nodes.Select(node => AskForLeaderAsync(node, survey, enough.Token)).ToList();
         while (open.Count > 0)
         {
             Task<(Uri Node, NodeStatus? Status)> first = await Task.WhenAny(open).ConfigureAwait(false);
@@ -155,11 +157,11 @@ public sealed partial class WiberClient
     }
 
     private async Task<(Uri Node, NodeStatus? Status)> AskForLeaderAsync(
-        Uri node, ConcurrentDictionary<Uri, WiberApiException> refusals, CancellationToken cancellationToken)
+        Uri node, Survey survey, CancellationToken cancellationToken)
     {
         try
         {
-            return (node, await AskAsync(node, refusals, cancellationToken).ConfigureAwait(false));
+            return (node, await AskAsync(node, survey, cancellationToken).ConfigureAwait(false));
         }
         catch (OperationCanceledException)
         {
@@ -180,17 +182,18 @@ public sealed partial class WiberClient
     }
 
     private Task<NodeStatus?[]> AskAllAsync(
-        IEnumerable<Uri> nodes, ConcurrentDictionary<Uri, WiberApiException> refusals, CancellationToken cancellationToken) =>
-        Task.WhenAll(nodes.Select(node => AskAsync(node, refusals, cancellationToken)));
+        IEnumerable<Uri> nodes, Survey survey, CancellationToken cancellationToken) =>
+        Task.WhenAll(nodes.Select(node => AskAsync(node, survey, cancellationToken)));
 
     /// <summary>
     /// Nodes that refuse this client are not down: it has the wrong token, or trusts the wrong authority. Where another cluster
     /// answers, they are.
     /// </summary>
-    private static void ThrowIfShutOut(NodeStatus?[] answers, ConcurrentDictionary<Uri, WiberApiException> refusals)
+    private static void ThrowIfShutOut(NodeStatus?[] answers, Survey survey)
     {
         if (answers.All(answer => answer is null)
-            && refusals.Values.FirstOrDefault(error => error.Code is not (WiberErrorCodes.OtherCluster or NotReady)) is { } refusal)
+            && survey.Refusals.Values.FirstOrDefault(error => error.Code is not (WiberErrorCodes.OtherCluster or NotReady))
+                is { } refusal)
         {
             throw refusal;
         }
@@ -223,9 +226,9 @@ public sealed partial class WiberClient
 
     /// <summary>Queries a member again if its address led to another member, or failed although its peers are connected to it.</summary>
     private async Task<NodeStatus?> AskThroughOthersAsync(
-        Uri node, NodeStatus? answer, NodeStatus?[] peers, ConcurrentDictionary<Uri, WiberApiException> refusals, CancellationToken cancellationToken)
+        Uri node, NodeStatus? answer, NodeStatus?[] peers, Survey survey, CancellationToken cancellationToken)
     {
-        if (FindMemberAt(node) is not { } id || answer?.Node == id || refusals.ContainsKey(node))
+        if (FindMemberAt(node) is not { } id || answer?.Node == id || survey.Refusals.ContainsKey(node))
         {
             return answer;
         }
@@ -244,7 +247,7 @@ public sealed partial class WiberClient
         // A load balancer may pick a node of an older release, which responds for itself instead of forwarding the request.
         for (int attempt = 0; attempt < MisroutedAttemptsMax; attempt++)
         {
-            answer = await AskAsync(node, refusals, cancellationToken).ConfigureAwait(false);
+            answer = await AskAsync(node, survey, cancellationToken).ConfigureAwait(false);
             if (answer is null || answer.Node == id)
             {
                 break;
@@ -264,11 +267,13 @@ public sealed partial class WiberClient
     }
 
     private async Task<NodeStatus?> AskAsync(
-        Uri node, ConcurrentDictionary<Uri, WiberApiException> refusals, CancellationToken cancellationToken)
+        Uri node, Survey survey, CancellationToken cancellationToken)
     {
         try
         {
-            return await GetStatusAsync(node, cancellationToken).ConfigureAwait(false);
+            return survey.SkipsDisconnected
+                ? await AskUnlessDisconnectedAsync(node, survey.Leader, cancellationToken).ConfigureAwait(false)
+                : await GetStatusAsync(node, cancellationToken).ConfigureAwait(false);
         }
         catch (WiberApiException error)
         {
@@ -276,9 +281,38 @@ public sealed partial class WiberClient
             if (error.Code is WiberErrorCodes.Unauthorized or WiberErrorCodes.Forbidden or WiberErrorCodes.Untrusted
                 or WiberErrorCodes.OtherCluster or NotReady)
             {
-                refusals[node] = error;
+                survey.Refusals[node] = error;
             }
 
+            return null;
+        }
+    }
+
+    private async Task<NodeStatus?> AskUnlessDisconnectedAsync(
+        Uri node, TaskCompletionSource<NodeStatus> leader, CancellationToken cancellationToken)
+    {
+        using var grace = new LinkedTimeout(Time, cancellationToken);
+        Task<NodeStatus> asking = GetStatusAsync(node, grace.Token);
+        if (await Task.WhenAny(asking, leader.Task).ConfigureAwait(false) != asking
+            && await leader.Task.ConfigureAwait(false) is var witness
+            && WithLinks(links => links.FindMember(node) ?? links[node].Responder) is { } id
+            && id != witness.Node && !ClusterLinks.IsConnected(witness, id))
+        {
+            grace.Restart(TimeSpan.FromMilliseconds(Timing.StepMs));
+        }
+
+        try
+        {
+            NodeStatus status = await asking.ConfigureAwait(false);
+            if (status.Role == "leader")
+            {
+                leader.TrySetResult(status);
+            }
+
+            return status;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
             return null;
         }
     }
@@ -325,6 +359,17 @@ public sealed partial class WiberClient
         Disk = answer?.Disk,
         Storage = answer?.Storage,
     };
+
+    /// <summary>The state that the concurrent status requests of one call share.</summary>
+    private sealed class Survey
+    {
+        /// <summary>Whether to wait only briefly for a node that the leader has lost. A diagnosis needs its status.</summary>
+        public bool SkipsDisconnected { get; init; }
+
+        public ConcurrentDictionary<Uri, WiberApiException> Refusals { get; } = new();
+
+        public TaskCompletionSource<NodeStatus> Leader { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
 }
 
 public sealed partial class WiberClient

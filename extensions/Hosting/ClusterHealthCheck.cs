@@ -10,8 +10,9 @@ internal sealed class ClusterHealthCheck(WiberClient client, ConsumerStates cons
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        // A probe has a short timeout, so a silent node gets no second request.
-        (ClusterStatus status, NodeStatus[] responses) = await client.SurveyAsync(cancellationToken).ConfigureAwait(false);
+        // A probe has a short timeout, so a silent node is not awaited, and gets no second request.
+        (ClusterStatus status, NodeStatus[] responses) =
+            await client.SurveyAsync(skipsDisconnected: true, cancellationToken).ConfigureAwait(false);
         var check = new ClusterCheck(status, Array.ConvertAll(responses, node => node.WithoutJobErrors()), new ConsoleAdvice());
         ClusterProblem[] problems = check.FindProblems();
         var data = new Dictionary<string, object> { ["problems"] = Array.ConvertAll(problems, problem => problem.ToString()) };

@@ -3,6 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Client.Transport;
 using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
@@ -13,6 +14,24 @@ namespace Wiber.UnitTests.Client.Failover;
 /// </summary>
 public sealed class StatusTests
 {
+    [Fact]
+    public async Task A_health_check_does_not_wait_for_a_node_that_the_leader_has_lost()
+    {
+        await using FakeApiNode silent = await FakeApiNode.StartAsync((context, _) => Task.Delay(-1, context.RequestAborted));
+        await using FakeApiNode leader = await FakeApiNode.StartAsync();
+        leader.Answer = (context, _) =>
+        {
+            context.Response.Headers[RouteHeaders.ClusterId] = "c/1";
+            context.Response.Headers[RouteHeaders.Node] = "n1";
+            context.Response.Headers[RouteHeaders.Members] = $"1 n1={leader.Uri} n2={silent.Uri}";
+            return FakeApiNode.JsonAsync(context, Status("n1", term: 1));
+        };
+        using var client = new WiberClient([leader.Uri, silent.Uri], LongTimeouts.Of(TimeSpan.FromDays(1)));
+
+        (ClusterStatus status, _) = await client.SurveyAsync(skipsDisconnected: true, default).WaitAsync(TimeSpan.FromMinutes(1));
+
+        Assert.Equal(["leader", null], status.Nodes.Select(node => node.Role));
+    }
 
     [Fact]
     public async Task The_leader_of_the_highest_term_counts_and_silent_nodes_are_shown()
