@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Security.Cryptography;
 
 namespace Wiber.Client.Files;
 
@@ -53,16 +52,18 @@ public sealed class WatchedFile(string path)
         try
         {
             using FileStream file = SharedFile.OpenRead(path);
-            using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+
+            // The module checks its files in every call, and a checksum costs less than a hash from OpenSSL.
+            uint checksum = uint.MaxValue;
             Span<byte> buffer = stackalloc byte[4096];
             int count;
             for (int total = 0; total < BytesMax && (count = file.Read(buffer)) > 0; total += count)
             {
-                hash.AppendData(buffer[..count]);
+                checksum = Crc32C.Update(checksum, buffer[..count]);
             }
 
             return new Fingerprint(
-                Convert.ToHexString(hash.GetCurrentHash()),
+                checksum,
                 File.GetLastWriteTimeUtc(file.SafeFileHandle),
                 OperatingSystem.IsWindows() ? default : File.GetUnixFileMode(file.SafeFileHandle));
         }
@@ -73,5 +74,5 @@ public sealed class WatchedFile(string path)
         }
     }
 
-    private sealed record Fingerprint(string Hash, DateTime WrittenAt, UnixFileMode Mode);
+    private sealed record Fingerprint(uint Checksum, DateTime WrittenAt, UnixFileMode Mode);
 }
