@@ -44,11 +44,11 @@ internal sealed record BenchmarkOptions
                                      (300000,3000000). Each higher number is measured only once
           --short                    all cases in about two minutes: --cases all --seconds 1.5 --lines 300000
 
-        Or it measures the performance goals, in about eight minutes. --markdown replaces only their section, too.
+        Or it measures the performance goals, in about ten minutes. --markdown replaces only their section, too.
 
           --goals                    all goals, with --sizes 256 --seconds 2 --warm-up 1 --messages 2000000; later options override these.
                                      J after D takes 5 times --seconds, and the slow link, which needs root, 30 times
-          --goal NAME,...            the same for some of them: p99, p50, floor, trimmed, memory, tls, start
+          --goal NAME,...            some of them: activity, loop, publish, p99, p50, floor, trimmed, memory, tls, start
 
         Or it measures the CLI, the module and the library on slow links, each as a ratio to kcat. A cell has as many payloads as its
         link carries in --seconds.

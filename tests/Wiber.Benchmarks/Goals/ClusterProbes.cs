@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Wiber.Benchmarks.Everyday;
 using Wiber.Benchmarks.Reports;
 using Wiber.Benchmarks.Systems;
@@ -26,21 +27,42 @@ internal sealed class ClusterProbes(BenchmarkOptions options)
             return (await MeasureAsync(cluster, workload, token)).Latencies!.Percentile(0.99).TotalMilliseconds;
         });
 
-    public Probe HandlerMedian(IBenchmarkSystem system) => OnCluster(system, "p50 of J", Probe.Time, async (cluster, token) =>
+    /// <summary>The two probes of a round read the same run, which the first of them starts.</summary>
+    public (Probe Median, Probe Tail) HandlerLatency(IBenchmarkSystem system)
     {
         var workload = new HandlerLatencyWorkload(_bytes, options.Rate, options.LongDuration, options.JitTimeout)
         {
             WarmUp = options.WarmUp,
         };
-        return (await MeasureAsync(cluster, workload, token)).Latencies!.Percentile(0.5).TotalMilliseconds;
-    });
+        Dictionary<double, double> unread = [];
+        return (Create(0.5, other: 0.99), Create(0.99, other: 0.5));
 
-    public Probe OneInFlight(IBenchmarkSystem system) => OnCluster(system, "A", Probe.Rate, async (cluster, token) =>
+        Probe Create(double quantile, double other)
+        {
+            Probe run = OnCluster(system, $"p{quantile * 100:0} of J", Probe.Time, async (cluster, token) =>
+            {
+                Measurement measured = await MeasureAsync(cluster, workload, token);
+                unread[other] = measured.Latencies!.Percentile(other).TotalMilliseconds;
+                return measured.Latencies.Percentile(quantile).TotalMilliseconds;
+            });
+            return run with
+            {
+                MeasureAsync = token => unread.Remove(quantile, out double ms) ? Task.FromResult(ms) : run.MeasureAsync(token),
+            };
+        }
+    }
+
+    public Probe OneInFlight(IBenchmarkSystem system) => Producers(system, "A", 1, hasActivity: false);
+
+    public Probe ManyProducers(IBenchmarkSystem system, bool hasActivity = false) => Producers(system, "B", 64, hasActivity);
+
+    public Probe SendLoop(WiberSystem system)
     {
-        await JitWarmUp.RepeatAsync(
-            () => RunAsync(cluster, new ProducersWorkload("A", 1, _bytes, options.WarmUp + system.JitTime), token), options.JitTimeout);
-        return RateOf(await MeasureAsync(cluster, new ProducersWorkload("A", 1, _bytes, options.Duration), token));
-    });
+        var module = new ModuleLoad(_bytes, options.Duration, storedCount: 0);
+        Probe loop = OnCluster(
+            system, "loop", Probe.Rate, (cluster, token) => module.SendInLoopAsync((WiberCluster)cluster, token));
+        return loop with { Obstacle = ModuleLoad.Obstacle };
+    }
 
     public Probe Floor() => new(SystemNames.Floor, "A", Probe.Rate, async token =>
     {
@@ -83,6 +105,16 @@ internal sealed class ClusterProbes(BenchmarkOptions options)
 
     private static Probe Of(IBenchmarkSystem system, string metric, string unit, Func<CancellationToken, Task<double>> measure) =>
         new(system.Name, metric, unit, measure) { System = system, Obstacle = system.FindObstacle() };
+
+    private Probe Producers(IBenchmarkSystem system, string letter, int count, bool hasActivity) =>
+        OnCluster(system, hasActivity ? $"{letter} under an Activity" : letter, Probe.Rate, async (cluster, token) =>
+        {
+            // ASP.NET Core starts such an activity for each request, even if nothing collects spans.
+            using Activity? activity = hasActivity ? new Activity("request").Start() : null;
+            var warmUp = new ProducersWorkload(letter, count, _bytes, options.WarmUp + system.JitTime);
+            await JitWarmUp.RepeatAsync(() => RunAsync(cluster, warmUp, token), options.JitTimeout);
+            return RateOf(await MeasureAsync(cluster, new ProducersWorkload(letter, count, _bytes, options.Duration), token));
+        });
 
     private Probe OnCluster(
         IBenchmarkSystem system, string metric, string unit, Func<IBenchmarkCluster, CancellationToken, Task<double>> measure) =>

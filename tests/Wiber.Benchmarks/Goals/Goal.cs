@@ -11,7 +11,8 @@ namespace Wiber.Benchmarks.Goals;
 /// <param name="Limit">The lowest acceptable ratio of rates, or the highest of costs. Null if the ratio is only reported.</param>
 internal sealed record Goal(string Id, string Case, Probe Measured, Probe Baseline, double? Limit)
 {
-    public static readonly string[] Ids = ["p99", "p50", "floor", "trimmed", "memory", "tls", "start"];
+    public static readonly string[] Ids =
+        ["activity", "loop", "publish", "p99", "p50", "floor", "trimmed", "memory", "tls", "start"];
 
     public bool IsMinimum => Measured.Unit == Probe.Rate;
 
@@ -27,12 +28,20 @@ internal sealed record Goal(string Id, string Case, Probe Measured, Probe Baseli
         var nats = new NatsSystem(isSynced: false);
         Probe tail = probes.TailAfterBulkLoad(wiber, TimeSpan.MaxValue);
         Probe one = probes.OneInFlight(wiber);
+        Probe many = probes.ManyProducers(wiber);
+        (Probe median, Probe quietTail) = probes.HandlerLatency(wiber);
+        (Probe natsMedian, Probe natsTail) = probes.HandlerLatency(nats);
         string tailCase = $"publish to handler, p99, after {options.ReadBackMessages:N0} messages";
         Goal[] all =
         [
+            new("activity", "64 producers under an `Activity`", probes.ManyProducers(wiber, hasActivity: true), many, 0.9),
+            new("loop", "`Send-WiberMessage` in a `foreach`, against one in flight", probes.SendLoop(wiber), one, 0.7),
+            new("publish", "one in flight", one, probes.OneInFlight(nats), 1),
+            new("publish", "64 producers", many, probes.ManyProducers(nats), 1.1),
             new("p99", tailCase, tail, probes.TailAfterBulkLoad(new NatsSystem(isSynced: true), options.FillMax), 1.5),
             new("p99", tailCase, tail, probes.TailAfterBulkLoad(nats, TimeSpan.MaxValue), 1.5),
-            new("p50", "publish to handler, p50", probes.HandlerMedian(wiber), probes.HandlerMedian(nats), 1),
+            new("p50", "publish to handler, p50", median, natsMedian, 1),
+            new("p50", "publish to handler, p99", quietTail, natsTail, 1.2),
             new("floor", "one in flight", one, probes.Floor(), 0.8),
             new("trimmed", "one in flight, trimmed nodes", probes.OneInFlight(WiberBuildSystem.Trimmed), one, Limit: null),
             new("memory", "leader's peak memory, largest requests, slow link", memory.Peak, memory.Idle, 5),

@@ -35,10 +35,11 @@ internal static class GoalReport
             "|---|---|",
             $"| machine | {options.Machine} |",
             $"| rounds | {options.Rounds}, with payloads of {options.PayloadBytes[0]:N0} bytes |",
-            $"| p99 | workload J at {options.Rate:N0} messages/s for {Seconds(options.AfterBulkLoadDuration)}, from the moment that D has "
+            $"| p99 after messages | workload J at {options.Rate:N0} messages/s "
+                + $"for {Seconds(options.AfterBulkLoadDuration)}, from the moment that D has "
                 + $"stored and read its messages. {SystemNames.NatsSync} stores only as many as it can in {Seconds(options.FillMax)} |",
-            $"| p50 | J for {Seconds(options.LongDuration)}, without D |",
-            $"| one in flight, `wiber bench` | {Seconds(options.Duration)} each |",
+            $"| p50, p99 | J for {Seconds(options.LongDuration)}, without D |",
+            $"| rates | {Seconds(options.Duration)} each |",
             $"| memory | RSS in one run of {Seconds(options.SaturationDuration)} under the load of the links trial, "
                 + $"with TLS; {SaturatingLoad.DefaultLink} |",
             $"| cold start | F, the median of {ClusterProbes.ColdStarts} starts per round; certificates and tokens already exist |",
