@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Transport;
 
 namespace Wiber.Client;
 
@@ -58,7 +59,8 @@ public sealed partial class WiberClient
         byte[] body = policy is null ? [] : JsonSerializer.SerializeToUtf8Bytes(policy, WiberJsonContext.Default.QueuePolicy);
         try
         {
-            byte[] response = await _sender.SendAsync(Change(method, path, body), cancellationToken).ConfigureAwait(false);
+            ApiRequest request = Change(method, path, body) with { Limit = _jobLimit };
+            byte[] response = await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false);
             return Read(response, WiberJsonContext.Default.QueueDescription);
         }
         catch (WiberApiException error) when (error.Code == "unknown_path")

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Transport;
 
 namespace Wiber.Client;
 
@@ -11,6 +12,9 @@ public sealed partial class WiberClient
 {
     /// <summary>The maximum number of jobs in a page, and in one request about given jobs.</summary>
     internal const int JobsPerRequest = 1_000;
+
+    /// <summary>Callers start and await jobs one by one, and each request in flight takes a connection.</summary>
+    internal const int JobRequestsMax = 16;
 
     private const int JobPollMsMax = 1_000;
     private const int QueuePollMs = 250;
@@ -231,9 +235,8 @@ public sealed partial class WiberClient
         RequireQueues();
         try
         {
-            return Read(
-                await _sender.SendAsync(Change(method, $"{GroupPath(queue)}/{path}", body), cancellationToken).ConfigureAwait(false),
-                type);
+            ApiRequest request = Change(method, $"{GroupPath(queue)}/{path}", body) with { Limit = _jobLimit };
+            return Read(await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false), type);
         }
         catch (WiberApiException error) when (error.Code == "unknown_path")
         {

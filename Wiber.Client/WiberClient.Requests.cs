@@ -22,8 +22,9 @@ public sealed partial class WiberClient
     /// <param name="options">The request options, or null to use the defaults.</param>
     /// <param name="cancellationToken">The token to stop waiting. The request is not withdrawn.</param>
     /// <exception cref="WiberApiException">
-    /// The request was rejected, or no reply arrived in time (<see cref="WiberErrorCodes.NoAnswer"/>). The request might still
-    /// be processed; see <see cref="WiberApiException.MayBeStored"/>.
+    /// The request was rejected, or no reply arrived in time (<see cref="WiberErrorCodes.NoAnswer"/>). If the cluster is
+    /// unavailable, the error is that of a publish. The request might still be processed; see
+    /// <see cref="WiberApiException.MayBeStored"/>.
     /// </exception>
     public async Task<Message> RequestAsync(
         string topic, OutgoingMessage request, RequestOptions? options = null, CancellationToken cancellationToken = default)
@@ -35,12 +36,13 @@ public sealed partial class WiberClient
         string correlationId = Guid.NewGuid().ToString("N");
         using var deadline = new LinkedTimeout(Time, cancellationToken);
         deadline.Restart(timeout);
+        OutgoingMessage? sent = null;
         PublishAnswer? stored = null;
         try
         {
             int partitions = await FindReplyPartitionsAsync(deadline.Token).ConfigureAwait(false);
             int partition = KeyPartition.Of(correlationId, partitions);
-            OutgoingMessage sent = request.WithHeaders(
+            sent = request.WithHeaders(
                 new MessageHeader(ReplyHeaders.ReplyTo, ReplyAddress.RepliesTopic),
                 new MessageHeader(ReplyHeaders.Partition, partition.ToString(CultureInfo.InvariantCulture)),
                 new MessageHeader(
@@ -65,17 +67,32 @@ public sealed partial class WiberClient
         }
         catch (OperationCanceledException error) when (!cancellationToken.IsCancellationRequested)
         {
-            string advice = stored is { Duplicate: true } && request.Id is not null
+            string problem = string.Create(
+                CultureInfo.InvariantCulture,
+                $"no reply to the request on topic \"{topic}\" arrived within {timeout.TotalSeconds} s");
+            if (stored is null)
+            {
+                bool mayBeStored = request.FirstTry is not null || (sent is not null && RequestSender.IsUnconfirmed(error));
+                WiberApiException? cause = LastFailure is { Code: not WiberErrorCodes.OutcomeUnknown } last ? last : null;
+                throw new WiberApiException(
+                    mayBeStored ? WiberErrorCodes.OutcomeUnknown : cause?.Code ?? WiberErrorCodes.Unreachable,
+                    cause?.Status,
+                    $"{problem}, and the request was not {(mayBeStored ? "confirmed" : "stored")}: "
+                        + (cause?.Detail ?? "no node responded in time"),
+                    cause ?? (Exception)error);
+            }
+
+            if (Outage is { } outage)
+            {
+                string detail = $"{problem}, and the cluster is unavailable: {outage.Detail}";
+                throw new WiberApiException(outage.Code, outage.Status, detail, outage) { MayBeStored = true };
+            }
+
+            string advice = stored.Duplicate && request.Id is not null
                 ? ", or use a new id: an earlier request has this id, and it had another payload, or it or its reply has expired"
                 : "";
             throw new WiberApiException(
-                WiberErrorCodes.NoAnswer,
-                null,
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"no reply to the request on topic \"{topic}\" arrived within {timeout.TotalSeconds} s; "
-                    + $"check that a worker is running{advice}"),
-                error);
+                WiberErrorCodes.NoAnswer, null, $"{problem}; check that a worker is running{advice}", error);
         }
         catch (WiberApiException error) when (stored is not null)
         {

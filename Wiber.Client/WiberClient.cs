@@ -41,6 +41,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
     /// <summary>See <see cref="ApiRequest.Limit"/>.</summary>
     private readonly SemaphoreSlim _publishLimit;
     private readonly SemaphoreSlim _readLimit;
+    private readonly SemaphoreSlim _jobLimit;
 
     /// <summary>Initializes a new instance from a cluster configuration.</summary>
     /// <param name="config">The cluster configuration.</param>
@@ -89,6 +90,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         _publishing = new PublishConnections(_sender, _options);
         _publishLimit = new SemaphoreSlim(RequestsAtOnceMax);
         _readLimit = new SemaphoreSlim(RequestsAtOnceMax);
+        _jobLimit = new SemaphoreSlim(JobRequestsMax);
     }
 
     private WiberClient(WiberClient other, string? token)
@@ -99,6 +101,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         _sender = other._sender.WithToken(token);
         _publishLimit = other._publishLimit;
         _readLimit = other._readLimit;
+        _jobLimit = other._jobLimit;
     }
 
     /// <summary>
@@ -119,6 +122,14 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
 
     /// <summary>When a request of this client last advanced, in <see cref="Clocks.NowMs"/> milliseconds.</summary>
     internal long LastProgress => _sender.Policy.Run(policy => policy.LastProgress);
+
+    /// <summary>Why the cluster is currently unavailable to this client, or null. It explains the timeout of a wait.</summary>
+    internal WiberApiException? Outage =>
+        LastFailure is { } error && (error.Code == WiberErrorCodes.Unreachable || error.AwaitsLeader || error.AwaitsSecret)
+            ? error
+            : null;
+
+    private WiberApiException? LastFailure => _sender.Policy.Run(static policy => policy.LastFailure);
 
     /// <summary>How long a page, lease or batch should take. It fits well within a deadline that the caller set.</summary>
     internal TimeSpan TransferDuration =>
@@ -251,6 +262,7 @@ public sealed record WiberClientOptions
     /// <summary>
     /// Gets the API token. If null, the client uses WIBER_TOKEN, the file specified by WIBER_TOKEN_FILE, or login.token next to
     /// cluster.toml. If empty, no token is sent. A token file is reread when a node rejects the token or a connection fails.
+    /// If its secret has worked before, consumers and readers report the rejection and wait for a new secret.
     /// </summary>
     public string? Token { get; init; }
 
@@ -272,7 +284,7 @@ public sealed record WiberClientOptions
     /// </summary>
     internal string? Kafka { get; init; }
 
-    /// <summary>Receives a line, at most once a minute, while the token's publish rate delays calls. It can run on any thread.</summary>
+    /// <summary>Receives a line a minute, on any thread, while the token's publish rate or ended secret delays calls.</summary>
     internal Action<string>? ReportThrottling { get; init; }
 
     /// <summary>The clock of the transport, readers and consumers. Publishers use the system's.</summary>

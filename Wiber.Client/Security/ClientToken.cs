@@ -1,5 +1,7 @@
 using System.Net.Http.Headers;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Transport;
 
 namespace Wiber.Client.Security;
 
@@ -9,6 +11,7 @@ namespace Wiber.Client.Security;
 internal sealed class ClientToken(string? token, string? path = null)
 {
     private readonly RenewableFile<string>? _file = path is null || token is null ? null : new(path, token, ApiToken.ReadFile);
+    private volatile bool _hasWorked;
 
     public string? Value => _file?.Value ?? token;
 
@@ -21,6 +24,19 @@ internal sealed class ClientToken(string? token, string? path = null)
         : ApiToken.FromEnvironment(out string? file) is { } inherited ? new(inherited, file)
         : ClientLogin.Find(config) is { } login ? new(login, ClientLogin.PathOf(config!))
         : new(null);
+
+    /// <summary>Marks a rejection that a rotation can explain. A file that has never worked is a configuration error.</summary>
+    public void Note(Attempt attempt)
+    {
+        if (attempt.Error is { Code: WiberErrorCodes.Unauthorized } rejection)
+        {
+            rejection.AwaitsSecret = _hasWorked && _file is not null;
+        }
+        else if (attempt.Outcome is AttemptOutcome.Answered or AttemptOutcome.Refused)
+        {
+            _hasWorked = true;
+        }
+    }
 
     /// <summary>Rereads the token file, and returns whether it has another token than the one that a failed request carried.</summary>
     public bool TryRenew(string? sent) => _file is not null && _file.Reload() != sent;

@@ -13,7 +13,7 @@ namespace Wiber.Client.Transport;
 /// <param name="clock">The time; null for the machine's.</param>
 internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = null)
 {
-    private static readonly TimeSpan ThrottlingInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
     private readonly TimeProvider _clock = clock ?? TimeProvider.System;
     private readonly object _sync = new();
@@ -27,6 +27,7 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
     private bool _isTold;
     private (Uri? Leader, Uri? Through) _route;
     private long? _throttledAt;
+    private long? _rejectedAt;
 
     /// <inheritdoc cref="WiberClientOptions.ReportThrottling"/>
     public Action<string>? ReportThrottling { get; init; }
@@ -39,7 +40,12 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
             NoteAnswer(node);
         }
 
-        if (step.Redirect is var (leader, through))
+        if (step.Error is { AwaitsSecret: true } rejection)
+        {
+            string line = $"the token file needs a new secret, because its secret is no longer accepted: {rejection.Detail}";
+            Warn(ReportThrottling ?? tell, ref _rejectedAt, line);
+        }
+        else if (step.Redirect is var (leader, through))
         {
             NoteRedirect(leader, through);
         }
@@ -48,7 +54,7 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
             NoteFailure(reason, next, TimeSpan.FromMilliseconds(step.DelayMs));
             if (attempt.Error is { Code: WiberErrorCodes.Overloaded, Status: (int)HttpStatusCode.TooManyRequests })
             {
-                NoteThrottling(reason);
+                Warn(ReportThrottling, ref _throttledAt, $"publishing is throttled: {reason}");
             }
         }
     }
@@ -132,19 +138,19 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
         }
     }
 
-    private void NoteThrottling(string reason)
+    private void Warn(Action<string>? report, ref long? reportedAt, string line)
     {
         lock (_sync)
         {
-            if (_throttledAt is { } last && _clock.GetElapsedTime(last) < ThrottlingInterval)
+            if (reportedAt is { } last && _clock.GetElapsedTime(last) < WarningInterval)
             {
                 return;
             }
 
-            _throttledAt = _clock.GetTimestamp();
+            reportedAt = _clock.GetTimestamp();
         }
 
-        ReportThrottling?.Invoke($"publishing is throttled: {reason}");
+        report?.Invoke(line);
     }
 
     private string Describe(long now) => string.Create(

@@ -7,6 +7,8 @@ namespace Wiber.Client.Transport;
 /// <summary>Runs a client's calls, and owns its connections.</summary>
 internal sealed partial class RequestSender : IDisposable
 {
+    private const string UnconfirmedKey = "Wiber.Unconfirmed";
+
     private static readonly ApiRequest Members = ApiRequest.Get("/v1/nodes", Timing.DiscoveryWaitMs);
 
     private readonly WiberClientOptions _options;
@@ -47,6 +49,9 @@ internal sealed partial class RequestSender : IDisposable
     public PolicyDriver Policy { get; }
 
     public bool HasToken => !string.IsNullOrEmpty(_token.Value);
+
+    /// <summary>Whether a node may have acted on the call that was canceled.</summary>
+    public static bool IsUnconfirmed(OperationCanceledException canceled) => canceled.Data.Contains(UnconfirmedKey);
 
     /// <summary>Returns a sender with another token, which uses this one's connections until this one is disposed.</summary>
     public RequestSender WithToken(string? token) => new(_owner, new ClientToken(token));
@@ -94,35 +99,55 @@ internal sealed partial class RequestSender : IDisposable
         ApiRequest request, Uri? pinned, Func<Call, CancellationToken, Task<Attempt>> send, CancellationToken cancellationToken)
     {
         Call call = Policy.Run(policy => new Call(policy, request, pinned));
-        for (Attempt? first = request.First?.Attempt; ; first = null)
+        bool isUnconfirmed = false;
+        try
         {
-            ObjectDisposedException.ThrowIf(_owner._isDisposed, typeof(WiberClient));
-            Uri node = call.Node;
-            if (Policy.Run(policy => policy.Links.NeedsMembers(node) ? policy.Links.Seeds : null) is [_, ..] seeds)
+            for (Attempt? first = request.First?.Attempt; ; first = null)
             {
-                Task discovery = Task.WhenAll(seeds.Select(seed => TryInBackgroundAsync(Members, seed)));
-                await discovery.WaitAtMost(Policy.Run(_ => call.Budget?.LeftMs) ?? Timing.Forever, Policy.Time, cancellationToken);
-            }
+                ObjectDisposedException.ThrowIf(_owner._isDisposed, typeof(WiberClient));
+                await DiscoverAsync(call, cancellationToken).ConfigureAwait(false);
+                (Uri node, string? token) = (call.Node, _token.Value);
+                Attempt attempt = first ?? await send(call, cancellationToken).ConfigureAwait(false);
+                isUnconfirmed |= attempt.Outcome == AttemptOutcome.Unknown;
+                if (attempt.Outcome != AttemptOutcome.Answered)
+                {
+                    cancellationToken.ThrowIfCancellationRequested();
+                }
 
-            string? token = _token.Value;
-            Attempt attempt = first ?? await send(call, cancellationToken).ConfigureAwait(false);
-            if (attempt.Outcome != AttemptOutcome.Answered)
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-            }
+                CallStep step = await DecideAsync(call, attempt, token, cancellationToken).ConfigureAwait(false);
+                if (pinned is null)
+                {
+                    _token.Note(attempt);
+                    _report.Note(node, attempt, step, next: call.Node);
+                }
 
-            CallStep step = await DecideAsync(call, attempt, token, cancellationToken).ConfigureAwait(false);
-            if (pinned is null)
-            {
-                _report.Note(node, attempt, step, next: call.Node);
-            }
+                // Callers repeat a long poll at once, and each rejection of a secret costs a connection and an audit record.
+                long delayMs = step.Error is { AwaitsSecret: true } ? request.Wait.ToMs() : 0;
+                delayMs = Math.Min(delayMs, Timing.RepeatMsMin) + step.DelayMs;
+                if (delayMs > 0)
+                {
+                    await Task.Delay(TimeSpan.FromMilliseconds(delayMs), Policy.Time, cancellationToken).ConfigureAwait(false);
+                }
 
-            if (step is not { Result: null, Error: null })
-            {
-                return step.Result ?? throw step.Error!;
+                if (step is not { Result: null, Error: null })
+                {
+                    return step.Result ?? throw step.Error!;
+                }
             }
+        }
+        catch (OperationCanceledException error) when (isUnconfirmed)
+        {
+            error.Data[UnconfirmedKey] = true;
+            throw;
+        }
+    }
 
-            await Task.Delay(TimeSpan.FromMilliseconds(step.DelayMs), Policy.Time, cancellationToken).ConfigureAwait(false);
+    private async ValueTask DiscoverAsync(Call call, CancellationToken cancellationToken)
+    {
+        if (Policy.Run(policy => policy.Links.NeedsMembers(call.Node) ? policy.Links.Seeds : null) is [_, ..] seeds)
+        {
+            Task discovery = Task.WhenAll(seeds.Select(seed => TryInBackgroundAsync(Members, seed)));
+            await discovery.WaitAtMost(Policy.Run(_ => call.Budget?.LeftMs) ?? Timing.Forever, Policy.Time, cancellationToken);
         }
     }
 

@@ -3,6 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Members;
 using Wiber.Client.Messages;
@@ -198,7 +199,14 @@ internal static class FailureCatalog
             "InvalidArgument", ErrorCategory.InvalidArgument, "See the error message, and docs/guides/production.md."),
         SetupException => new Failure("SetupFailed", ErrorCategory.InvalidOperation, "Fix the cause, and run the cmdlet again."),
         MemberChangeException => new Failure("InvalidNode", ErrorCategory.InvalidArgument, "Run Get-WiberNode to list the nodes."),
-        TimeoutException => new Failure("Timeout", ErrorCategory.OperationTimeout, Look),
+        JobTimeoutException => new Failure(
+            "Timeout",
+            ErrorCategory.OperationTimeout,
+            "The jobs continue. Check them with Get-WiberJob and their workers with Get-WiberQueue, or increase -Timeout."),
+        TimeoutException { InnerException: WiberApiException cause } => new Failure(
+            "Timeout", ErrorCategory.OperationTimeout, ByCode.GetValueOrDefault(cause.Code)?.Action ?? Look),
+        TimeoutException => new Failure(
+            "Timeout", ErrorCategory.OperationTimeout, "Run Test-WiberCluster to diagnose the problem, or retry."),
         FileNotFoundException { FileName: "wiber-node" or "wiber-node.exe" } => new Failure(
             "NodeExecutableNotFound", ErrorCategory.NotInstalled, "Set WIBER_NODE to the path of wiber-node.", EndsPipeline: true),
         FileNotFoundException or DirectoryNotFoundException => new Failure(

@@ -92,7 +92,9 @@ Describe 'A declared queue' {
         $null = Register-WiberHandler $queue { $_.Payload }
         Start-WiberJob $queue later -At (Get-Date).AddHours(1) | Export-Clixml job.xml
         (Import-Clixml job.xml | Get-WiberJob).State | Should -Be Postponed
-        { Import-Clixml job.xml | Receive-WiberJob -Wait -Timeout 200ms -ErrorAction Stop } | Should -Throw '*did not end*'
+        $late = { Import-Clixml job.xml | Receive-WiberJob -Wait -Timeout 200ms -ErrorAction Stop } |
+            Should -Throw '*did not end*' -PassThru
+        $late.ErrorDetails.RecommendedAction | Should -BeLike '*Get-WiberJob*increase -Timeout.'
         (Import-Clixml job.xml | Stop-WiberJob -PassThru | Wait-WiberJob -Timeout 60).State | Should -Be Cancelled
         $job = Start-WiberJob $queue soon -Delay 1s
         $job | Receive-WiberJob -Wait -Timeout 60 | Should -Be soon

@@ -245,7 +245,13 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new TimeoutException($"the jobs of queue {queue} did not end within {timeout?.TotalSeconds:0.###} s: {_summary}");
+            string problem = $"the jobs of queue {queue} did not end within {timeout?.TotalSeconds:0.###} s: {_summary}";
+            throw client.Outage is { } outage
+                ? new TimeoutException($"{problem}; the cluster is unavailable: {outage.Detail}", outage)
+                : new JobTimeoutException(problem);
         }
     }
 }
+
+/// <summary>Jobs have outlasted a wait, although the cluster is available.</summary>
+internal sealed class JobTimeoutException(string message) : TimeoutException(message);

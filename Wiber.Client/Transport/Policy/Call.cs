@@ -89,6 +89,7 @@ internal sealed partial class Call
         {
             case AttemptOutcome.Answered or AttemptOutcome.Refused:
                 _policy.Backoff.NoteSuccess();
+                _policy.LastFailure = attempt.Error is { Code: WiberErrorCodes.Unauthorized } ? attempt.Error : null;
                 return attempt.Error is { } rejection ? Reject(attempt, rejection) : Succeed(attempt);
             case AttemptOutcome.Redirected:
                 bool isNamedAgain = _leader == attempt.Leader && _attemptsSinceRedirect <= _links.ListNodes().Length + 1;
@@ -105,6 +106,7 @@ internal sealed partial class Call
             case AttemptOutcome.Unknown when Request is { IsWrite: true, IsRepeatable: false }:
                 return new CallStep { Error = _errors.GiveUp(Request, budget, attempt.Error) };
             default:
+                _policy.LastFailure = attempt.Error;
                 _errors.Note(Request, attempt.Error!, isOfLeader: Node == _leader, isCutShort: budget.LeftMs <= 0);
                 Node = _position = _links.ChooseAfter(_position, justFailed: Node);
                 return Retry(attempt, budget, isToForward: false);

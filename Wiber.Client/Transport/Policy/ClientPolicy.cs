@@ -24,6 +24,9 @@ internal sealed class ClientPolicy(LinkTable links, WiberClientOptions options, 
     /// <summary>When a request that other calls may be waiting for last advanced or succeeded.</summary>
     public long LastProgress { get; private set; }
 
+    /// <summary>The error of the last failed attempt, unless a node has handled a call since.</summary>
+    public WiberApiException? LastFailure { get; set; }
+
     public void NoteProgress(long time) => LastProgress = Math.Max(LastProgress, time);
 
     public void Begin(PendingRequest request)

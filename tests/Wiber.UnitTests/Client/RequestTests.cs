@@ -90,6 +90,29 @@ public sealed class RequestTests(SingleNode node) : IClassFixture<SingleNode>, I
         Assert.Equal((WiberErrorCodes.Forbidden, true), (error.Code, error.MayBeStored));
     }
 
+    [Theory]
+    [InlineData("/v1/topics/wiber.replies", 503, WiberErrorCodes.NoLeader, false)]
+    [InlineData("/v1/topics/outage/messages", 504, WiberErrorCodes.OutcomeUnknown, true)]
+    [InlineData("/v1/topics/wiber.replies/messages", 503, WiberErrorCodes.NoLeader, true)]
+    public async Task A_timeout_during_an_outage_names_the_outage(string path, int status, string code, bool mayBeStored)
+    {
+        var clock = new SkippingClock();
+        var options = new RequestOptions { Timeout = TimeSpan.FromMinutes(5) };
+        int failures = 0;
+        await using FakeApiNode proxy = await FakeApiNode.StartAsync((context, body) =>
+        {
+            bool fails = context.Request.Path == path;
+            clock.Skip(fails && ++failures == 2 ? options.Timeout : TimeSpan.Zero);
+            return fails ? FakeApiNode.ProblemAsync(context, status, code) : FakeApiNode.ForwardAsync(context, body, node.Http);
+        });
+        using var client = new WiberClient([proxy.Uri], clock.Options);
+
+        var error = await Assert.ThrowsAsync<WiberApiException>(() => client.RequestAsync("outage", "tea", options));
+
+        Assert.Equal((code, true, mayBeStored), (error.Code, error.IsTransient, error.MayBeStored));
+        Assert.DoesNotContain("worker", error.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_message_that_asks_for_no_answer_gets_none()
     {

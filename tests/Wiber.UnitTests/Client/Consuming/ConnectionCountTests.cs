@@ -117,6 +117,22 @@ public sealed class ConnectionCountTests(SingleNode node) : IClassFixture<Single
         Assert.Equal(triesRoute, _sharedReads > 0);
     }
 
+    [Fact]
+    public async Task Many_jobs_that_are_awaited_one_by_one_need_few_connections()
+    {
+        await _direct.CreateQueueAsync("awaited");
+        IReadOnlyList<JobHandle> jobs =
+            await _direct.StartJobsAsync("awaited", [.. Enumerable.Repeat<OutgoingMessage>("x", Reads)]);
+        await using FakeApiNode proxy = await StartProxyAsync(_ => null);
+        using var client = new WiberClient([proxy.Uri], LongTimeouts.Client);
+
+        Task[] waits = [.. jobs.Select(job => client.WaitForJobsAsync("awaited", [job.ToRange()], null, _deadline.Token))];
+        await _direct.CancelJobsAsync("awaited", jobs.Select(job => job.ToRange()));
+        await Task.WhenAll(waits);
+
+        Assert.InRange(_connections.Count, 1, 2 * WiberClient.JobRequestsMax);
+    }
+
     /// <summary>The margin is for heartbeats, commits and publishes.</summary>
     private void AssertFewConnections() =>
         Assert.InRange(_connections.Count, 1, FetchPool.LongPollsMax + FetchPool.FetchesMax + SharedPoll.PollsMax + 16);

@@ -2,6 +2,7 @@ using System.Net.WebSockets;
 using Microsoft.AspNetCore.Http;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Consuming;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
 using Wiber.UnitTests.Api.Security;
@@ -29,7 +30,7 @@ public sealed class RenewedFileTests(GuardedNode node) : IClassFixture<GuardedNo
         using var client = new WiberClient(node.Cluster, LongTimeouts.Client);
         using var withOption = new WiberClient(node.Cluster, new WiberClientOptions { Token = rejected });
         using WiberClient derived = client.WithToken(rejected);
-        await AssertFailsAsync(client, WiberErrorCodes.Unauthorized);
+        Assert.False((await AssertFailsAsync(client, WiberErrorCodes.Unauthorized)).IsTransient);
         File.Delete(Login);
         await AssertFailsAsync(client, WiberErrorCodes.Unauthorized);
 
@@ -38,6 +39,43 @@ public sealed class RenewedFileTests(GuardedNode node) : IClassFixture<GuardedNo
         await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => client.PublishAsync("t", "x")));
         await AssertFailsAsync(withOption, WiberErrorCodes.Unauthorized);
         await AssertFailsAsync(derived, WiberErrorCodes.Unauthorized);
+    }
+
+    [Theory]
+    [InlineData("reader")]
+    [InlineData("group")]
+    [InlineData("queue")]
+    public async Task A_running_consumer_reports_an_ended_secret_and_waits_for_the_new_one(string topic)
+    {
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        using var admin = new WiberClient(
+            [node.Http.BaseAddress!], LongTimeouts.Client with { Token = node.TokenOf(ApiRole.Admin) });
+        using var http = new HttpClient { BaseAddress = node.Http.BaseAddress };
+        http.DefaultRequestHeaders.Authorization = new("Bearer", node.TokenOf(ApiRole.Write));
+        string secret = ApiToken.Create();
+        await using FakeApiNode proxy = await FakeApiNode.StartAsync((context, body) =>
+            context.Request.Headers.Authorization == $"Bearer {secret}"
+                ? FakeApiNode.ForwardAsync(context, body, http)
+                : FakeApiNode.ProblemAsync(context, 401, WiberErrorCodes.Unauthorized));
+        WriteLogin(secret);
+        var reported = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var client = new WiberClient(
+            [proxy.Uri],
+            LongTimeouts.Client with { Token = secret, TokenPath = Login, Report = line => reported.TrySetResult(line) });
+        await admin.PublishAsync(topic, "before");
+        await using GroupConsumer? consumer = topic == "reader" ? null : await GroupConsumer.JoinAsync(
+            client, topic, new() { Topics = [topic], Queue = topic == "queue", SessionTimeout = LongTimeouts.Session });
+        await using IAsyncEnumerator<Message> messages =
+            (consumer?.ReceiveAsync() ?? client.ReceiveAsync(topic, FetchStart.Earliest)).GetAsyncEnumerator(deadline.Token);
+        await messages.MoveNextAsync();
+
+        secret = ApiToken.Create();
+        ValueTask<bool> next = messages.MoveNextAsync();
+        Assert.Contains("needs a new secret", await reported.Task.WaitAsync(deadline.Token), StringComparison.Ordinal);
+        WriteLogin(secret);
+        await admin.PublishAsync(topic, "after");
+
+        Assert.Equal((true, "after"), (await next, messages.Current.GetText()));
     }
 
     [Fact]
