@@ -1,6 +1,3 @@
-using Wiber.Client.Messages;
-using Wiber.Node.Raft;
-
 namespace Wiber.Node.Broker;
 
 /// <summary>What applying an entry came to. The numbers go into <see cref="LogHash"/>: never change one.</summary>
@@ -125,7 +122,7 @@ internal enum ApplyStatus
     /// <summary>The schedules have reached their limit. Nothing is changed.</summary>
     TooManySchedules = 72,
 
-    /// <summary>A <see cref="Commands.TransactionCommand"/>; its result is in <see cref="StateMachine.ApplyOutcome.Transaction"/>.</summary>
+    /// <summary>A <c>TransactionCommand</c>; its result is in <c>ApplyOutcome.Transaction</c>.</summary>
     OfTransaction = 85,
 
     /// <summary>No transactional id has the producer id of a transactional batch. Nothing is stored.</summary>

@@ -5,16 +5,20 @@ namespace Wiber.Node.Broker;
 /// introduced each one. Stored logs are replayed with it, so never change a released row.
 /// </summary>
 /// <param name="Since">The first <see cref="ClusterVersion"/> that has the feature.</param>
-internal readonly record struct ClusterFeature(int Since)
+/// <param name="Name">Completes "cannot use ..." in an error. Only the features that commands declare need one.</param>
+internal readonly record struct ClusterFeature(int Since, string Name = "")
 {
+    /// <summary>Everything that release 0.1.0 supports.</summary>
+    public static ClusterFeature Baseline => new(ClusterVersion.First);
+
     /// <summary>Message batches of version 2.</summary>
     public static ClusterFeature WideBatches => new(ClusterVersion.Kafka);
 
     /// <summary>The producers and groups of Kafka clients.</summary>
-    public static ClusterFeature KafkaClients => new(ClusterVersion.Kafka);
+    public static ClusterFeature KafkaClients => new(ClusterVersion.Kafka, "Kafka clients");
 
     /// <summary>Kafka's consumer protocol (KIP-848).</summary>
-    public static ClusterFeature KafkaMembers => new(ClusterVersion.Schedules);
+    public static ClusterFeature KafkaMembers => new(ClusterVersion.Schedules, "Kafka's consumer protocol");
 
     /// <summary>A KIP-848 member records since when it has each partition (KIP-1251).</summary>
     public static ClusterFeature AssignmentEpochs => new(ClusterVersion.Clocks);
@@ -28,12 +32,12 @@ internal readonly record struct ClusterFeature(int Since)
     public static ClusterFeature DelayedMessages => new(ClusterVersion.Kafka);
 
     /// <summary>Entries leave the log through the archive, and operators can reclaim disk space.</summary>
-    public static ClusterFeature Archive => new(ClusterVersion.Archive);
+    public static ClusterFeature Archive => new(ClusterVersion.Archive, "disk space reclamation");
 
-    public static ClusterFeature Compaction => new(ClusterVersion.Archive);
+    public static ClusterFeature Compaction => new(ClusterVersion.Archive, "compacted topics");
 
     /// <summary>Compaction can be disabled, and enabled for a topic with messages.</summary>
-    public static ClusterFeature CompactionChanges => new(ClusterVersion.Schedules);
+    public static ClusterFeature CompactionChanges => new(ClusterVersion.Schedules, "compaction of existing messages");
 
     /// <summary>A tombstone counts with its key and headers.</summary>
     public static ClusterFeature TombstoneSizes => new(ClusterVersion.JobRecords);
@@ -45,49 +49,49 @@ internal readonly record struct ClusterFeature(int Since)
     public static ClusterFeature TimeGaps => new(ClusterVersion.JobRecords);
 
     /// <summary>A trim counts the messages that groups have not finished, and a topic can keep them.</summary>
-    public static ClusterFeature GroupRetention => new(ClusterVersion.Schedules);
+    public static ClusterFeature GroupRetention => new(ClusterVersion.Schedules, "deletion of finished messages");
 
     /// <summary>A leader passes the silence of group members on to its successors.</summary>
-    public static ClusterFeature SilenceReports => new(ClusterVersion.Schedules);
+    public static ClusterFeature SilenceReports => new(ClusterVersion.Schedules, "reports of silent members");
 
-    public static ClusterFeature ReplicatedTokens => new(ClusterVersion.Archive);
+    public static ClusterFeature ReplicatedTokens => new(ClusterVersion.Archive, "cluster tokens");
 
     /// <summary>Resources have owners with quotas, and the ids in shared topics are kept apart.</summary>
-    public static ClusterFeature Owners => new(ClusterVersion.Schedules);
+    public static ClusterFeature Owners => new(ClusterVersion.Schedules, "quotas");
 
-    public static ClusterFeature MemberQuotas => new(ClusterVersion.Clocks);
+    public static ClusterFeature MemberQuotas => new(ClusterVersion.Clocks, "the quota group_members");
 
-    public static ClusterFeature Transactions => new(ClusterVersion.Archive);
+    public static ClusterFeature Transactions => new(ClusterVersion.Archive, "transactions");
 
     /// <summary>A transaction's timeout can exceed 15 minutes.</summary>
-    public static ClusterFeature LongTransactions => new(ClusterVersion.Schedules);
+    public static ClusterFeature LongTransactions => new(ClusterVersion.Schedules, "transaction timeouts above 15 minutes");
 
     /// <summary>Queues and paused groups.</summary>
-    public static ClusterFeature GroupModes => new(ClusterVersion.Archive);
+    public static ClusterFeature GroupModes => new(ClusterVersion.Archive, "queue mode or paused groups");
 
     /// <summary>Queues count and record how jobs end, cancel and postpone jobs, and limit the running ones.</summary>
-    public static ClusterFeature JobControl => new(ClusterVersion.Schedules);
+    public static ClusterFeature JobControl => new(ClusterVersion.Schedules, "job management");
 
     /// <summary>A failure records its time and client, backoffs have jitter, and a job that is retried by hand always runs.</summary>
     public static ClusterFeature FailureDetails => new(ClusterVersion.JobRecords);
 
-    /// <summary>Producers expire through <see cref="Commands.ExpireProducers"/> instead of the timestamps of other entries.</summary>
-    public static ClusterFeature ProducerExpiry => new(ClusterVersion.JobRecords);
+    /// <summary>Producers expire through <c>ExpireProducers</c> instead of the timestamps of other entries.</summary>
+    public static ClusterFeature ProducerExpiry => new(ClusterVersion.JobRecords, "producer expiry");
 
     /// <summary>A schedule records the messages of its last runs.</summary>
     public static ClusterFeature RecentRuns => new(ClusterVersion.JobRecords);
 
     /// <summary>A queue can have a <see cref="Model.StoredPolicy"/>.</summary>
-    public static ClusterFeature DeclaredQueues => new(ClusterVersion.JobRecords);
+    public static ClusterFeature DeclaredQueues => new(ClusterVersion.JobRecords, "declared queues");
 
     /// <summary>Any text is a valid group name, as in Kafka.</summary>
-    public static ClusterFeature FreeFormGroupNames => new(ClusterVersion.Archive);
+    public static ClusterFeature FreeFormGroupNames => new(ClusterVersion.Archive, "free-form group names");
 
     /// <summary>A Kafka commit keeps its leader epoch and any metadata.</summary>
-    public static ClusterFeature FullKafkaCommits => new(ClusterVersion.Archive);
+    public static ClusterFeature FullKafkaCommits => new(ClusterVersion.Archive, "commits with a leader epoch");
 
     /// <summary>The key hash and the Kafka configs of a topic.</summary>
-    public static ClusterFeature TopicOptions => new(ClusterVersion.Archive);
+    public static ClusterFeature TopicOptions => new(ClusterVersion.Archive, "key hashes or LogAppendTime");
 
     /// <summary>A bootstrap or a restore begins a <see cref="Model.ClusterHistory"/>.</summary>
     public static ClusterFeature Histories => new(ClusterVersion.Archive);
@@ -107,17 +111,17 @@ internal readonly record struct ClusterFeature(int Since)
     public static ClusterFeature TopicWideConditions => new(ClusterVersion.Clocks);
 
     /// <summary>See <see cref="Model.CommittedOffset.StartOffset"/>.</summary>
-    public static ClusterFeature StartOffsets => new(ClusterVersion.Clocks);
+    public static ClusterFeature StartOffsets => new(ClusterVersion.Clocks, "start offsets");
 
     /// <summary>A schedule can skip occurrences while its previous run is unfinished.</summary>
-    public static ClusterFeature SkippedOccurrences => new(ClusterVersion.Clocks);
+    public static ClusterFeature SkippedOccurrences => new(ClusterVersion.Clocks, "schedules with skipIfUnfinished");
 
     /// <summary>One command stores a token and revokes the file tokens that it replaces.</summary>
-    public static ClusterFeature TokenReplacement => new(ClusterVersion.Conditions);
+    public static ClusterFeature TokenReplacement => new(ClusterVersion.Conditions, "replacement of file tokens");
 
-    public static ClusterFeature TokenRotation => new(ClusterVersion.Clocks);
+    public static ClusterFeature TokenRotation => new(ClusterVersion.Clocks, "token rotation");
 
-    public static ClusterFeature Schedules => new(ClusterVersion.Schedules);
+    public static ClusterFeature Schedules => new(ClusterVersion.Schedules, "schedules");
 
     /// <summary>A schedule records which occurrences it has published.</summary>
     public static ClusterFeature RunHistories => new(ClusterVersion.Clocks);
@@ -135,4 +139,6 @@ internal readonly record struct ClusterFeature(int Since)
     public static ClusterFeature LaggingVoters => new(ClusterVersion.Schedules);
 
     public bool IsIn(int clusterVersion) => clusterVersion >= Since;
+
+    public ClusterFeature? IfMissingFrom(int clusterVersion) => IsIn(clusterVersion) ? null : this;
 }

@@ -1,10 +1,8 @@
-using Wiber.Node.Raft;
-
 namespace Wiber.Node.Broker;
 
 /// <summary>
 /// Versions of what may be in the log. A cluster begins with the first one, so that nodes of release 0.1.0 can belong to it. The
-/// leader raises it with <see cref="Commands.RaiseVersion"/> once every member has said that it knows more, and it never goes back: from
+/// leader raises it with <c>RaiseVersion</c> once every member has said that it knows more, and it never goes back: from
 /// that entry on an older build can neither apply the log nor take over the state. To check for a capability, use
 /// <see cref="ClusterFeature"/> instead of comparing versions.
 /// </summary>

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Wiber.Node.Raft;
 
@@ -30,17 +29,21 @@ internal ref struct FieldReader(ReadOnlySpan<byte> fields)
         return partitions;
     }
 
-    /// <summary>i32 count; per topic: text name.</summary>
-    public string[] ReadTopics(int countMax)
+    /// <summary>i32 count; per name: text.</summary>
+    public string[] ReadNames(int countMax)
     {
-        var topics = new string[ReadCount(countMax, sizeof(ushort) + 1)];
-        for (int i = 0; i < topics.Length; i++)
+        var names = new string[ReadCount(countMax, sizeof(ushort) + 1)];
+        for (int i = 0; i < names.Length; i++)
         {
-            topics[i] = ReadText();
+            names[i] = ReadText();
         }
 
-        return topics;
+        return names;
     }
+
+    public readonly int RemainingBytes => _left.Length;
+
+    public ReadOnlySpan<byte> ReadRemaining() => Take(_left.Length);
 
     public byte ReadByte() => Take(sizeof(byte)) is { IsEmpty: false } bytes ? bytes[0] : default;
 

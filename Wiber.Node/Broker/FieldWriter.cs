@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Wiber.Node.Raft;
 
@@ -16,6 +15,18 @@ internal ref struct FieldWriter(Span<byte> target)
 
     /// <summary>Bytes so far.</summary>
     public int Bytes { get; private set; }
+
+    public delegate void Writing(ref FieldWriter writer);
+
+    public static byte[] Encode(Writing write)
+    {
+        FieldWriter counter = Counting();
+        write(ref counter);
+        var bytes = new byte[counter.Bytes];
+        var writer = new FieldWriter(bytes);
+        write(ref writer);
+        return bytes;
+    }
 
     /// <summary>A writer that writes nothing.</summary>
     public static FieldWriter Counting() => new([]) { _isCounting = true };
@@ -55,6 +66,11 @@ internal ref struct FieldWriter(Span<byte> target)
     public void Write(ReadOnlySpan<byte> value)
     {
         Write(value.Length);
+        WriteRaw(value);
+    }
+
+    public void WriteRaw(scoped ReadOnlySpan<byte> value)
+    {
         if (TryAdvance(value.Length, out Span<byte> place))
         {
             value.CopyTo(place);
@@ -87,12 +103,12 @@ internal ref struct FieldWriter(Span<byte> target)
         }
     }
 
-    public void WriteTopics(IReadOnlyList<string> topics)
+    public void WriteNames(IReadOnlyList<string> names)
     {
-        Write(topics.Count);
-        foreach (string topic in topics)
+        Write(names.Count);
+        foreach (string name in names)
         {
-            Write(topic);
+            Write(name);
         }
     }
 

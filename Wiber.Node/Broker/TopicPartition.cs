@@ -1,5 +1,3 @@
-using System.Text;
-using Wiber.Client.Messages;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker;

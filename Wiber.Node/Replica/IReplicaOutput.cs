@@ -176,6 +176,9 @@ internal sealed record ReplicaOptions
     /// <summary>Whether a voter has another state digest, and no majority agrees. It must not block.</summary>
     public Func<bool> IsDisputed { get; init; } = () => false;
 
+    /// <summary>The cluster version of the applied state, which limits the commands. It must not block.</summary>
+    public Func<int> ClusterVersion { get; init; } = () => Broker.ClusterVersion.Newest;
+
     /// <summary>Called with the follower and the reason when an unhealthy leader offers its leadership.</summary>
     public Action<NodeId, string> OnHandover { get; init; } = (_, _) => { };
 }

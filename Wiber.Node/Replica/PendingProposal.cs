@@ -27,7 +27,8 @@ internal class PendingProposal(Proposal proposal, ProposalAcks acks = ProposalAc
 
     /// <summary>Whether it has ended without coming into the log; what comes of one that has not ended is not known.</summary>
     public bool IsRefused => Volatile.Read(ref _state) >= Settled
-        && _result.Status is ProposalStatus.NotLeader or ProposalStatus.NoLeader or ProposalStatus.Overloaded;
+        && _result.Status is ProposalStatus.NotLeader or ProposalStatus.NoLeader or ProposalStatus.Overloaded
+            or ProposalStatus.NotUpgraded;
 
     /// <summary>How it ends. To be awaited once.</summary>
     public ValueTask<ProposalResult> Task => new(this, _end.Version);
@@ -130,6 +131,9 @@ internal enum ProposalStatus
 
     /// <summary>Too much is waiting; nothing was appended.</summary>
     Overloaded,
+
+    /// <summary>A command requires a newer cluster version; nothing was appended.</summary>
+    NotUpgraded,
 
     /// <summary>Another entry was committed in its place: it is not in the log and never will be.</summary>
     Superseded,

@@ -1,3 +1,5 @@
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
@@ -158,7 +160,7 @@ internal sealed partial class Replica
         Invariant.Require(group.Count is > 0 and <= ProposalGroupMax);
         ReleaseUntimed();
         ProposeResult answer = _proposals.HasRoomFor(_untimedCount + group.Count) ? _core.CanPropose : ProposeResult.Overloaded;
-        if (answer == ProposeResult.Accepted && TryHoldUntimed(group))
+        if (answer == ProposeResult.Accepted && (TryRejectUnsupported(group) || TryHoldUntimed(group)))
         {
             return;
         }
@@ -448,6 +450,26 @@ internal sealed partial class Replica
         CommitLatency.Forget();
         _proposals.ShortenDeadlines(_nowTick);
         _membershipChanges.ShortenDeadlines(_nowTick);
+    }
+
+    /// <summary>Keeps a command out of the log while an older member would stop at it.</summary>
+    private bool TryRejectUnsupported(IReadOnlyList<PendingProposal> group)
+    {
+        int version = _options.ClusterVersion();
+        bool rejects = false;
+        for (int i = 0; version < ClusterVersion.Newest && i < group.Count; i++)
+        {
+            rejects |= group[i].Proposal is { Kind: EntryKind.Command } each
+                && (!BrokerCommand.TryDecode(each.Record.Span.Slice(LogRecordHeader.Bytes, each.BodyBytes), out var command)
+                    || command.FindMissingFeature(version) is not null);
+        }
+
+        for (int i = 0; rejects && i < group.Count; i++)
+        {
+            group[i].End(new ProposalResult(ProposalStatus.NotUpgraded));
+        }
+
+        return rejects;
     }
 }
 

@@ -6,8 +6,8 @@ using Wiber.Node.Raft;
 namespace Wiber.UnitTests;
 
 /// <summary>
-/// The order of the node's layers and of the broker's folders (docs/internals/architecture.md). Each depends only on those below it,
-/// and receives anything else through an interface or a delegate.
+/// The order of the node's layers and of the broker's folders (docs/internals/architecture.md). Each depends only on those
+/// below it, and receives anything else through an interface or a delegate.
 /// </summary>
 public sealed partial class LayerTests
 {

@@ -9,14 +9,12 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Security;
-using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
-using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Problem = Wiber.Node.Api.Problems.Problem;
@@ -82,7 +80,7 @@ internal sealed class AdmissionControl(
     /// <exception cref="ProblemException">The operation is rejected.</exception>
     public void Require(in Operation operation) => ThrowIfRejected(Admit(operation));
 
-    /// <summary>Admits a command to the log.</summary>
+    /// <summary>Admits a command to the log, according to its <see cref="BrokerCommand.Info"/>.</summary>
     /// <exception cref="ProblemException">The command is rejected.</exception>
     public void RequireCommand(in Caller caller, BrokerCommand command)
     {
@@ -99,54 +97,15 @@ internal sealed class AdmissionControl(
             throw new ProblemException(Deny(operation, shared));
         }
 
-        ThrowIfRejected(_commands.ValidateCompaction(command) ?? _commands.ValidateSession(command));
-        ThrowIfRejected(_commands.ValidateGroupVersion(command) ?? _commands.ValidateTopicOptions(command));
-        if (command is TokenCommand && !broker.Supports(ClusterFeature.ReplicatedTokens))
-        {
-            throw new ProblemException(TokenProblems.NotUpgraded());
-        }
-
-        if (command is RotateToken && !broker.Supports(ClusterFeature.TokenRotation))
-        {
-            throw new ProblemException(TokenProblems.RotationNotUpgraded());
-        }
-
-        if (command is OwnerCommand && !broker.Supports(ClusterFeature.Owners))
-        {
-            throw new ProblemException(QuotaProblems.NotUpgraded());
-        }
-
-        if (command is SetQuotas set && !broker.Supports(ClusterFeature.MemberQuotas)
-            && set.Quotas.Any(each => each.Resource == OwnedResource.GroupMembers))
-        {
-            throw new ProblemException(QuotaProblems.MembersNotUpgraded());
-        }
-
+        ThrowIfRejected(CommandRules.ValidateCompaction(command) ?? _commands.ValidateSession(command));
+        ThrowIfRejected(_commands.ValidateTopicOptions(command) ?? CommandRules.ValidateVersion(command, broker.ClusterVersion));
         limits.Require(command);
         if (command is StageOffsets stage)
         {
             RequireCommand(caller, stage.Commit);
         }
 
-        if (command is TransactionCommand && !broker.Supports(ClusterFeature.Transactions))
-        {
-            throw new ProblemException(Problem.NotReady(
-                "transactions are not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry"));
-        }
-
-        if (command is Reclaim && !broker.Supports(ClusterFeature.Archive))
-        {
-            throw new ProblemException(Problem.NotReady(
-                "cannot reclaim disk space until all nodes are upgraded: "
-                + $"the operation requires cluster version {ClusterFeature.Archive.Since}, not {broker.ClusterVersion}; "
-                + "upgrade and start all nodes, then retry"));
-        }
-
-        // A revocation or the end of a transaction must not depend on free space either.
-        bool freesSpace = command is RevokeToken or RotateToken or OwnerCommand or EndTransaction or AbortTransaction or Reclaim or AlterTopic
-                or CompactPartitions
-            || operation.Action is ClientAction.ManageTopic or ClientAction.DeleteMessage or ClientAction.ManageGroup;
-        if (disk.IsDepleted && !freesSpace && disk.FullDisk is { } full)
+        if (disk.IsDepleted && !command.Info.RunsOnFullDisk && disk.FullDisk is { } full)
         {
             throw new ProblemException(DiskFull(full));
         }

@@ -3,6 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Background;
 using Wiber.Node.Broker;
@@ -22,7 +23,7 @@ namespace Wiber.Node.Api.Admission;
 /// </summary>
 internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
 {
-    /// <summary>The operation that a command performs. A command that is not listed here is denied.</summary>
+    /// <summary>Adds the resource to the declared right, and refines a right that depends on the state or the caller.</summary>
     public Operation OperationOf(in Caller caller, BrokerCommand command) => command switch
     {
         // A delayed message creates the topic that it waits in.
@@ -30,20 +31,17 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
             new(caller, ClientAction.Publish),
         CreateTopic create => new(caller, ActionOf(create), create.Name),
         AlterTopic alter => new(caller, ActionOf(alter), alter.Name),
-        DeleteTopic delete => new(caller, ClientAction.ManageTopic, delete.Name),
+        DeleteTopic delete => new(caller, command.Info.Right, delete.Name),
         DeleteMessage delete => OperationOn(caller, delete),
-        TrimPartitions { Beginnings: [var first, ..] } => new(caller, ClientAction.ManageTopic, broker.FindTopicName(first.Topic)),
-        ResetOffsets or ForgetOffsets or DeleteGroup or PauseGroup or LimitQueue or DeclareQueue =>
-            new(caller, ClientAction.ManageGroup, ((GroupCommand)command).Group),
-        JoinGroup or LeaveGroup or ReleasePartitions or CommitOffsets or ExchangeJobs or SteerJobs
-            or CompleteRebalance or RemoveClassicMembers or ReplaceClassicMember or CommitClassicOffsets or UpdateKafkaMember =>
-            new(caller, ClientAction.Consume, ((GroupCommand)command).Group),
-        TransactionCommand transaction => new(caller, ClientAction.Transact, transaction.Id),
+        TrimPartitions { Beginnings: [var first, ..] } => new(caller, command.Info.Right, broker.FindTopicName(first.Topic)),
+        GroupCommand group => new(caller, command.Info.Right, group.Group),
+        TransactionCommand transaction => new(caller, command.Info.Right, transaction.Id),
         ScheduleCommand change when change is not PutSchedule { IsNew: true } && broker.Schedules.Find(change.Name) is { } known =>
             OperationOn(caller, known),
-        ScheduleCommand => new(caller, ClientAction.Publish, (command as PutSchedule)?.Definition.Topic),
-        Reclaim or CompactPartitions or TokenCommand or OwnerCommand => new(caller, ClientAction.ManageCluster),
-        ReserveProducerIds => new(caller, ClientAction.Publish),
+        ScheduleCommand => new(caller, command.Info.Right, (command as PutSchedule)?.Definition.Topic),
+        ReserveProducerIds or { Info.Right: ClientAction.ManageCluster } => new(caller, command.Info.Right),
+
+        // Without a resource, the right on any one topic would suffice.
         _ => new(caller, ClientAction.None),
     };
 
@@ -85,21 +83,15 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
             + "check its names, sizes and counts against the documented limits");
 
     /// <summary>The reason why a command cannot make a topic compacted, or null.</summary>
-    public Problem? ValidateCompaction(BrokerCommand command) =>
+    public static Problem? ValidateCompaction(BrokerCommand command) =>
         command is not TopicConfigCommand { Config.Compaction: not null } topic ? null
         : topic.Name is PlannedDelivery.WaitingTopic or ReplyAddress.RepliesTopic
             ? Problem.InvalidArgument($"topic \"{topic.Name}\" is used by Wiber itself and cannot be compacted")
-        : !broker.Supports(ClusterFeature.Compaction)
-            ? Problem.NotReady(
-                "compacted topics are not available because not all nodes are upgraded yet; upgrade the remaining nodes")
         : null;
 
     /// <summary>The reason why the options of a topic cannot be in the log, or null.</summary>
     public Problem? ValidateTopicOptions(BrokerCommand command) =>
-        command is TopicConfigCommand { Config.HasOptions: true } && !broker.Supports(ClusterFeature.TopicOptions)
-            ? Problem.NotReady(
-                "key hashes and LogAppendTime are not available until all nodes are upgraded; upgrade the remaining nodes")
-        : command is AlterTopic { Config: { Compaction: not null } or { HasRetention: true, DeletesFinished: false } } alter
+        command is AlterTopic { Config: { Compaction: not null } or { HasRetention: true, DeletesFinished: false } } alter
             && broker.Groups.ListDeclared().Any(each => each.Topic == alter.Name)
             ? Problem.InvalidArgument(
                 $"topic \"{alter.Name}\" belongs to a declared queue, whose unfinished jobs these settings would delete; "
@@ -110,8 +102,6 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         : topic.Config.Compaction is not null
             ? Problem.InvalidArgument(
                 $"topic \"{topic.Name}\" cannot both be compacted and delete only finished messages; disable one of the settings")
-        : !broker.Supports(ClusterFeature.GroupRetention)
-            ? Problem.NotReady("deleting finished messages is not available until all nodes are upgraded; upgrade the remaining nodes")
         : null;
 
     /// <summary>
@@ -126,19 +116,11 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
             ? GroupProblems.Of(GroupStatus.UnknownMember, commit.Group, member)
             : null;
 
-    /// <summary>The reason why a command that uses a queue or pauses a group cannot be in the log yet, or null.</summary>
-    public Problem? ValidateGroupVersion(BrokerCommand command) =>
-        command is JoinGroup { IsQueue: true } or ExchangeJobs or PauseGroup && !broker.Supports(ClusterFeature.GroupModes)
-            ? Problem.NotReady(
-                $"{(command is PauseGroup ? "pausing groups" : "queue mode")} is not available because "
-                + "not all nodes are upgraded yet; "
-                + "upgrade and start all nodes, then retry")
-        : command is DeclareQueue && !broker.Supports(ClusterFeature.DeclaredQueues)
-            ? Problem.NotReady("declaring queues is not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry")
-        : !broker.Supports(ClusterFeature.JobControl) && command is SteerJobs or LimitQueue or ExchangeJobs { HasDetails: true }
-            ? Problem.NotReady(
-                "managing jobs is not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry")
-        : null;
+    /// <summary>The reason why a command cannot be in the log until all nodes are upgraded, or null.</summary>
+    public static Problem? ValidateVersion(BrokerCommand command, int clusterVersion) =>
+        command.FindMissingFeature(clusterVersion) is not { } feature ? null
+        : command is TokenCommand token ? TokenProblems.NotUpgraded(token)
+        : Problem.NotUpgraded(feature, clusterVersion);
 
     /// <summary>The reason why a change of members cannot be encoded, or null.</summary>
     public static Problem? Validate(MembershipChange change) =>
@@ -153,13 +135,13 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         create.Config == TopicDefaults.Of(create.Name, settings.Topics.Partitions)
             || create.Config == TopicDefaults.Of(create.Name, 1)
             ? ClientAction.AutoCreateTopic
-            : ClientAction.CreateTopic;
+            : create.Info.Right;
 
     private ClientAction ActionOf(AlterTopic alter) =>
         broker.FindTopic(alter.Name)?.Config is { } known && known != alter.Config
         && known with { Partitions = alter.Config.Partitions } == alter.Config
             ? ClientAction.GrowTopic
-            : ClientAction.ConfigureTopic;
+            : alter.Info.Right;
 
     /// <summary>
     /// Deleting a delayed message counts as managing its target, or as cancelling a job of the target's declared queue. Either counts
@@ -171,10 +153,10 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         string? target = topic == PlannedDelivery.WaitingTopic ? FindTarget(delete) : null;
         bool MayCancel((string Queue, string Topic) declared) => declared.Topic == target && caller.May(ClientAction.Consume, declared.Queue);
 
-        return target is null ? new(caller, ClientAction.ManageTopic, topic)
+        return target is null ? new(caller, delete.Info.Right, topic)
             : caller.May(ClientAction.ManageTopic, target) ? new(caller, ClientAction.ManageTopic, target)
             : caller.May(ClientAction.Publish, target) && broker.Groups.ListDeclared().Any(MayCancel) ? new(caller, ClientAction.Publish, target)
-            : new(caller, ClientAction.ManageTopic, topic);
+            : new(caller, delete.Info.Right, topic);
     }
 
     private string? FindTarget(DeleteMessage delete)

@@ -1,4 +1,3 @@
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Bootstrap;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;

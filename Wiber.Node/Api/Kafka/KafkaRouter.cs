@@ -1,4 +1,3 @@
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 
 namespace Wiber.Node.Api.Kafka;

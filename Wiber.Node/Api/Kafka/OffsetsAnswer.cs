@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Wiber.Client.Messages;
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Broker;

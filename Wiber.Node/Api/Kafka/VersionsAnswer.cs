@@ -1,4 +1,3 @@
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;

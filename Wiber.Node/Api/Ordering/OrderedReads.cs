@@ -2,7 +2,6 @@ using Wiber.Client.Measuring;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.ClockSync;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;

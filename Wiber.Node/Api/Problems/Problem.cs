@@ -63,6 +63,10 @@ internal sealed record Problem(int Status, string Code, string Detail)
         RetryAfterSeconds = 1,
     };
 
+    public static Problem NotUpgraded(Broker.ClusterFeature feature, int clusterVersion) => NotReady(
+        $"cannot use {feature.Name} because not all nodes are upgraded yet: "
+        + $"that requires cluster version {feature.Since}, not {clusterVersion}; upgrade and start all nodes, then retry");
+
     public static Problem NotReady(string detail) =>
         new(StatusCodes.Status503ServiceUnavailable, ProblemCode.NotReady, detail) { RetryAfterSeconds = 1 };
 

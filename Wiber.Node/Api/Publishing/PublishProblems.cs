@@ -46,6 +46,7 @@ internal static class PublishProblems
         ProposalStatus.NotLeader => leadership.NotLeader(result.Leader, request),
         ProposalStatus.NoLeader => Problem.NoLeader(),
         ProposalStatus.Overloaded => Problem.Overloaded(),
+        ProposalStatus.NotUpgraded => Problem.NotReady("not all nodes are upgraded yet; upgrade and start all nodes, then retry"),
         ProposalStatus.Superseded => Problem.NoLeader() with
         {
             Detail = "this node lost leadership before the message was committed, so the message was not stored; retry the request",

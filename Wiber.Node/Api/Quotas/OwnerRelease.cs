@@ -3,7 +3,6 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Background.Delays;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;

@@ -38,10 +38,4 @@ internal static class QuotaProblems
             _ => new Problem(StatusCodes.Status409Conflict, ProblemCode.QuotaExceeded, detail),
         };
     }
-
-    public static Problem MembersNotUpgraded() => Problem.NotReady(
-        "the quota group_members is not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry");
-
-    public static Problem NotUpgraded() => Problem.NotReady(
-        "quotas are not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry");
 }

@@ -120,7 +120,8 @@ internal sealed class QuotasEndpoint(
         await leadership.RequireAsync(context.Request);
         await gate.ConfirmAsync(context.RequestAborted);
         string owner = (string)context.Request.RouteValues["name"]!;
-        return !broker.Supports(ClusterFeature.Owners) ? throw new ProblemException(QuotaProblems.NotUpgraded())
+        return !broker.Supports(ClusterFeature.Owners)
+                ? throw new ProblemException(Problem.NotUpgraded(ClusterFeature.Owners, broker.ClusterVersion))
             : Usage.ListOwners().Contains(owner)
                 || authenticator!.Store.Entries.Any(token => token.Name == owner)
                 || broker.Tokens.Revoked.Any(token => token.Name == owner)

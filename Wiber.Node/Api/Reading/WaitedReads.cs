@@ -2,7 +2,6 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using MessageFilter = Wiber.Node.Broker.Reading.MessageFilter;

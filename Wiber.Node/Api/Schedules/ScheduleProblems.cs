@@ -28,9 +28,6 @@ internal static class ScheduleProblems
         + "create the schedule again to become its owner. To keep the owner, restore its right to publish or, if it has expired "
         + $"and all nodes are upgraded, run `wiber token rotate {owner} --expires-in TIME`"));
 
-    public static ProblemException NotUpgraded(string feature = "schedules") => new(Problem.NotReady(
-        $"{feature} are not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry"));
-
     /// <exception cref="ProblemException">The command or the run was rejected.</exception>
     public static void RequireDone(string name, ApplyOutcome outcome)
     {

@@ -136,7 +136,8 @@ internal sealed class SchedulesEndpoint(
         leadership.Require(context.Request);
         await gate.ConfirmAsync(context.RequestAborted);
         return !ScheduleCommand.IsName(name) ? throw ScheduleProblems.InvalidName(name)
-            : !broker.Supports(ClusterFeature.Schedules) ? throw ScheduleProblems.NotUpgraded()
+            : !broker.Supports(ClusterFeature.Schedules)
+                ? throw new ProblemException(Problem.NotUpgraded(ClusterFeature.Schedules, broker.ClusterVersion))
             : (name, broker.Schedules.Find(name));
     }
 
@@ -180,11 +181,6 @@ internal sealed class SchedulesEndpoint(
     {
         var caller = Caller.Of(context.Request);
         proposer.Validate(command, caller);
-        if (command.Definition.SkipsIfUnfinished && !broker.Supports(ClusterFeature.SkippedOccurrences))
-        {
-            throw ScheduleProblems.NotUpgraded("schedules with skipIfUnfinished");
-        }
-
         TopicDescription topic = await publisher.FindTopicAsync(command.Definition.Topic, caller);
         if (ScheduledRun.FindProblem(command.Definition, topic.Config) is { } problem)
         {

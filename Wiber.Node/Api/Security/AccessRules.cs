@@ -1,5 +1,4 @@
 using System.Collections.Frozen;
-using Wiber.Node.Api.Admission;
 
 namespace Wiber.Node.Api.Security;
 

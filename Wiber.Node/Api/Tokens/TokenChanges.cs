@@ -244,20 +244,11 @@ internal sealed class TokenChanges(
     }
 
     /// <summary>Returns the hashes that would keep an old secret valid, because a node does not edit its token file.</summary>
-    private string[] FindReplaced(string name, NodeTokens[] nodes)
-    {
-        string[] hashes =
-        [
-            .. nodes.SelectMany(each => each.File).Where(entry => entry.Name == name).Select(TokenState.HashOf)
-                .Where(hash => broker.Tokens.FindRevoked(hash) is null).Distinct(),
-        ];
-        return hashes.Length == 0 || broker.Supports(ClusterFeature.TokenReplacement)
-            ? hashes
-            : throw new ProblemException(TokenProblems.NotUpgraded() with
-            {
-                Detail = $"token \"{name}\" is in a token file, so its password cannot change until all nodes are upgraded",
-            });
-    }
+    private string[] FindReplaced(string name, NodeTokens[] nodes) =>
+    [
+        .. nodes.SelectMany(each => each.File).Where(entry => entry.Name == name).Select(TokenState.HashOf)
+            .Where(hash => broker.Tokens.FindRevoked(hash) is null).Distinct(),
+    ];
 
     /// <summary>Brings this node up to date, and returns the token files of the nodes that it is connected to.</summary>
     private async Task<NodeTokens[]> PrepareAsync(CancellationToken aborted)

@@ -1,4 +1,5 @@
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Api.Tokens;
@@ -20,12 +21,13 @@ internal static class TokenProblems
         ProblemCode.TokensDisabled,
         "this node does not require tokens; set [security] tokens = \"api-tokens\" in cluster.toml and restart it");
 
-    public static Problem NotUpgraded() => new(
+    public static Problem NotUpgraded(TokenCommand? command = null) => new(
         StatusCodes.Status409Conflict,
         ProblemCode.NotUpgraded,
-        "tokens cannot be stored in the cluster until all nodes are upgraded; upgrade and start them, or use the token file");
-
-    public static Problem RotationNotUpgraded() => NotUpgraded() with { Detail = Client.Api.TokenRotation.NotUpgraded };
+        command is RotateToken ? Client.Api.TokenRotation.NotUpgraded
+        : command is PutToken { FileHashes.Count: > 0 } put
+            ? $"token \"{put.Entry.Name}\" is in a token file, so its password cannot change until all nodes are upgraded"
+        : "tokens cannot be stored in the cluster until all nodes are upgraded; upgrade and start them, or use the token file");
 
     public static Problem Reused() => Problem.InvalidArgument("this token has been used before; generate a new one");
 

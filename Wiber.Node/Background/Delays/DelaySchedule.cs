@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
 using Wiber.Node.Background.Legacy;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;

@@ -1,7 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
-using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 

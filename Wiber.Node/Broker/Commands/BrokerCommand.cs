@@ -1,95 +1,137 @@
-using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
-using System.Text;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Commands;
 
 /// <summary>
-/// What an entry of <see cref="EntryKind.Command"/> asks of the broker. Its body is a version byte, a byte for the
-/// <see cref="BrokerCommandType"/>, and the fields, little-endian.
+/// A change to the replicated state other than a batch of messages. It is the body of an <see cref="EntryKind.Command"/> entry:
+/// a format byte, the <see cref="BrokerCommandType"/>, and the fields in little-endian order.
 /// </summary>
+/// <remarks>
+/// A node stops at a command that it cannot decode, so a released encoding never changes. To add a command, or a field:
+/// <list type="number">
+/// <item>Add a named <see cref="ClusterFeature"/> with an unreleased <see cref="ClusterVersion"/>. A new version also needs a
+/// <c>MessageVersion</c> and a row in <c>VersionRaiser.AllowedBy</c>.</item>
+/// <item>Add a record to this folder, with <see cref="Info"/>, <see cref="IsValid"/>, <see cref="Write"/> and a row in
+/// <see cref="ReadFields"/>. Write a new field only if it is used, and declare its feature in that case.</item>
+/// <item>If its right is on a topic, name the topic in <c>CommandRules.OperationOf</c>. Until then clients are denied.</item>
+/// <item>Apply it in <c>CommandApplier</c> or <c>GroupApplier</c>, from the entry and the state alone: no clock, randomness or
+/// log read. The state may have changed since the proposal, and a retry may apply it twice.</item>
+/// <item>Add new state to <c>AppliedState</c>, <c>BrokerState</c>, <c>BrokerDelta</c>, <c>StateDigest</c>, the schema, loader and
+/// writer in StateStore/Sqlite, and the simulator's <c>MemoryBrokerStore</c>.</item>
+/// <item>Propose it with <c>LogProposer</c> for a client, or with <c>ProposalBatch</c> in a background job.</item>
+/// <item>Add it to <c>SampleCommands</c> and <c>CommandInfoTests</c>, which fail without it.</item>
+/// </list>
+/// </remarks>
 internal abstract record BrokerCommand
 {
     private const byte FormatVersion = 2;
     private const int PrefixBytes = 2;
 
-    /// <summary>Whether every field is within its limits. A command that is not valid can be neither encoded nor applied.</summary>
+    /// <summary>Only concrete commands override this, so that a new one cannot inherit an older version.</summary>
+    public abstract CommandInfo Info { get; }
+
+    /// <summary>Whether every field is within its limits. An invalid command can be neither encoded nor decoded.</summary>
     public virtual bool IsValid => true;
 
-    private protected abstract BrokerCommandType Type { get; }
+    /// <summary>Returns a feature that the command uses and the version lacks, or null if the command may be appended.</summary>
+    public virtual ClusterFeature? FindMissingFeature(int clusterVersion) => Info.Feature.IfMissingFrom(clusterVersion);
 
-    private protected abstract int FieldBytes { get; }
-
-    /// <summary>The body of the log entry.</summary>
     public byte[] Encode()
     {
-        var body = new byte[PrefixBytes + FieldBytes];
-        body[0] = FormatVersion;
-        body[1] = (byte)Type;
-        WriteFields(body.AsSpan(PrefixBytes));
+        Invariant.Require(IsValid);
+        var body = new byte[PrefixBytes + CountFieldBytes()];
+        var writer = new FieldWriter(body);
+        writer.WriteRaw([FormatVersion, (byte)Info.Type]);
+        Write(ref writer);
         return body;
     }
 
-    /// <summary>Reads what <see cref="Encode"/> wrote; false if it is anything else.</summary>
+    /// <summary>Returns false if the body is unknown, truncated or invalid, or has trailing bytes.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> body, [NotNullWhen(true)] out BrokerCommand? command)
     {
-        command = body.Length >= PrefixBytes && body[0] == FormatVersion
-            ? (BrokerCommandType)body[1] switch
-            {
-                BrokerCommandType.TrimLog => TrimLog.Read(body[PrefixBytes..]),
-                BrokerCommandType.CreateTopic => CreateTopic.Read(body[PrefixBytes..]),
-                BrokerCommandType.AlterTopic => AlterTopic.Read(body[PrefixBytes..]),
-                BrokerCommandType.DeleteTopic => DeleteTopic.Read(body[PrefixBytes..]),
-                BrokerCommandType.DeleteMessage => DeleteMessage.Read(body[PrefixBytes..]),
-                BrokerCommandType.TrimPartitions => TrimPartitions.Read(body[PrefixBytes..]),
-                BrokerCommandType.TrimFinished => TrimPartitions.Read(body[PrefixBytes..], keepsUnfinished: true),
-                BrokerCommandType.TrimToLimits => TrimPartitions.Read(body[PrefixBytes..], isForLimits: true),
-                BrokerCommandType.JoinGroup => JoinGroup.Read(body[PrefixBytes..]),
-                BrokerCommandType.LeaveGroup => LeaveGroup.Read(body[PrefixBytes..]),
-                BrokerCommandType.ReportSilence => ReportSilence.Read(body[PrefixBytes..]),
-                BrokerCommandType.ReleasePartitions => ReleasePartitions.Read(body[PrefixBytes..]),
-                BrokerCommandType.CommitOffsets => CommitOffsets.Read(body[PrefixBytes..]),
-                BrokerCommandType.CommitWithStarts => CommitOffsets.Read(body[PrefixBytes..], hasStarts: true),
-                BrokerCommandType.ResetOffsets => ResetOffsets.Read(body[PrefixBytes..]),
-                BrokerCommandType.DeleteGroup => DeleteGroup.Read(body[PrefixBytes..]),
-                BrokerCommandType.RaiseVersion => RaiseVersion.Read(body[PrefixBytes..]),
-                BrokerCommandType.ReserveProducerIds => ReserveProducerIds.Read(body[PrefixBytes..]),
-                BrokerCommandType.ExpireProducers => ExpireProducers.Read(body[PrefixBytes..]),
-                BrokerCommandType.Reclaim => Reclaim.Read(body[PrefixBytes..]),
-                BrokerCommandType.PutToken => PutToken.Read(body[PrefixBytes..]),
-                BrokerCommandType.RevokeToken => RevokeToken.Read(body[PrefixBytes..]),
-                BrokerCommandType.RotateToken => RotateToken.Read(body[PrefixBytes..]),
-                >= BrokerCommandType.ClaimResource and <= BrokerCommandType.ReleaseTransactions =>
-                    OwnerCommand.Read((BrokerCommandType)body[1], body[PrefixBytes..]),
-                BrokerCommandType.CompactPartitions => CompactPartitions.Read(body[PrefixBytes..]),
-                BrokerCommandType.IndexKeys => IndexKeys.Read(body[PrefixBytes..]),
-                BrokerCommandType.CompleteRebalance => CompleteRebalance.Read(body[PrefixBytes..]),
-                BrokerCommandType.RemoveClassicMembers => RemoveClassicMembers.Read(body[PrefixBytes..]),
-                BrokerCommandType.ReplaceClassicMember => ReplaceClassicMember.Read(body[PrefixBytes..]),
-                BrokerCommandType.CommitClassicOffsets => CommitClassicOffsets.Read(body[PrefixBytes..]),
-                BrokerCommandType.CommitClassicWithStarts => CommitClassicOffsets.Read(body[PrefixBytes..], hasStarts: true),
-                BrokerCommandType.ForgetOffsets => ForgetOffsets.Read(body[PrefixBytes..]),
-                BrokerCommandType.ExpireGroup => ExpireGroup.Read(body[PrefixBytes..]),
-                BrokerCommandType.UpdateKafkaMember => UpdateKafkaMember.Read(body[PrefixBytes..]),
-                BrokerCommandType.JoinQueue => JoinGroup.Read(body[PrefixBytes..], isQueue: true),
-                BrokerCommandType.ExchangeJobs => ExchangeJobs.Read(body[PrefixBytes..]),
-                BrokerCommandType.SteerJobs => SteerJobs.Read(body[PrefixBytes..]),
-                BrokerCommandType.DeclareQueue => DeclareQueue.Read(body[PrefixBytes..]),
-                BrokerCommandType.LimitQueue => LimitQueue.Read(body[PrefixBytes..]),
-                BrokerCommandType.PauseGroup => PauseGroup.Read(body[PrefixBytes..]),
-                >= BrokerCommandType.InitTransactions and <= BrokerCommandType.AbortTransaction =>
-                    TransactionCommand.Read((BrokerCommandType)body[1], body[PrefixBytes..]),
-                >= BrokerCommandType.PutSchedule and <= BrokerCommandType.SkipOccurrence =>
-                    ScheduleCommand.Read((BrokerCommandType)body[1], body[PrefixBytes..]),
-                _ => null,
-            }
-            : null;
+        var reader = new FieldReader(body);
+        try
+        {
+            command = reader.ReadByte() == FormatVersion ? ReadFields((BrokerCommandType)reader.ReadByte(), ref reader) : null;
+        }
+        catch (FormatException)
+        {
+            command = null;
+        }
+
+        command = reader.IsWhole && command is { IsValid: true } ? command : null;
         return command is not null;
     }
 
-    private protected abstract void WriteFields(Span<byte> target);
+    private protected abstract void Write(ref FieldWriter writer);
+
+    private protected int CountFieldBytes()
+    {
+        var counter = FieldWriter.Counting();
+        Write(ref counter);
+        return counter.Bytes;
+    }
+
+    private static BrokerCommand? ReadFields(BrokerCommandType type, ref FieldReader reader) => type switch
+    {
+        BrokerCommandType.TrimLog => TrimLog.Read(ref reader),
+        BrokerCommandType.CreateTopic => CreateTopic.Read(ref reader),
+        BrokerCommandType.AlterTopic => AlterTopic.Read(ref reader),
+        BrokerCommandType.DeleteTopic => DeleteTopic.Read(ref reader),
+        BrokerCommandType.DeleteMessage => DeleteMessage.Read(ref reader),
+        BrokerCommandType.TrimPartitions => TrimPartitions.Read(ref reader),
+        BrokerCommandType.TrimFinished => TrimPartitions.Read(ref reader) with { KeepsUnfinished = true },
+        BrokerCommandType.TrimToLimits => TrimPartitions.Read(ref reader) with { IsForLimits = true },
+        BrokerCommandType.JoinGroup => JoinGroup.Read(ref reader),
+        BrokerCommandType.LeaveGroup => LeaveGroup.Read(ref reader),
+        BrokerCommandType.ReportSilence => ReportSilence.Read(ref reader),
+        BrokerCommandType.ReleasePartitions => ReleasePartitions.Read(ref reader),
+        BrokerCommandType.CommitOffsets => CommitOffsets.Read(ref reader),
+        BrokerCommandType.CommitWithStarts => CommitOffsets.Read(ref reader, hasStarts: true),
+        BrokerCommandType.ResetOffsets => ResetOffsets.Read(ref reader),
+        BrokerCommandType.DeleteGroup => DeleteGroup.Read(ref reader),
+        BrokerCommandType.RaiseVersion => RaiseVersion.Read(ref reader),
+        BrokerCommandType.ReserveProducerIds => new ReserveProducerIds(),
+        BrokerCommandType.ExpireProducers => ExpireProducers.Read(ref reader),
+        BrokerCommandType.Reclaim => new Reclaim(),
+        BrokerCommandType.PutToken => PutToken.Read(ref reader),
+        BrokerCommandType.RevokeToken => RevokeToken.Read(ref reader),
+        BrokerCommandType.RotateToken => RotateToken.Read(ref reader),
+        >= BrokerCommandType.ClaimResource and <= BrokerCommandType.ReleaseTransactions => OwnerCommand.Read(type, ref reader),
+        BrokerCommandType.CompactPartitions => CompactPartitions.Read(ref reader),
+        BrokerCommandType.IndexKeys => IndexKeys.Read(ref reader),
+        BrokerCommandType.CompleteRebalance => CompleteRebalance.Read(ref reader),
+        BrokerCommandType.RemoveClassicMembers => RemoveClassicMembers.Read(ref reader),
+        BrokerCommandType.ReplaceClassicMember => ReplaceClassicMember.Read(ref reader),
+        BrokerCommandType.CommitClassicOffsets => CommitClassicOffsets.Read(ref reader),
+        BrokerCommandType.CommitClassicWithStarts => CommitClassicOffsets.Read(ref reader, hasStarts: true),
+        BrokerCommandType.ForgetOffsets => ForgetOffsets.Read(ref reader),
+        BrokerCommandType.ExpireGroup => ExpireGroup.Read(ref reader),
+        BrokerCommandType.UpdateKafkaMember => UpdateKafkaMember.Read(ref reader),
+        BrokerCommandType.JoinQueue => JoinGroup.Read(ref reader, isQueue: true),
+        BrokerCommandType.ExchangeJobs => ExchangeJobs.Read(ref reader),
+        BrokerCommandType.SteerJobs => SteerJobs.Read(ref reader),
+        BrokerCommandType.DeclareQueue => DeclareQueue.Read(ref reader),
+        BrokerCommandType.LimitQueue => LimitQueue.Read(ref reader),
+        BrokerCommandType.PauseGroup => PauseGroup.Read(ref reader),
+        >= BrokerCommandType.InitTransactions and <= BrokerCommandType.AbortTransaction =>
+            TransactionCommand.Read(type, ref reader),
+        >= BrokerCommandType.PutSchedule and <= BrokerCommandType.SkipOccurrence => ScheduleCommand.Read(type, ref reader),
+        _ => null,
+    };
 }
+
+/// <summary>
+/// The declaration of a command, which may depend on its fields. <c>Replica.Propose</c> checks the feature of every proposal.
+/// <c>AdmissionControl.RequireCommand</c> checks all of it for clients; a background job needs neither a right nor free space.
+/// </summary>
+/// <param name="Type">Its number in the log.</param>
+/// <param name="Feature">The newest feature that it uses.</param>
+/// <param name="Right">The action that a client's token must allow; <see cref="ClientAction.None"/> denies every client.</param>
+/// <param name="RunsOnFullDisk">Whether it is admitted after the disk reserve is depleted, to free space or stop work.</param>
+internal readonly record struct CommandInfo(
+    BrokerCommandType Type, ClusterFeature Feature, ClientAction Right, bool RunsOnFullDisk);
 
 /// <summary>What a command does. The numbers are in the log: never change one.</summary>
 internal enum BrokerCommandType : byte

@@ -17,14 +17,13 @@ internal sealed record CompleteRebalance(string Group, int Generation, ClassicGr
 {
     public override bool IsValid => base.IsValid && Generation > 0 && State.Members.Count > 0 && State.IsValid;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.CompleteRebalance;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.CompleteRebalance, ClusterFeature.KafkaClients, ClientAction.Consume, RunsOnFullDisk: false);
 
-    /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static CompleteRebalance? Read(ReadOnlySpan<byte> fields)
+    public static CompleteRebalance Read(ref FieldReader reader)
     {
-        var reader = new FieldReader(fields);
         (string group, int generation) = (reader.ReadText(), reader.ReadInt32());
-        return Accept(new CompleteRebalance(group, generation, ClassicGroupCodec.Read(ref reader)), reader);
+        return new CompleteRebalance(group, generation, ClassicGroupCodec.Read(ref reader));
     }
 
     private protected override void WriteRest(ref FieldWriter writer)
@@ -44,37 +43,18 @@ internal sealed record CompleteRebalance(string Group, int Generation, ClassicGr
 /// <param name="Members">1 to 1,000 ids; those that are no members do not matter.</param>
 internal sealed record RemoveClassicMembers(string Group, IReadOnlyList<string> Members) : GroupCommand(Group)
 {
-    private const int MemberBytesMin = sizeof(ushort) + 1;
-
     public override bool IsValid =>
         base.IsValid
         && Members.Count is >= 1 and <= GroupLimits.MembersPerGroup
         && Members.All(member => member.Length > 0 && FieldWriter.IsText(member, ClassicLimits.NameBytesMax));
 
-    private protected override BrokerCommandType Type => BrokerCommandType.RemoveClassicMembers;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.RemoveClassicMembers, ClusterFeature.KafkaClients, ClientAction.Consume, RunsOnFullDisk: false);
 
-    /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static RemoveClassicMembers? Read(ReadOnlySpan<byte> fields)
-    {
-        var reader = new FieldReader(fields);
-        string group = reader.ReadText();
-        var members = new string[reader.ReadCount(GroupLimits.MembersPerGroup, MemberBytesMin)];
-        for (int i = 0; i < members.Length; i++)
-        {
-            members[i] = reader.ReadText();
-        }
+    public static RemoveClassicMembers Read(ref FieldReader reader) =>
+        new(reader.ReadText(), reader.ReadNames(GroupLimits.MembersPerGroup));
 
-        return Accept(new RemoveClassicMembers(group, members), reader);
-    }
-
-    private protected override void WriteRest(ref FieldWriter writer)
-    {
-        writer.Write(Members.Count);
-        foreach (string member in Members)
-        {
-            writer.Write(member);
-        }
-    }
+    private protected override void WriteRest(ref FieldWriter writer) => writer.WriteNames(Members);
 }
 
 /// <summary>
@@ -92,14 +72,13 @@ internal sealed record ReplaceClassicMember(string Group, string Earlier, Classi
     public override bool IsValid =>
         base.IsValid && Earlier.Length > 0 && FieldWriter.IsText(Earlier, ClassicLimits.NameBytesMax) && Member.IsValid;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.ReplaceClassicMember;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.ReplaceClassicMember, ClusterFeature.KafkaClients, ClientAction.Consume, RunsOnFullDisk: false);
 
-    /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static ReplaceClassicMember? Read(ReadOnlySpan<byte> fields)
+    public static ReplaceClassicMember Read(ref FieldReader reader)
     {
-        var reader = new FieldReader(fields);
         (string group, string earlier) = (reader.ReadText(), reader.ReadText());
-        return Accept(new ReplaceClassicMember(group, earlier, ClassicGroupCodec.ReadMember(ref reader)), reader);
+        return new ReplaceClassicMember(group, earlier, ClassicGroupCodec.ReadMember(ref reader));
     }
 
     private protected override void WriteRest(ref FieldWriter writer)
@@ -126,17 +105,20 @@ internal sealed record CommitClassicOffsets(
 
     private protected override int MetadataBytesMax => KafkaCommit.EncodedBytesMax;
 
-    private protected override BrokerCommandType Type =>
-        HasStarts ? BrokerCommandType.CommitClassicWithStarts : BrokerCommandType.CommitClassicOffsets;
+    public override CommandInfo Info => new(
+        HasStarts ? BrokerCommandType.CommitClassicWithStarts : BrokerCommandType.CommitClassicOffsets,
+        HasStarts ? ClusterFeature.StartOffsets
+            : Offsets.Any(each => KafkaCommit.IsFull(each.Metadata)) ? ClusterFeature.FullKafkaCommits
+            : ClusterFeature.KafkaClients,
+        ClientAction.Consume,
+        RunsOnFullDisk: false);
 
-    /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static CommitClassicOffsets? Read(ReadOnlySpan<byte> fields, bool hasStarts = false)
+    public static CommitClassicOffsets? Read(ref FieldReader reader, bool hasStarts = false)
     {
-        var reader = new FieldReader(fields);
         (string group, string member, int generation) = (reader.ReadText(), reader.ReadText(), reader.ReadInt32());
         PartitionOffset[] offsets = ReadOffsets(ref reader, hasStarts);
         var command = new CommitClassicOffsets(group, member.Length == 0 ? null : member, generation, offsets);
-        return command.HasStarts == hasStarts ? Accept(command, reader) : null;
+        return command.HasStarts == hasStarts ? command : null;
     }
 
     private protected override void WriteRest(ref FieldWriter writer)
@@ -159,14 +141,11 @@ internal sealed record ForgetOffsets(string Group, IReadOnlyList<TopicPartition>
 {
     public override bool IsValid => base.IsValid && Partitions.Count is >= 1 and <= GroupLimits.PartitionsPerCommand;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.ForgetOffsets;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.ForgetOffsets, ClusterFeature.KafkaClients, ClientAction.ManageGroup, RunsOnFullDisk: true);
 
-    /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static ForgetOffsets? Read(ReadOnlySpan<byte> fields)
-    {
-        var reader = new FieldReader(fields);
-        return Accept(new ForgetOffsets(reader.ReadText(), reader.ReadPartitions(GroupLimits.PartitionsPerCommand)), reader);
-    }
+    public static ForgetOffsets Read(ref FieldReader reader) =>
+        new(reader.ReadText(), reader.ReadPartitions(GroupLimits.PartitionsPerCommand));
 
     private protected override void WriteRest(ref FieldWriter writer) => writer.WritePartitions(Partitions);
 }
@@ -181,14 +160,10 @@ internal sealed record ForgetOffsets(string Group, IReadOnlyList<TopicPartition>
 /// <param name="UsedUs">When it was last used, as far as was known.</param>
 internal sealed record ExpireGroup(string Group, long UsedUs) : GroupCommand(Group)
 {
-    private protected override BrokerCommandType Type => BrokerCommandType.ExpireGroup;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.ExpireGroup, ClusterFeature.KafkaClients, ClientAction.None, RunsOnFullDisk: true);
 
-    /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static ExpireGroup? Read(ReadOnlySpan<byte> fields)
-    {
-        var reader = new FieldReader(fields);
-        return Accept(new ExpireGroup(reader.ReadText(), reader.ReadInt64()), reader);
-    }
+    public static ExpireGroup Read(ref FieldReader reader) => new(reader.ReadText(), reader.ReadInt64());
 
     private protected override void WriteRest(ref FieldWriter writer) => writer.Write(UsedUs);
 }

@@ -1,11 +1,8 @@
-using Wiber.Node.Clock;
-using Wiber.Node.Raft;
-
 namespace Wiber.Node.Broker.Commands;
 
 /// <summary>
 /// Removes superseded messages and expired tombstones from what readers see. Each node frees their space later, when it archives
-/// or rewrites them. Requires <see cref="ClusterFeature.Compaction"/>.
+/// or rewrites them.
 /// <code>
 /// i32 count; per partition: i32 topic, i32 partition, i64 compact before, i64 expire before
 /// </code>
@@ -19,28 +16,22 @@ internal sealed record CompactPartitions(IReadOnlyList<CompactionStep> Steps) : 
         Steps.Count is >= 1 and <= BrokerLimits.PartitionsPerTrim
         && Steps.All(step => step is { Topic: >= 0, Partition: >= 0, CompactBefore: >= 0, ExpireBefore: >= 0 });
 
-    private protected override BrokerCommandType Type => BrokerCommandType.CompactPartitions;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.CompactPartitions, ClusterFeature.Compaction, ClientAction.ManageCluster, RunsOnFullDisk: true);
 
-    private protected override int FieldBytes => sizeof(int) + (Steps.Count * StepBytes);
-
-    /// <summary>Returns null if the fields are incomplete or invalid.</summary>
-    public static CompactPartitions? Read(ReadOnlySpan<byte> fields)
+    public static CompactPartitions Read(ref FieldReader reader)
     {
-        var reader = new FieldReader(fields);
         var steps = new CompactionStep[reader.ReadCount(BrokerLimits.PartitionsPerTrim, StepBytes)];
         for (int i = 0; i < steps.Length; i++)
         {
             steps[i] = new CompactionStep(reader.ReadInt32(), reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt64());
         }
 
-        var command = new CompactPartitions(steps);
-        return reader.IsWhole && command.IsValid ? command : null;
+        return new CompactPartitions(steps);
     }
 
-    private protected override void WriteFields(Span<byte> target)
+    private protected override void Write(ref FieldWriter writer)
     {
-        Invariant.Require(IsValid);
-        var writer = new FieldWriter(target);
         writer.Write(Steps.Count);
         foreach (CompactionStep step in Steps)
         {

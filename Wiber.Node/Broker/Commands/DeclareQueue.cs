@@ -4,7 +4,6 @@ namespace Wiber.Node.Broker.Commands;
 
 /// <summary>
 /// Sets the policy of a queue, and creates the queue if it is missing. A group without members keeps its offsets and becomes a queue.
-/// Requires <see cref="ClusterFeature.DeclaredQueues"/>.
 /// <code>
 /// text group, the policy, u8 start
 /// </code>
@@ -13,14 +12,11 @@ internal sealed record DeclareQueue(string Group, StoredPolicy Policy, QueueStar
 {
     public override bool IsValid => base.IsValid && Policy.IsValid && Enum.IsDefined(Start);
 
-    private protected override BrokerCommandType Type => BrokerCommandType.DeclareQueue;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.DeclareQueue, ClusterFeature.DeclaredQueues, ClientAction.ManageGroup, RunsOnFullDisk: true);
 
-    /// <summary>Reads the fields, or returns null if they are not valid.</summary>
-    public static DeclareQueue? Read(ReadOnlySpan<byte> fields)
-    {
-        var reader = new FieldReader(fields);
-        return Accept(new DeclareQueue(reader.ReadText(), StoredPolicy.Read(ref reader), (QueueStart)reader.ReadByte()), reader);
-    }
+    public static DeclareQueue Read(ref FieldReader reader) =>
+        new(reader.ReadText(), StoredPolicy.Read(ref reader), (QueueStart)reader.ReadByte());
 
     private protected override void WriteRest(ref FieldWriter writer)
     {

@@ -52,12 +52,14 @@ internal sealed record ExchangeJobs(string Group, string Member, LogIndex Joined
         && Results.Sum(result => (long)result.Count) + Failures.Count <= QueueLimits.ResultsPerCommand
         && Scan?.IsValid != false;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.ExchangeJobs;
+    public override CommandInfo Info => new(
+        BrokerCommandType.ExchangeJobs,
+        HasDetails ? ClusterFeature.JobControl : ClusterFeature.GroupModes,
+        ClientAction.Consume,
+        RunsOnFullDisk: false);
 
-    /// <summary>Reads the fields, or returns null if they are not valid.</summary>
-    public static ExchangeJobs? Read(ReadOnlySpan<byte> fields)
+    public static ExchangeJobs? Read(ref FieldReader reader)
     {
-        var reader = new FieldReader(fields);
         var command = new ExchangeJobs(reader.ReadText(), reader.ReadText(), reader.ReadIndex(), reader.ReadIndex())
         {
             Max = reader.ReadInt32(),
@@ -85,7 +87,7 @@ internal sealed record ExchangeJobs(string Group, string Member, LogIndex Joined
         }
 
         command = command with { Results = results, Failures = failures, Scan = scan };
-        return command.HasDetails == hasDetails ? Accept(command, reader) : null;
+        return command.HasDetails == hasDetails ? command : null;
     }
 
     private protected override void WriteRest(ref FieldWriter writer)

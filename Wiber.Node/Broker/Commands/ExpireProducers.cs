@@ -1,32 +1,22 @@
-using System.Buffers.Binary;
-using Wiber.Node.Clock;
-using Wiber.Node.Raft;
-
 namespace Wiber.Node.Broker.Commands;
 
 /// <summary>
 /// Removes the Kafka producers and the transactional ids that were last used before a timestamp. The leader decides, because the
-/// log cannot tell idle time from a gap in time. Requires <see cref="ClusterFeature.ProducerExpiry"/>.
+/// log cannot tell idle time from a gap in time.
 /// <code>
 /// i64 timestamp for producers, i64 timestamp for transactional ids
 /// </code>
 /// </summary>
 internal sealed record ExpireProducers(long ProducersUs, long IdsUs) : BrokerCommand
 {
-    private protected override BrokerCommandType Type => BrokerCommandType.ExpireProducers;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.ExpireProducers, ClusterFeature.ProducerExpiry, ClientAction.None, RunsOnFullDisk: true);
 
-    private protected override int FieldBytes => 2 * sizeof(long);
+    public static ExpireProducers Read(ref FieldReader reader) => new(reader.ReadInt64(), reader.ReadInt64());
 
-    public static ExpireProducers? Read(ReadOnlySpan<byte> fields)
+    private protected override void Write(ref FieldWriter writer)
     {
-        var reader = new FieldReader(fields);
-        var command = new ExpireProducers(reader.ReadInt64(), reader.ReadInt64());
-        return reader.IsWhole ? command : null;
-    }
-
-    private protected override void WriteFields(Span<byte> target)
-    {
-        BinaryPrimitives.WriteInt64LittleEndian(target, ProducersUs);
-        BinaryPrimitives.WriteInt64LittleEndian(target[sizeof(long)..], IdsUs);
+        writer.Write(ProducersUs);
+        writer.Write(IdsUs);
     }
 }

@@ -9,37 +9,13 @@ internal abstract record GroupCommand(string Group) : BrokerCommand
     /// <summary>Whether all of it is within <see cref="GroupLimits"/>. What is not can neither be written nor read.</summary>
     public override bool IsValid => GroupName.IsValid(Group);
 
-    private protected sealed override int FieldBytes
-    {
-        get
-        {
-            FieldWriter counter = FieldWriter.Counting();
-            WriteAll(ref counter);
-            return counter.Bytes;
-        }
-    }
-
-    /// <exception cref="ArgumentException">It is not <see cref="IsValid"/>.</exception>
-    private protected sealed override void WriteFields(Span<byte> target)
-    {
-        if (!IsValid)
-        {
-            throw new ArgumentException(
-                $"internal error: cannot encode the {Type} command for group '{Group}' as a log entry: a field is out of range");
-        }
-
-        var writer = new FieldWriter(target);
-        WriteAll(ref writer);
-    }
+    public override ClusterFeature? FindMissingFeature(int clusterVersion) => base.FindMissingFeature(clusterVersion)
+        ?? (GroupName.IsPlain(Group) ? null : ClusterFeature.FreeFormGroupNames.IfMissingFrom(clusterVersion));
 
     /// <summary>Writes what follows the group's name.</summary>
     private protected abstract void WriteRest(ref FieldWriter writer);
 
-    /// <summary>The command, unless its fields were not whole or break the rules.</summary>
-    private protected static T? Accept<T>(T command, FieldReader reader)
-        where T : GroupCommand => reader.IsWhole && command.IsValid ? command : null;
-
-    private void WriteAll(ref FieldWriter writer)
+    private protected sealed override void Write(ref FieldWriter writer)
     {
         writer.Write(Group);
         WriteRest(ref writer);
@@ -76,21 +52,22 @@ internal sealed record JoinGroup(
         && Topics.Count is >= 1 and <= GroupLimits.TopicsPerMember
         && Topics.All(GroupName.IsPlain);
 
-    private protected override BrokerCommandType Type => IsQueue ? BrokerCommandType.JoinQueue : BrokerCommandType.JoinGroup;
+    public override CommandInfo Info => new(
+        IsQueue ? BrokerCommandType.JoinQueue : BrokerCommandType.JoinGroup,
+        IsQueue ? ClusterFeature.GroupModes : ClusterFeature.Baseline,
+        ClientAction.Consume,
+        RunsOnFullDisk: false);
 
-    /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static JoinGroup? Read(ReadOnlySpan<byte> fields, bool isQueue = false)
+    public static JoinGroup Read(ref FieldReader reader, bool isQueue = false)
     {
-        var reader = new FieldReader(fields);
         (string group, string member, string client) = (reader.ReadText(), reader.ReadText(), reader.ReadText());
         int sessionTimeoutMs = reader.ReadInt32();
-        string[] topics = reader.ReadTopics(GroupLimits.TopicsPerMember);
-        var join = new JoinGroup(group, member, client, sessionTimeoutMs, topics)
+        string[] topics = reader.ReadNames(GroupLimits.TopicsPerMember);
+        return new JoinGroup(group, member, client, sessionTimeoutMs, topics)
         {
             IsQueue = isQueue,
             StartsAtLatest = isQueue && reader.ReadFlag(),
         };
-        return Accept(join, reader);
     }
 
     private protected override void WriteRest(ref FieldWriter writer)
@@ -98,7 +75,7 @@ internal sealed record JoinGroup(
         writer.Write(Member);
         writer.Write(Client);
         writer.Write(SessionTimeoutMs);
-        writer.WriteTopics(Topics);
+        writer.WriteNames(Topics);
         if (IsQueue)
         {
             writer.Write((byte)(StartsAtLatest ? 1 : 0));
@@ -121,15 +98,11 @@ internal sealed record LeaveGroup(string Group, string Member, LogIndex JoinedAt
     public override bool IsValid =>
         base.IsValid && GroupName.IsPlain(Member) && Enum.IsDefined(Reason);
 
-    private protected override BrokerCommandType Type => BrokerCommandType.LeaveGroup;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.LeaveGroup, ClusterFeature.Baseline, ClientAction.Consume, RunsOnFullDisk: false);
 
-    /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static LeaveGroup? Read(ReadOnlySpan<byte> fields)
-    {
-        var reader = new FieldReader(fields);
-        var command = new LeaveGroup(reader.ReadText(), reader.ReadText(), reader.ReadIndex(), (LeaveReason)reader.ReadByte());
-        return Accept(command, reader);
-    }
+    public static LeaveGroup Read(ref FieldReader reader) =>
+        new(reader.ReadText(), reader.ReadText(), reader.ReadIndex(), (LeaveReason)reader.ReadByte());
 
     private protected override void WriteRest(ref FieldWriter writer)
     {
@@ -168,16 +141,15 @@ internal sealed record ReleasePartitions(
     public override bool IsValid =>
         base.IsValid && GroupName.IsPlain(Member) && Partitions.Count is >= 1 and <= GroupLimits.PartitionsPerCommand;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.ReleasePartitions;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.ReleasePartitions, ClusterFeature.Baseline, ClientAction.Consume, RunsOnFullDisk: false);
 
-    /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static ReleasePartitions? Read(ReadOnlySpan<byte> fields)
+    public static ReleasePartitions Read(ref FieldReader reader)
     {
-        var reader = new FieldReader(fields);
         (string group, string member, LogIndex joinedAt) = (reader.ReadText(), reader.ReadText(), reader.ReadIndex());
         long generation = reader.ReadInt64();
         TopicPartition[] partitions = reader.ReadPartitions(GroupLimits.PartitionsPerCommand);
-        return Accept(new ReleasePartitions(group, member, joinedAt, generation, partitions), reader);
+        return new ReleasePartitions(group, member, joinedAt, generation, partitions);
     }
 
     private protected override void WriteRest(ref FieldWriter writer)
@@ -198,14 +170,10 @@ internal sealed record ReleasePartitions(
 /// <param name="Group">The group's name.</param>
 internal sealed record DeleteGroup(string Group) : GroupCommand(Group)
 {
-    private protected override BrokerCommandType Type => BrokerCommandType.DeleteGroup;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.DeleteGroup, ClusterFeature.Baseline, ClientAction.ManageGroup, RunsOnFullDisk: true);
 
-    /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static DeleteGroup? Read(ReadOnlySpan<byte> fields)
-    {
-        var reader = new FieldReader(fields);
-        return Accept(new DeleteGroup(reader.ReadText()), reader);
-    }
+    public static DeleteGroup Read(ref FieldReader reader) => new(reader.ReadText());
 
     private protected override void WriteRest(ref FieldWriter writer)
     {

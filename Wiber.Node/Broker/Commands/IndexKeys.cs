@@ -1,11 +1,10 @@
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Commands;
 
 /// <summary>
 /// Adds the next chunk of an <see cref="UnindexedTail"/> to the key index. The leader reads the messages, so applying reads neither
-/// the log nor the archive. Requires <see cref="ClusterFeature.CompactionChanges"/>.
+/// the log nor the archive.
 /// <code>
 /// i32 topic, i32 partition, i64 from, i64 to, i32 count; per message: u128 key hash or mark, i64 offset, i32 bytes
 /// </code>
@@ -27,7 +26,6 @@ internal sealed record IndexKeys(int Topic, int Partition, long From, long To, I
     /// <summary>Replaces the hash of a dead letter that was sent back. It is an old value, so it must not supersede a newer one.</summary>
     public const ulong SupersededMark = 1;
 
-    private const int HeadBytes = 28;
     private const int MessageBytes = 28;
 
     public override bool IsValid => this is { Topic: >= 0, Partition: >= 0, From: >= 0, Messages.Count: <= MessagesMax }
@@ -36,14 +34,11 @@ internal sealed record IndexKeys(int Topic, int Partition, long From, long To, I
             && each.Item.Place.Offset < To
             && each.Item.Place.Offset > (each.Index == 0 ? From - 1 : Messages[each.Index - 1].Place.Offset));
 
-    private protected override BrokerCommandType Type => BrokerCommandType.IndexKeys;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.IndexKeys, ClusterFeature.CompactionChanges, ClientAction.None, RunsOnFullDisk: true);
 
-    private protected override int FieldBytes => HeadBytes + (Messages.Count * MessageBytes);
-
-    /// <summary>Returns null if the fields are incomplete or invalid.</summary>
-    public static IndexKeys? Read(ReadOnlySpan<byte> fields)
+    public static IndexKeys Read(ref FieldReader reader)
     {
-        var reader = new FieldReader(fields);
         (int topic, int partition, long from, long to) = (reader.ReadInt32(), reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt64());
         var messages = new (KeyHash, KeyPlace)[reader.ReadCount(MessagesMax, MessageBytes)];
         for (int i = 0; i < messages.Length; i++)
@@ -53,14 +48,11 @@ internal sealed record IndexKeys(int Topic, int Partition, long From, long To, I
                 new KeyPlace(partition, reader.ReadInt64(), reader.ReadInt32()));
         }
 
-        var command = new IndexKeys(topic, partition, from, to, messages);
-        return reader.IsWhole && command.IsValid ? command : null;
+        return new IndexKeys(topic, partition, from, to, messages);
     }
 
-    private protected override void WriteFields(Span<byte> target)
+    private protected override void Write(ref FieldWriter writer)
     {
-        Invariant.Require(IsValid);
-        var writer = new FieldWriter(target);
         writer.Write(Topic);
         writer.Write(Partition);
         writer.Write(From);

@@ -1,5 +1,4 @@
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.StateStore;
 
 namespace Wiber.Node.Broker.Commands;
 

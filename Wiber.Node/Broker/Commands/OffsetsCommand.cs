@@ -74,16 +74,18 @@ internal sealed record CommitOffsets(
 {
     public override bool IsValid => base.IsValid && (Member is null || GroupName.IsPlain(Member));
 
-    private protected override BrokerCommandType Type => HasStarts ? BrokerCommandType.CommitWithStarts : BrokerCommandType.CommitOffsets;
+    public override CommandInfo Info => new(
+        HasStarts ? BrokerCommandType.CommitWithStarts : BrokerCommandType.CommitOffsets,
+        HasStarts ? ClusterFeature.StartOffsets : ClusterFeature.Baseline,
+        ClientAction.Consume,
+        RunsOnFullDisk: false);
 
-    /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static CommitOffsets? Read(ReadOnlySpan<byte> fields, bool hasStarts = false)
+    public static CommitOffsets? Read(ref FieldReader reader, bool hasStarts = false)
     {
-        var reader = new FieldReader(fields);
         (string group, string member, LogIndex joinedAt) = (reader.ReadText(), reader.ReadText(), reader.ReadIndex());
         PartitionOffset[] offsets = ReadOffsets(ref reader, hasStarts);
         var command = new CommitOffsets(group, member.Length == 0 ? null : member, joinedAt, offsets);
-        return command.HasStarts == hasStarts ? Accept(command, reader) : null;
+        return command.HasStarts == hasStarts ? command : null;
     }
 
     private protected override void WriteRest(ref FieldWriter writer)
@@ -104,14 +106,13 @@ internal sealed record CommitOffsets(
 /// <param name="Offsets">Where to go on.</param>
 internal sealed record ResetOffsets(string Group, IReadOnlyList<PartitionOffset> Offsets) : OffsetsCommand(Group, Offsets)
 {
-    private protected override BrokerCommandType Type => BrokerCommandType.ResetOffsets;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.ResetOffsets, ClusterFeature.Baseline, ClientAction.ManageGroup, RunsOnFullDisk: true);
 
-    /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static ResetOffsets? Read(ReadOnlySpan<byte> fields)
+    public static ResetOffsets Read(ref FieldReader reader)
     {
-        var reader = new FieldReader(fields);
         string group = reader.ReadText();
-        return Accept(new ResetOffsets(group, ReadOffsets(ref reader)), reader);
+        return new ResetOffsets(group, ReadOffsets(ref reader));
     }
 
     private protected override void WriteRest(ref FieldWriter writer) => WriteOffsets(ref writer);

@@ -1,48 +1,27 @@
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Commands;
 
-/// <summary>A command for an owner, which is its first field. Requires <see cref="ClusterFeature.Owners"/>.</summary>
+/// <summary>A command for an owner, which is its first field.</summary>
 internal abstract record OwnerCommand(string Owner) : BrokerCommand
 {
     private const int OwnerBytesMax = 512;
 
     public override bool IsValid => FieldWriter.TextBytes(Owner) is > 0 and <= OwnerBytesMax;
 
-    private protected sealed override int FieldBytes
+    public static OwnerCommand Read(BrokerCommandType type, ref FieldReader reader)
     {
-        get
-        {
-            var counter = FieldWriter.Counting();
-            Write(ref counter);
-            return counter.Bytes;
-        }
-    }
-
-    /// <summary>Returns null if the fields are incomplete or invalid.</summary>
-    public static OwnerCommand? Read(BrokerCommandType type, ReadOnlySpan<byte> fields)
-    {
-        var reader = new FieldReader(fields);
         string owner = reader.ReadText();
-        OwnerCommand command = type switch
+        return type switch
         {
             BrokerCommandType.ClaimResource =>
                 new ClaimResource(owner, (OwnedResource)reader.ReadByte(), reader.ReadText(), (ClaimKind)reader.ReadByte()),
             BrokerCommandType.SetQuotas => SetQuotas.Read(owner, ref reader),
             _ => new ReleaseTransactions(owner),
         };
-        return reader.IsWhole && command.IsValid ? command : null;
     }
 
-    private protected virtual void Write(ref FieldWriter writer) => writer.Write(Owner);
-
-    private protected sealed override void WriteFields(Span<byte> target)
-    {
-        Invariant.Require(IsValid);
-        var writer = new FieldWriter(target);
-        Write(ref writer);
-    }
+    private protected override void Write(ref FieldWriter writer) => writer.Write(Owner);
 }
 
 /// <summary>
@@ -58,7 +37,8 @@ internal sealed record ClaimResource(string Owner, OwnedResource Resource, strin
         base.IsValid && Enum.IsDefined(Kind) && FieldWriter.TextBytes(Name) <= ushort.MaxValue
         && Resource is OwnedResource.Topics or OwnedResource.Groups or OwnedResource.TransactionalIds;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.ClaimResource;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.ClaimResource, ClusterFeature.Owners, ClientAction.ManageCluster, RunsOnFullDisk: true);
 
     public static bool Replaces(OwnerRow? current, string owner, ClaimKind kind) =>
         current is null
@@ -104,7 +84,11 @@ internal sealed record SetQuotas(string Owner, IReadOnlyList<(OwnedResource Reso
         base.IsValid && Quotas.Count <= OwnedResources.All.Count
         && Quotas.All(each => Enum.IsDefined(each.Resource) && !(each.Max < MinimumOf(each.Resource)));
 
-    private protected override BrokerCommandType Type => BrokerCommandType.SetQuotas;
+    public override CommandInfo Info => new(
+        BrokerCommandType.SetQuotas,
+        Quotas.Any(each => each.Resource == OwnedResource.GroupMembers) ? ClusterFeature.MemberQuotas : ClusterFeature.Owners,
+        ClientAction.ManageCluster,
+        RunsOnFullDisk: true);
 
     /// <summary>At a rate of 0, a throttled client would wait forever.</summary>
     public static long MinimumOf(OwnedResource resource) => resource == OwnedResource.PublishRate ? 1 : 0;
@@ -135,5 +119,6 @@ internal sealed record SetQuotas(string Owner, IReadOnlyList<(OwnedResource Reso
 /// <summary>Aborts the transactions of an owner, and removes its transactional ids.</summary>
 internal sealed record ReleaseTransactions(string Owner) : OwnerCommand(Owner)
 {
-    private protected override BrokerCommandType Type => BrokerCommandType.ReleaseTransactions;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.ReleaseTransactions, ClusterFeature.Owners, ClientAction.ManageCluster, RunsOnFullDisk: true);
 }

@@ -9,14 +9,10 @@ namespace Wiber.Node.Broker.Commands;
 /// </summary>
 internal sealed record PauseGroup(string Group, bool IsPaused) : GroupCommand(Group)
 {
-    private protected override BrokerCommandType Type => BrokerCommandType.PauseGroup;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.PauseGroup, ClusterFeature.GroupModes, ClientAction.ManageGroup, RunsOnFullDisk: true);
 
-    /// <summary>Reads the fields, or returns null if they are not valid.</summary>
-    public static PauseGroup? Read(ReadOnlySpan<byte> fields)
-    {
-        var reader = new FieldReader(fields);
-        return Accept(new PauseGroup(reader.ReadText(), reader.ReadFlag()), reader);
-    }
+    public static PauseGroup Read(ref FieldReader reader) => new(reader.ReadText(), reader.ReadFlag());
 
     private protected override void WriteRest(ref FieldWriter writer) => writer.Write((byte)(IsPaused ? 1 : 0));
 }

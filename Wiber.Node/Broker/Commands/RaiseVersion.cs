@@ -13,24 +13,16 @@ namespace Wiber.Node.Broker.Commands;
 /// <param name="RestoredTo">The last entry of the backup; 0 if the cluster was not made from one.</param>
 internal sealed record RaiseVersion(int Version, LogIndex RestoredTo) : BrokerCommand
 {
-    private protected override BrokerCommandType Type => BrokerCommandType.RaiseVersion;
+    /// <summary>The proposer checks the new version with every member instead.</summary>
+    public override CommandInfo Info =>
+        new(BrokerCommandType.RaiseVersion, ClusterFeature.Baseline, ClientAction.None, RunsOnFullDisk: true);
 
-    private protected override int FieldBytes => sizeof(int) + sizeof(ulong);
+    public override bool IsValid => Version is >= ClusterVersion.First and <= ClusterVersion.Newest;
 
-    private bool IsKnown => Version is >= ClusterVersion.First and <= ClusterVersion.Newest;
+    public static RaiseVersion Read(ref FieldReader reader) => new(reader.ReadInt32(), reader.ReadIndex());
 
-    /// <summary>Reads the fields, or nothing if they are not whole, or if this build does not know the version.</summary>
-    public static RaiseVersion? Read(ReadOnlySpan<byte> fields)
+    private protected override void Write(ref FieldWriter writer)
     {
-        var reader = new FieldReader(fields);
-        var command = new RaiseVersion(reader.ReadInt32(), reader.ReadIndex());
-        return reader.IsWhole && command.IsKnown ? command : null;
-    }
-
-    private protected override void WriteFields(Span<byte> target)
-    {
-        Invariant.Require(IsKnown);
-        var writer = new FieldWriter(target);
         writer.Write(Version);
         writer.Write(RestoredTo);
     }

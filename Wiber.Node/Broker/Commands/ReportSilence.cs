@@ -7,7 +7,7 @@ namespace Wiber.Node.Broker.Commands;
 
 /// <summary>
 /// Lists the members that have sent no heartbeat since an election, for the next leader. It replaces the previous report. Nodes keep
-/// it only in memory, because a lost report merely delays an expiry. Requires <see cref="ClusterFeature.SilenceReports"/>.
+/// it only in memory, because a lost report merely delays an expiry.
 /// <code>
 /// i32 count; per member: u64 entry of its join or classic key, i64 milliseconds for which leaders have waited for it
 /// </code>
@@ -22,9 +22,8 @@ internal sealed record ReportSilence(IReadOnlyList<(LogIndex JoinedAt, long Sile
 
     public override bool IsValid => Members.Count <= MembersMax && Members.All(each => each.SilentMs >= 0);
 
-    private protected override BrokerCommandType Type => BrokerCommandType.ReportSilence;
-
-    private protected override int FieldBytes => sizeof(int) + (Members.Count * MemberBytes);
+    public override CommandInfo Info =>
+        new(BrokerCommandType.ReportSilence, ClusterFeature.SilenceReports, ClientAction.None, RunsOnFullDisk: true);
 
     /// <summary>A classic member has no join entry, so a hash of its unique id, past every log index, identifies it.</summary>
     public static LogIndex ClassicKey(string memberId) =>
@@ -32,24 +31,19 @@ internal sealed record ReportSilence(IReadOnlyList<(LogIndex JoinedAt, long Sile
 
     public static bool IsClassic(LogIndex key) => key.Value >= ClassicBit;
 
-    /// <summary>Returns null if the fields are incomplete or invalid.</summary>
-    public static ReportSilence? Read(ReadOnlySpan<byte> fields)
+    public static ReportSilence Read(ref FieldReader reader)
     {
-        var reader = new FieldReader(fields);
         var members = new (LogIndex, long)[reader.ReadCount(MembersMax, MemberBytes)];
         for (int i = 0; i < members.Length; i++)
         {
             members[i] = (reader.ReadIndex(), reader.ReadInt64());
         }
 
-        var command = new ReportSilence(members);
-        return reader.IsWhole && command.IsValid ? command : null;
+        return new ReportSilence(members);
     }
 
-    private protected override void WriteFields(Span<byte> target)
+    private protected override void Write(ref FieldWriter writer)
     {
-        Invariant.Require(IsValid);
-        var writer = new FieldWriter(target);
         writer.Write(Members.Count);
         foreach ((LogIndex joinedAt, long silentMs) in Members)
         {

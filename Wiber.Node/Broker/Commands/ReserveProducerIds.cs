@@ -6,14 +6,10 @@ namespace Wiber.Node.Broker.Commands;
 /// <summary>Asks for ids for producers of Kafka; it changes nothing, because its entry alone says which they are.</summary>
 internal sealed record ReserveProducerIds : BrokerCommand
 {
-    private protected override BrokerCommandType Type => BrokerCommandType.ReserveProducerIds;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.ReserveProducerIds, ClusterFeature.KafkaClients, ClientAction.Publish, RunsOnFullDisk: false);
 
-    private protected override int FieldBytes => 0;
-
-    /// <summary>Reads the fields, of which there are none.</summary>
-    public static ReserveProducerIds? Read(ReadOnlySpan<byte> fields) => fields.IsEmpty ? new ReserveProducerIds() : null;
-
-    private protected override void WriteFields(Span<byte> target)
+    private protected override void Write(ref FieldWriter writer)
     {
     }
 }

@@ -6,7 +6,6 @@ namespace Wiber.Node.Broker.Commands;
 
 /// <summary>
 /// Replaces the secret of a token, unless the token has changed since the proposer read it. A file's token moves into the cluster.
-/// Requires <see cref="ClusterFeature.TokenRotation"/>.
 /// <code>
 /// entry, u64 expected version, secrets (see TokenCodec)
 /// </code>
@@ -20,22 +19,11 @@ internal sealed record RotateToken(TokenEntry Entry, LogIndex ExpectedVersion, I
         && AreHashes([.. Previous.Select(secret => secret.Hash)])
         && Previous.Count(secret => secret.Until is not null) <= PreviousSecret.CountMax;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.RotateToken;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.RotateToken, ClusterFeature.TokenRotation, ClientAction.ManageCluster, RunsOnFullDisk: true);
 
-    /// <summary>Reads the fields; null if they are invalid.</summary>
-    public static RotateToken? Read(ReadOnlySpan<byte> fields)
-    {
-        try
-        {
-            var reader = new FieldReader(fields);
-            var command = new RotateToken(TokenCodec.Read(ref reader), reader.ReadIndex(), TokenCodec.ReadSecrets(ref reader));
-            return reader.IsWhole && command.IsValid ? command : null;
-        }
-        catch (FormatException)
-        {
-            return null;
-        }
-    }
+    public static RotateToken Read(ref FieldReader reader) =>
+        new(TokenCodec.Read(ref reader), reader.ReadIndex(), TokenCodec.ReadSecrets(ref reader));
 
     public StoredToken ToStored(LogIndex index) =>
         new(Entry, isOverlay: false, index) { Previous = [.. Previous.Where(secret => secret.Until is not null)] };

@@ -4,7 +4,7 @@ using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Commands;
 
-/// <summary>Changes a schedule, unless another command has changed it first. Requires <see cref="ClusterFeature.Schedules"/>.</summary>
+/// <summary>Changes a schedule, unless another command has changed it first.</summary>
 /// <param name="Name">The schedule.</param>
 /// <param name="ExpectedVersion">The version that the proposer read and was authorized for; 0 if there was no such schedule.</param>
 internal abstract record ScheduleCommand(string Name, LogIndex ExpectedVersion) : BrokerCommand
@@ -14,24 +14,12 @@ internal abstract record ScheduleCommand(string Name, LogIndex ExpectedVersion) 
 
     public override bool IsValid => IsName(Name);
 
-    private protected sealed override int FieldBytes
-    {
-        get
-        {
-            var counter = FieldWriter.Counting();
-            Write(ref counter);
-            return counter.Bytes;
-        }
-    }
-
     public static bool IsName(string name) => name.Length <= NameCharsMax && TopicName.TryValidate(name, out _);
 
-    /// <summary>Reads the fields, which are in the order of the constructor; null if they are invalid.</summary>
-    public static ScheduleCommand? Read(BrokerCommandType type, ReadOnlySpan<byte> fields)
+    public static ScheduleCommand Read(BrokerCommandType type, ref FieldReader reader)
     {
-        var reader = new FieldReader(fields);
         (string name, LogIndex version) = (reader.ReadText(), reader.ReadIndex());
-        ScheduleCommand command = type switch
+        return type switch
         {
             BrokerCommandType.PutSchedule =>
                 new PutSchedule(name, version, (ScheduleState)reader.ReadByte(), reader.ReadInt64(), ScheduleDefinition.Read(ref reader)),
@@ -39,22 +27,14 @@ internal abstract record ScheduleCommand(string Name, LogIndex ExpectedVersion) 
             BrokerCommandType.SkipOccurrence => new SkipOccurrence(name, version, reader.ReadInt64()),
             _ => new RemoveSchedule(name, version),
         };
-        return reader.IsWhole && command.IsValid ? command : null;
     }
 
     public abstract StoredSchedule? Change(StoredSchedule? old, LogIndex index);
 
-    private protected virtual void Write(ref FieldWriter writer)
+    private protected override void Write(ref FieldWriter writer)
     {
         writer.Write(Name);
         writer.Write(ExpectedVersion);
-    }
-
-    private protected sealed override void WriteFields(Span<byte> target)
-    {
-        Invariant.Require(IsValid);
-        var writer = new FieldWriter(target);
-        Write(ref writer);
     }
 }
 
@@ -64,7 +44,8 @@ internal record PlanSchedule(string Name, LogIndex ExpectedVersion, ScheduleStat
 {
     public override bool IsValid => base.IsValid && Enum.IsDefined(State) && NextUs is >= 0 and <= StoredSchedule.NeverUs;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.PlanSchedule;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.PlanSchedule, ClusterFeature.Schedules, ClientAction.Publish, RunsOnFullDisk: true);
 
     public override StoredSchedule? Change(StoredSchedule? old, LogIndex index) =>
         old is null ? null : old with { Version = index, State = State, NextUs = NextUs };
@@ -85,7 +66,11 @@ internal sealed record PutSchedule(string Name, LogIndex ExpectedVersion, Schedu
 
     public override bool IsValid => base.IsValid && Definition.IsValid;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.PutSchedule;
+    public override CommandInfo Info => new(
+        BrokerCommandType.PutSchedule,
+        Definition.SkipsIfUnfinished ? ClusterFeature.SkippedOccurrences : ClusterFeature.Schedules,
+        ClientAction.Publish,
+        RunsOnFullDisk: !IsNew);
 
     public override StoredSchedule? Change(StoredSchedule? old, LogIndex index)
     {
@@ -107,13 +92,14 @@ internal sealed record PutSchedule(string Name, LogIndex ExpectedVersion, Schedu
 }
 
 /// <summary>
-/// Counts an occurrence instead of publishing it. Like a <see cref="Schedules.ScheduledRun"/>, it keeps the version, and has no effect a second time.
+/// Counts an occurrence instead of publishing it. Like a <c>ScheduledRun</c>, it keeps the version, and has no effect a second time.
 /// </summary>
 internal sealed record SkipOccurrence(string Name, LogIndex ExpectedVersion, long NextUs) : ScheduleCommand(Name, ExpectedVersion)
 {
     public override bool IsValid => base.IsValid && NextUs is >= 0 and <= StoredSchedule.NeverUs;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.SkipOccurrence;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.SkipOccurrence, ClusterFeature.SkippedOccurrences, ClientAction.Publish, RunsOnFullDisk: true);
 
     public override StoredSchedule? Change(StoredSchedule? old, LogIndex index) =>
         old is { Definition.SkipsIfUnfinished: true } && NextUs > old.NextUs
@@ -130,7 +116,8 @@ internal sealed record SkipOccurrence(string Name, LogIndex ExpectedVersion, lon
 /// <summary>Removes a schedule.</summary>
 internal sealed record RemoveSchedule(string Name, LogIndex ExpectedVersion) : ScheduleCommand(Name, ExpectedVersion)
 {
-    private protected override BrokerCommandType Type => BrokerCommandType.RemoveSchedule;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.RemoveSchedule, ClusterFeature.Schedules, ClientAction.Publish, RunsOnFullDisk: true);
 
     public override StoredSchedule? Change(StoredSchedule? old, LogIndex index) => null;
 }

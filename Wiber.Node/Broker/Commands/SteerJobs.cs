@@ -1,11 +1,10 @@
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.StateStore;
 
 namespace Wiber.Node.Broker.Commands;
 
 /// <summary>
 /// Cancels jobs, ends their backoff, or notes that they were sent back. A job in another state is left as it is, so the command
-/// is idempotent. Requires <see cref="ClusterFeature.JobControl"/>.
+/// is idempotent.
 /// <code>
 /// text group
 /// i32 count; per cancelled job: i32 topic, i32 partition, i64 offset
@@ -25,20 +24,15 @@ internal sealed record SteerJobs(string Group) : GroupCommand(Group)
 
     public override bool IsValid => base.IsValid && JobCount <= QueueLimits.ResultsPerCommand && SentBack.All(job => job.IsValid);
 
-    private protected override BrokerCommandType Type => BrokerCommandType.SteerJobs;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.SteerJobs, ClusterFeature.JobControl, ClientAction.Consume, RunsOnFullDisk: false);
 
-    /// <summary>Reads the fields, or returns null if they are not valid.</summary>
-    public static SteerJobs? Read(ReadOnlySpan<byte> fields)
+    public static SteerJobs Read(ref FieldReader reader) => new(reader.ReadText())
     {
-        var reader = new FieldReader(fields);
-        var command = new SteerJobs(reader.ReadText())
-        {
-            Cancelled = ReadIds(ref reader),
-            Retried = ReadIds(ref reader),
-            SentBack = SentBackJob.ReadAll(ref reader),
-        };
-        return Accept(command, reader);
-    }
+        Cancelled = ReadIds(ref reader),
+        Retried = ReadIds(ref reader),
+        SentBack = SentBackJob.ReadAll(ref reader),
+    };
 
     private protected override void WriteRest(ref FieldWriter writer)
     {

@@ -1,27 +1,16 @@
 using Wiber.Client.Security;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Commands;
 
-/// <summary>Changes the <see cref="TokenState"/>. Requires <see cref="ClusterFeature.ReplicatedTokens"/>.</summary>
+/// <summary>Changes the <see cref="TokenState"/>.</summary>
 internal abstract record TokenCommand : BrokerCommand
 {
     private const int NameBytesMax = 128;
 
     /// <summary>More than one for each member and for the client.</summary>
     private const int HashesMax = 64;
-
-    private protected sealed override int FieldBytes
-    {
-        get
-        {
-            var counter = FieldWriter.Counting();
-            Write(ref counter);
-            return counter.Bytes;
-        }
-    }
 
     /// <summary>Returns the outcome of the command and the tokens after it.</summary>
     public abstract (ApplyStatus Status, TokenState State) Change(TokenState tokens, LogIndex index);
@@ -49,15 +38,6 @@ internal abstract record TokenCommand : BrokerCommand
             writer.Write(Convert.FromHexString(hash));
         }
     }
-
-    private protected abstract void Write(ref FieldWriter writer);
-
-    private protected sealed override void WriteFields(Span<byte> target)
-    {
-        Invariant.Require(IsValid);
-        var writer = new FieldWriter(target);
-        Write(ref writer);
-    }
 }
 
 /// <summary>
@@ -74,30 +54,24 @@ internal sealed record PutToken(TokenEntry Entry, bool IsOverlay, LogIndex Expec
     /// <summary>The limit for one token, which only rules can reach.</summary>
     public const int BytesMax = 256 * 1024;
 
-    /// <summary>The file tokens that it revokes. Requires <see cref="ClusterFeature.TokenReplacement"/>.</summary>
+    /// <summary>The file tokens that it revokes.</summary>
     public IReadOnlyList<string> FileHashes { get; init; } = [];
 
     public override bool IsValid => AreHashes(FileHashes)
-        && IsName(Entry.Name) && Enum.IsDefined(Entry.Role) && Entry.Hash.Length == ApiToken.HashBytes && FieldBytes <= BytesMax
+        && IsName(Entry.Name) && Enum.IsDefined(Entry.Role) && Entry.Hash.Length == ApiToken.HashBytes
+        && CountFieldBytes() <= BytesMax
         && Entry.Scram.DistinctBy(credential => credential.Mechanism).Count() == Entry.Scram.Count;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.PutToken;
+    public override CommandInfo Info => new(
+        BrokerCommandType.PutToken,
+        FileHashes.Count > 0 ? ClusterFeature.TokenReplacement : ClusterFeature.ReplicatedTokens,
+        ClientAction.ManageCluster,
+        RunsOnFullDisk: false);
 
-    /// <summary>Reads the fields; null if they are invalid.</summary>
-    public static PutToken? Read(ReadOnlySpan<byte> fields)
+    public static PutToken? Read(ref FieldReader reader)
     {
-        try
-        {
-            var reader = new FieldReader(fields);
-            var command = new PutToken(TokenCodec.Read(ref reader), reader.ReadFlag(), reader.ReadIndex());
-            bool revokes = !reader.IsWhole;
-            command = revokes ? command with { FileHashes = ReadHashes(ref reader) } : command;
-            return reader.IsWhole && (!revokes || command.FileHashes.Count > 0) && command.IsValid ? command : null;
-        }
-        catch (FormatException)
-        {
-            return null;
-        }
+        var command = new PutToken(TokenCodec.Read(ref reader), reader.ReadFlag(), reader.ReadIndex());
+        return reader.IsWhole ? command : ReadHashes(ref reader) is [_, ..] hashes ? command with { FileHashes = hashes } : null;
     }
 
     public override (ApplyStatus Status, TokenState State) Change(TokenState tokens, LogIndex index)
@@ -142,17 +116,12 @@ internal sealed record RevokeToken(string Name, IReadOnlyList<string> FileHashes
 {
     public override bool IsValid => IsName(Name) && AreHashes(FileHashes);
 
-    private protected override BrokerCommandType Type => BrokerCommandType.RevokeToken;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.RevokeToken, ClusterFeature.ReplicatedTokens, ClientAction.ManageCluster, RunsOnFullDisk: true);
 
     public static bool IsHash(string text) => text.Length == ApiToken.HashBytes * 2 && text.All(char.IsAsciiHexDigitUpper);
 
-    /// <summary>Reads the fields; null if they are invalid.</summary>
-    public static RevokeToken? Read(ReadOnlySpan<byte> fields)
-    {
-        var reader = new FieldReader(fields);
-        var command = new RevokeToken(reader.ReadText(), ReadHashes(ref reader));
-        return reader.IsWhole && command.IsValid ? command : null;
-    }
+    public static RevokeToken Read(ref FieldReader reader) => new(reader.ReadText(), ReadHashes(ref reader));
 
     public override (ApplyStatus Status, TokenState State) Change(TokenState tokens, LogIndex index) =>
         tokens.Replace(Name, null, tokens.ListSecrets(Name, FileHashes));

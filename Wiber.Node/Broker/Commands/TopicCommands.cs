@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Wiber.Client.Messages;
@@ -25,11 +24,11 @@ internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : B
 
     public override bool IsValid => Config.IsValid && TopicName.TryValidate(Name, out _);
 
-    private protected override int FieldBytes =>
-        TopicConfig.Bytes + Name.Length + (Config.DeletesFinished ? 1 : 0) + CompactionBytes
-        + (Config.HasOptions ? 2 + Config.Kafka.Text.Length : 0);
-
-    private int CompactionBytes => Config.Compaction is null ? 0 : 1 + CompactionConfig.Bytes;
+    private protected ClusterFeature Feature =>
+        Config.DeletesFinished ? ClusterFeature.GroupRetention
+        : Config.Compaction is not null ? ClusterFeature.Compaction
+        : Config.HasOptions ? ClusterFeature.TopicOptions
+        : ClusterFeature.Baseline;
 
     private protected static bool TryRead(
         ReadOnlySpan<byte> fields, [NotNullWhen(true)] out string? name, [NotNullWhen(true)] out TopicConfig? config)
@@ -68,29 +67,22 @@ internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : B
         return config.IsValid && rest.IsEmpty != config.HasOptions;
     }
 
-    private protected override void WriteFields(Span<byte> target)
+    private protected override void Write(ref FieldWriter writer)
     {
-        Invariant.Require(IsValid);
-        Config.Write(target);
-        Encoding.ASCII.GetBytes(Name, target[TopicConfig.Bytes..]);
-        target = target[(TopicConfig.Bytes + Name.Length)..];
-        if (Config.DeletesFinished)
-        {
-            target[0] = FinishedMark;
-            target = target[1..];
-        }
-
+        Span<byte> config = stackalloc byte[TopicConfig.Bytes];
+        Config.Write(config);
+        writer.WriteRaw(config);
+        writer.WriteRaw(Encoding.ASCII.GetBytes(Name));
+        writer.WriteRaw(Config.DeletesFinished ? [FinishedMark] : []);
         if (Config.Compaction is { } compaction)
         {
-            target[0] = 0;
-            compaction.Write(target[1..]);
+            writer.Write((byte)0);
+            compaction.Write(ref writer);
         }
 
         if (Config.HasOptions)
         {
-            target[CompactionBytes] = OptionsMark;
-            target[CompactionBytes + 1] = (byte)Config.KeyHash;
-            Encoding.ASCII.GetBytes(Config.Kafka.Text, target[(CompactionBytes + 2)..]);
+            writer.WriteRaw([OptionsMark, (byte)Config.KeyHash, .. Encoding.ASCII.GetBytes(Config.Kafka.Text)]);
         }
     }
 }
@@ -100,11 +92,11 @@ internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : B
 /// <param name="Config">What is decided about it, within its limits.</param>
 internal sealed record CreateTopic(string Name, TopicConfig Config) : TopicConfigCommand(Name, Config)
 {
-    private protected override BrokerCommandType Type => BrokerCommandType.CreateTopic;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.CreateTopic, Feature, ClientAction.CreateTopic, RunsOnFullDisk: false);
 
-    /// <summary>Reads the fields, or nothing if they are not whole and valid.</summary>
-    public static CreateTopic? Read(ReadOnlySpan<byte> fields) =>
-        TryRead(fields, out string? name, out TopicConfig? config) ? new CreateTopic(name, config) : null;
+    public static CreateTopic? Read(ref FieldReader reader) =>
+        TryRead(reader.ReadRemaining(), out string? name, out TopicConfig? config) ? new CreateTopic(name, config) : null;
 }
 
 /// <summary>Replaces what was decided about a topic. Partitions may be added; none may go.</summary>
@@ -112,11 +104,11 @@ internal sealed record CreateTopic(string Name, TopicConfig Config) : TopicConfi
 /// <param name="Config">The whole new configuration, within its limits.</param>
 internal sealed record AlterTopic(string Name, TopicConfig Config) : TopicConfigCommand(Name, Config)
 {
-    private protected override BrokerCommandType Type => BrokerCommandType.AlterTopic;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.AlterTopic, Feature, ClientAction.ConfigureTopic, RunsOnFullDisk: true);
 
-    /// <summary>Reads the fields, or nothing if they are not whole and valid.</summary>
-    public static AlterTopic? Read(ReadOnlySpan<byte> fields) =>
-        TryRead(fields, out string? name, out TopicConfig? config) ? new AlterTopic(name, config) : null;
+    public static AlterTopic? Read(ref FieldReader reader) =>
+        TryRead(reader.ReadRemaining(), out string? name, out TopicConfig? config) ? new AlterTopic(name, config) : null;
 }
 
 /// <summary>
@@ -128,19 +120,12 @@ internal sealed record DeleteTopic(string Name) : BrokerCommand
 {
     public override bool IsValid => TopicName.TryValidate(Name, out _);
 
-    private protected override BrokerCommandType Type => BrokerCommandType.DeleteTopic;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.DeleteTopic, ClusterFeature.Baseline, ClientAction.ManageTopic, RunsOnFullDisk: true);
 
-    private protected override int FieldBytes => Name.Length;
+    public static DeleteTopic Read(ref FieldReader reader) => new(Encoding.Latin1.GetString(reader.ReadRemaining()));
 
-    /// <summary>Reads the fields, or nothing if they are not valid.</summary>
-    public static DeleteTopic? Read(ReadOnlySpan<byte> fields) =>
-        TopicName.IsValid(fields) ? new DeleteTopic(Encoding.ASCII.GetString(fields)) : null;
-
-    private protected override void WriteFields(Span<byte> target)
-    {
-        Invariant.Require(IsValid);
-        Encoding.ASCII.GetBytes(Name, target);
-    }
+    private protected override void Write(ref FieldWriter writer) => writer.WriteRaw(Encoding.ASCII.GetBytes(Name));
 }
 
 /// <summary>
@@ -154,34 +139,17 @@ internal sealed record DeleteTopic(string Name) : BrokerCommand
 /// <param name="Offset">From 0.</param>
 internal sealed record DeleteMessage(int Topic, int Partition, long Offset) : BrokerCommand
 {
-    private const int Bytes = 16;
-
-    private protected override BrokerCommandType Type => BrokerCommandType.DeleteMessage;
-
-    private protected override int FieldBytes => Bytes;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.DeleteMessage, ClusterFeature.Baseline, ClientAction.ManageTopic, RunsOnFullDisk: true);
 
     public override bool IsValid => Topic >= 0 && Partition >= 0 && Offset >= 0;
 
-    /// <summary>Reads the fields, or nothing if they are not whole and valid.</summary>
-    public static DeleteMessage? Read(ReadOnlySpan<byte> fields)
-    {
-        if (fields.Length != Bytes)
-        {
-            return null;
-        }
+    public static DeleteMessage Read(ref FieldReader reader) => new(reader.ReadInt32(), reader.ReadInt32(), reader.ReadInt64());
 
-        var command = new DeleteMessage(
-            BinaryPrimitives.ReadInt32LittleEndian(fields),
-            BinaryPrimitives.ReadInt32LittleEndian(fields[4..]),
-            BinaryPrimitives.ReadInt64LittleEndian(fields[8..]));
-        return command.IsValid ? command : null;
-    }
-
-    private protected override void WriteFields(Span<byte> target)
+    private protected override void Write(ref FieldWriter writer)
     {
-        Invariant.Require(IsValid);
-        BinaryPrimitives.WriteInt32LittleEndian(target, Topic);
-        BinaryPrimitives.WriteInt32LittleEndian(target[4..], Partition);
-        BinaryPrimitives.WriteInt64LittleEndian(target[8..], Offset);
+        writer.Write(Topic);
+        writer.Write(Partition);
+        writer.Write(Offset);
     }
 }

@@ -4,32 +4,19 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Broker.Commands;
 
 /// <summary>
-/// A command for a transactional id, which is its first field. Requires <see cref="ClusterFeature.Transactions"/>. A producer is
+/// A command for a transactional id, which is its first field. A producer is
 /// encoded as i64 id, i32 epoch.
 /// </summary>
 internal abstract record TransactionCommand(string Id) : BrokerCommand
 {
     public override bool IsValid => IsValidId(Id);
 
-    private protected sealed override int FieldBytes
-    {
-        get
-        {
-            FieldWriter counter = FieldWriter.Counting();
-            counter.Write(Id);
-            WriteRest(ref counter);
-            return counter.Bytes;
-        }
-    }
-
     public static bool IsValidId(string id) => id.Length > 0 && FieldWriter.TextBytes(id) <= TransactionLimits.IdBytesMax;
 
-    /// <summary>Returns null if the fields are incomplete or invalid.</summary>
-    public static TransactionCommand? Read(BrokerCommandType type, ReadOnlySpan<byte> fields)
+    public static TransactionCommand? Read(BrokerCommandType type, ref FieldReader reader)
     {
-        var reader = new FieldReader(fields);
         string id = reader.ReadText();
-        TransactionCommand? command = type switch
+        return type switch
         {
             BrokerCommandType.InitTransactions => new InitTransactions(id, ProducerEpoch.Read(ref reader), reader.ReadInt32()),
             BrokerCommandType.AddToTransaction => AddToTransaction.Read(id, ref reader),
@@ -38,13 +25,10 @@ internal abstract record TransactionCommand(string Id) : BrokerCommand
                 new EndTransaction(id, ProducerEpoch.Read(ref reader), reader.ReadFlag(), reader.ReadFlag()),
             _ => new AbortTransaction(id, reader.ReadIndex()),
         };
-        return reader.IsWhole && command is { IsValid: true } ? command : null;
     }
 
-    private protected sealed override void WriteFields(Span<byte> target)
+    private protected override void Write(ref FieldWriter writer)
     {
-        Invariant.Require(IsValid);
-        var writer = new FieldWriter(target);
         writer.Write(Id);
         WriteRest(ref writer);
     }
@@ -60,7 +44,11 @@ internal sealed record InitTransactions(string Id, ProducerEpoch Producer, int T
 {
     public override bool IsValid => base.IsValid && TimeoutMs > 0;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.InitTransactions;
+    public override CommandInfo Info => new(
+        BrokerCommandType.InitTransactions,
+        TimeoutMs > TransactionLimits.TimeoutMsMax ? ClusterFeature.LongTransactions : ClusterFeature.Transactions,
+        ClientAction.Transact,
+        RunsOnFullDisk: false);
 
     private protected override void WriteRest(ref FieldWriter writer)
     {
@@ -75,29 +63,16 @@ internal sealed record AddToTransaction(string Id, ProducerEpoch Producer, IRead
 {
     public override bool IsValid => base.IsValid && Partitions.Count <= BrokerLimits.PartitionsMax;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.AddToTransaction;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.AddToTransaction, ClusterFeature.Transactions, ClientAction.Transact, RunsOnFullDisk: false);
 
-    public static AddToTransaction Read(string id, ref FieldReader reader)
-    {
-        var producer = ProducerEpoch.Read(ref reader);
-        var partitions = new TopicPartition[reader.ReadCount(BrokerLimits.PartitionsMax, 2 * sizeof(int))];
-        for (int i = 0; i < partitions.Length; i++)
-        {
-            partitions[i] = new TopicPartition(reader.ReadInt32(), reader.ReadInt32());
-        }
-
-        return new AddToTransaction(id, producer, partitions);
-    }
+    public static AddToTransaction Read(string id, ref FieldReader reader) =>
+        new(id, ProducerEpoch.Read(ref reader), reader.ReadPartitions(BrokerLimits.PartitionsMax));
 
     private protected override void WriteRest(ref FieldWriter writer)
     {
         Producer.Write(ref writer);
-        writer.Write(Partitions.Count);
-        foreach (TopicPartition partition in Partitions)
-        {
-            writer.Write(partition.Topic);
-            writer.Write(partition.Partition);
-        }
+        writer.WritePartitions(Partitions);
     }
 }
 
@@ -111,7 +86,8 @@ internal sealed record StageOffsets(string Id, ProducerEpoch Producer, bool MayO
 {
     public override bool IsValid => base.IsValid && Commit.IsValid;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.StageOffsets;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.StageOffsets, ClusterFeature.Transactions, ClientAction.Transact, RunsOnFullDisk: false);
 
     public static StageOffsets? Read(string id, ref FieldReader reader)
     {
@@ -124,6 +100,9 @@ internal sealed record StageOffsets(string Id, ProducerEpoch Producer, bool MayO
         reader.ReadBytes() is [_, not (byte)BrokerCommandType.StageOffsets, ..] body && TryDecode(body, out BrokerCommand? inner)
             ? inner as CommitClassicOffsets
             : null;
+
+    public override ClusterFeature? FindMissingFeature(int clusterVersion) =>
+        base.FindMissingFeature(clusterVersion) ?? Commit.FindMissingFeature(clusterVersion);
 
     private protected override void WriteRest(ref FieldWriter writer)
     {
@@ -140,7 +119,8 @@ internal sealed record StageOffsets(string Id, ProducerEpoch Producer, bool MayO
 /// <param name="RaisesEpoch">Whether the next transaction gets a new epoch, as in Kafka's second protocol.</param>
 internal sealed record EndTransaction(string Id, ProducerEpoch Producer, bool IsCommit, bool RaisesEpoch) : TransactionCommand(Id)
 {
-    private protected override BrokerCommandType Type => BrokerCommandType.EndTransaction;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.EndTransaction, ClusterFeature.Transactions, ClientAction.Transact, RunsOnFullDisk: true);
 
     private protected override void WriteRest(ref FieldWriter writer)
     {
@@ -155,7 +135,8 @@ internal sealed record EndTransaction(string Id, ProducerEpoch Producer, bool Is
 /// <param name="BeganAt">The entry that opened the transaction. A later transaction is not affected.</param>
 internal sealed record AbortTransaction(string Id, LogIndex BeganAt) : TransactionCommand(Id)
 {
-    private protected override BrokerCommandType Type => BrokerCommandType.AbortTransaction;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.AbortTransaction, ClusterFeature.Transactions, ClientAction.Transact, RunsOnFullDisk: true);
 
     private protected override void WriteRest(ref FieldWriter writer) => writer.Write(BeganAt);
 }

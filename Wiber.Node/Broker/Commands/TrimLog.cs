@@ -1,10 +1,9 @@
-using System.Buffers.Binary;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Commands;
 
 /// <summary>
-/// Messages in entries up to <see cref="LastRemoved"/> are no longer there. Made by <see cref="Retention.Legacy.TrimPlanner"/>, which reads the
+/// Messages in entries up to <see cref="LastRemoved"/> are no longer there. Made by <c>TrimPlanner</c>, which reads the
 /// log once for all nodes: applying it must not read entries, because a node that took over a snapshot may not have them.
 /// <code>
 /// u64 last removed entry
@@ -19,47 +18,31 @@ internal sealed record TrimLog(LogIndex LastRemoved, IReadOnlyList<PartitionCut>
 {
     private const int CutBytes = 32;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.TrimLog;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.TrimLog, ClusterFeature.Baseline, ClientAction.None, RunsOnFullDisk: true);
 
-    private protected override int FieldBytes => sizeof(ulong) + (Cuts.Count * CutBytes);
-
-    /// <summary>Reads the fields, or nothing if they are not whole.</summary>
-    public static TrimLog? Read(ReadOnlySpan<byte> fields)
+    public static TrimLog Read(ref FieldReader reader)
     {
-        if (fields.Length < sizeof(ulong) || (fields.Length - sizeof(ulong)) % CutBytes != 0)
-        {
-            return null;
-        }
-
-        var lastRemoved = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(fields));
-        var cuts = new PartitionCut[fields.Length / CutBytes];
-        fields = fields[sizeof(ulong)..];
+        LogIndex lastRemoved = reader.ReadIndex();
+        var cuts = new PartitionCut[reader.RemainingBytes / CutBytes];
         for (int i = 0; i < cuts.Length; i++)
         {
-            cuts[i] = new PartitionCut(
-                BinaryPrimitives.ReadInt32LittleEndian(fields),
-                BinaryPrimitives.ReadInt32LittleEndian(fields[4..]),
-                new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(fields[8..])),
-                BinaryPrimitives.ReadInt64LittleEndian(fields[16..]),
-                BinaryPrimitives.ReadInt64LittleEndian(fields[24..]));
-            fields = fields[CutBytes..];
+            cuts[i] = new(reader.ReadInt32(), reader.ReadInt32(), reader.ReadIndex(), reader.ReadInt64(), reader.ReadInt64());
         }
 
         return new TrimLog(lastRemoved, cuts);
     }
 
-    private protected override void WriteFields(Span<byte> target)
+    private protected override void Write(ref FieldWriter writer)
     {
-        BinaryPrimitives.WriteUInt64LittleEndian(target, LastRemoved.Value);
-        target = target[sizeof(ulong)..];
+        writer.Write(LastRemoved);
         foreach (PartitionCut cut in Cuts)
         {
-            BinaryPrimitives.WriteInt32LittleEndian(target, cut.Topic);
-            BinaryPrimitives.WriteInt32LittleEndian(target[4..], cut.Partition);
-            BinaryPrimitives.WriteUInt64LittleEndian(target[8..], cut.Index.Value);
-            BinaryPrimitives.WriteInt64LittleEndian(target[16..], cut.BaseOffset);
-            BinaryPrimitives.WriteInt64LittleEndian(target[24..], cut.RecordBytesBefore);
-            target = target[CutBytes..];
+            writer.Write(cut.Topic);
+            writer.Write(cut.Partition);
+            writer.Write(cut.Index);
+            writer.Write(cut.BaseOffset);
+            writer.Write(cut.RecordBytesBefore);
         }
     }
 }

@@ -1,10 +1,7 @@
-using System.Buffers.Binary;
-using Wiber.Node.Raft;
-
 namespace Wiber.Node.Broker.Commands;
 
 /// <summary>
-/// The first messages of some partitions are no longer there. Made by <see cref="Retention.RetentionPlanner"/>. Partitions that are gone by
+/// The first messages of some partitions are no longer there. Made by <c>RetentionPlanner</c>. Partitions that are gone by
 /// then, or begin there or further on already, stay as they are.
 /// <code>
 /// per partition: i32 topic, i32 partition, i64 first offset
@@ -16,59 +13,47 @@ internal sealed record TrimPartitions(IReadOnlyList<PartitionBeginning> Beginnin
     private const int BeginningBytes = 16;
 
     /// <summary>
-    /// Whether the trim is for <see cref="Model.TopicConfig.DeletesFinished"/>. A group can join or be reset while the command is in
+    /// Whether the trim is for <c>TopicConfig.DeletesFinished</c>. A group can join or be reset while the command is in
     /// flight, so applying it checks the offsets again.
     /// </summary>
     public bool KeepsUnfinished { get; init; }
 
     /// <summary>
-    /// Whether the trim enforces retention limits. It skips a topic that got <see cref="Model.TopicConfig.DeletesFinished"/> while the
-    /// command was in flight. Requires <see cref="ClusterFeature.GroupRetention"/>.
+    /// Whether the trim enforces retention limits. It skips a topic that got <c>TopicConfig.DeletesFinished</c> while the
+    /// command was in flight.
     /// </summary>
     public bool IsForLimits { get; init; }
 
-    private protected override BrokerCommandType Type =>
+    public override CommandInfo Info => new(
         KeepsUnfinished ? BrokerCommandType.TrimFinished
-        : IsForLimits ? BrokerCommandType.TrimToLimits
-        : BrokerCommandType.TrimPartitions;
-
-    private protected override int FieldBytes => Beginnings.Count * BeginningBytes;
+            : IsForLimits ? BrokerCommandType.TrimToLimits
+            : BrokerCommandType.TrimPartitions,
+        KeepsUnfinished || IsForLimits ? ClusterFeature.GroupRetention : ClusterFeature.Baseline,
+        ClientAction.ManageTopic,
+        RunsOnFullDisk: true);
 
     public override bool IsValid =>
         Beginnings.Count is >= 1 and <= BrokerLimits.PartitionsPerTrim
         && Beginnings.All(each => each.Topic >= 0 && each.Partition >= 0 && each.FirstOffset >= 0);
 
-    /// <summary>Reads the fields, or nothing if they are not whole and valid.</summary>
-    public static TrimPartitions? Read(ReadOnlySpan<byte> fields, bool keepsUnfinished = false, bool isForLimits = false)
+    public static TrimPartitions Read(ref FieldReader reader)
     {
-        if (fields.Length % BeginningBytes != 0 || fields.Length > BrokerLimits.PartitionsPerTrim * BeginningBytes)
-        {
-            return null;
-        }
-
-        var beginnings = new PartitionBeginning[fields.Length / BeginningBytes];
+        var beginnings = new PartitionBeginning[Math.Min(reader.RemainingBytes / BeginningBytes, BrokerLimits.PartitionsPerTrim)];
         for (int i = 0; i < beginnings.Length; i++)
         {
-            beginnings[i] = new PartitionBeginning(
-                BinaryPrimitives.ReadInt32LittleEndian(fields),
-                BinaryPrimitives.ReadInt32LittleEndian(fields[4..]),
-                BinaryPrimitives.ReadInt64LittleEndian(fields[8..]));
-            fields = fields[BeginningBytes..];
+            beginnings[i] = new PartitionBeginning(reader.ReadInt32(), reader.ReadInt32(), reader.ReadInt64());
         }
 
-        var command = new TrimPartitions(beginnings) { KeepsUnfinished = keepsUnfinished, IsForLimits = isForLimits };
-        return command.IsValid ? command : null;
+        return new TrimPartitions(beginnings);
     }
 
-    private protected override void WriteFields(Span<byte> target)
+    private protected override void Write(ref FieldWriter writer)
     {
-        Invariant.Require(IsValid);
         foreach (PartitionBeginning beginning in Beginnings)
         {
-            BinaryPrimitives.WriteInt32LittleEndian(target, beginning.Topic);
-            BinaryPrimitives.WriteInt32LittleEndian(target[4..], beginning.Partition);
-            BinaryPrimitives.WriteInt64LittleEndian(target[8..], beginning.FirstOffset);
-            target = target[BeginningBytes..];
+            writer.Write(beginning.Topic);
+            writer.Write(beginning.Partition);
+            writer.Write(beginning.FirstOffset);
         }
     }
 }

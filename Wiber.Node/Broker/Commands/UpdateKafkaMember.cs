@@ -3,7 +3,7 @@ using Wiber.Node.Broker.Model;
 namespace Wiber.Node.Broker.Commands;
 
 /// <summary>
-/// A KIP-848 heartbeat that changes the group. Requires <see cref="ClusterFeature.KafkaMembers"/>.
+/// A KIP-848 heartbeat that changes the group.
 /// <code>
 /// text group, text member id, text instance id, text rack, text client id, text client host, text assignor, text pattern,
 /// i32 rebalance timeout in ms, topic names, i32 epoch, i32 session timeout in ms, topics, u8 has owned, owned partitions
@@ -37,28 +37,23 @@ internal sealed record UpdateKafkaMember(
         && Topics.Zip(Topics.Skip(1), string.CompareOrdinal).All(order => order < 0)
         && Owned is not { Count: > OwnedMax };
 
-    private protected override BrokerCommandType Type => BrokerCommandType.UpdateKafkaMember;
+    public override CommandInfo Info =>
+        new(BrokerCommandType.UpdateKafkaMember, ClusterFeature.KafkaMembers, ClientAction.Consume, RunsOnFullDisk: false);
 
-    /// <summary>Decodes the fields, or returns null if they are invalid.</summary>
-    public static UpdateKafkaMember? Read(ReadOnlySpan<byte> fields)
-    {
-        var reader = new FieldReader(fields);
-        var command = new UpdateKafkaMember(
-            reader.ReadText(),
-            KafkaProfile.Read(ref reader),
-            reader.ReadInt32(),
-            reader.ReadInt32(),
-            reader.ReadTopics(KafkaProfile.TopicsMax),
-            reader.ReadFlag() ? reader.ReadPartitions(OwnedMax) : null);
-        return Accept(command, reader);
-    }
+    public static UpdateKafkaMember Read(ref FieldReader reader) => new(
+        reader.ReadText(),
+        KafkaProfile.Read(ref reader),
+        reader.ReadInt32(),
+        reader.ReadInt32(),
+        reader.ReadNames(KafkaProfile.TopicsMax),
+        reader.ReadFlag() ? reader.ReadPartitions(OwnedMax) : null);
 
     private protected override void WriteRest(ref FieldWriter writer)
     {
         Profile.Write(ref writer);
         writer.Write(Epoch);
         writer.Write(SessionTimeoutMs);
-        writer.WriteTopics(Topics);
+        writer.WriteNames(Topics);
         writer.Write((byte)(Owned is null ? 0 : 1));
         if (Owned is not null)
         {

@@ -2,7 +2,6 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues;
 using Wiber.Node.Broker.Topics;
-using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups;

@@ -1,8 +1,6 @@
-using System.Diagnostics.CodeAnalysis;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Queues;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups;
 

@@ -97,15 +97,7 @@ internal static class ClassicGroupCodec
 {
     private const int MemberBytesMin = (4 * sizeof(ushort)) + (4 * sizeof(int));
 
-    public static byte[] Encode(ClassicGroup group)
-    {
-        FieldWriter counter = FieldWriter.Counting();
-        Write(ref counter, group);
-        var bytes = new byte[counter.Bytes];
-        var writer = new FieldWriter(bytes);
-        Write(ref writer, group);
-        return bytes;
-    }
+    public static byte[] Encode(ClassicGroup group) => FieldWriter.Encode((ref writer) => Write(ref writer, group));
 
     /// <summary>Reads what <see cref="Encode"/> wrote.</summary>
     public static ClassicGroup Decode(ReadOnlySpan<byte> bytes)

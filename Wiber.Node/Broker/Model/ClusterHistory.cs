@@ -1,4 +1,3 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Model;
@@ -60,7 +59,7 @@ internal readonly record struct ClusterHistory(
 /// not known never stored anything.
 /// </summary>
 /// <param name="RaisedAt">
-/// The last <see cref="Commands.RaiseVersion"/>. The leader of a cluster that was restored from a backup repeats it, because producers
+/// The last <c>RaiseVersion</c>. The leader of a cluster that was restored from a backup repeats it, because producers
 /// that still run may have stored more than the backup has.
 /// </param>
 /// <param name="RaisedId">An id of that time.</param>

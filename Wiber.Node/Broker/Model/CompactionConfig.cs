@@ -1,5 +1,3 @@
-using Wiber.Node.Raft;
-
 namespace Wiber.Node.Broker.Model;
 
 /// <summary>The settings of a compacted topic. Requires <see cref="ClusterFeature.Compaction"/>.</summary>
@@ -25,9 +23,8 @@ internal sealed record CompactionConfig(bool HasRetention, long TombstoneRetenti
         return reader.IsWhole ? config : null;
     }
 
-    public void Write(Span<byte> target)
+    public void Write(ref FieldWriter writer)
     {
-        var writer = new FieldWriter(target);
         writer.Write(HasRetention ? (byte)1 : (byte)0);
         writer.Write(TombstoneRetentionMs);
         writer.Write(LagMs);

@@ -1,9 +1,5 @@
-using System.Collections.Immutable;
-using System.Runtime.InteropServices;
-using System.Text;
 using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Model;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using Wiber.Client.Messages;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Model;
@@ -46,7 +45,7 @@ internal readonly record struct PartitionOwnership(string Owner, string? Target,
 internal readonly record struct CommittedOffset(long Offset, string Metadata)
 {
     /// <summary>
-    /// In a queue, the offset before which every message is either finished or in <see cref="Groups.State.ConsumerGroup.Queue"/>; 0 if the
+    /// In a queue, the offset before which every message is either finished or in <c>ConsumerGroup.Queue</c>; 0 if the
     /// queue has not scanned the partition since the offset was set.
     /// </summary>
     public long ScanOffset { get; init; }

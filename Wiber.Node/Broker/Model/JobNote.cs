@@ -95,15 +95,7 @@ internal sealed record JobNote
         return note;
     }
 
-    public byte[] Encode()
-    {
-        FieldWriter writer = FieldWriter.Counting();
-        Write(ref writer);
-        byte[] bytes = new byte[writer.Bytes];
-        writer = new FieldWriter(bytes);
-        Write(ref writer);
-        return bytes;
-    }
+    public byte[] Encode() => FieldWriter.Encode(Write);
 
     private void Write(ref FieldWriter writer)
     {

@@ -24,10 +24,12 @@ internal readonly record struct KafkaCommit(long Offset, int LeaderEpoch, string
     private const string Prefix = "\u0001k";
     private const char Mark = '\u0001';
 
+    public static bool IsFull(string metadata) => metadata.StartsWith(Prefix, StringComparison.Ordinal);
+
     /// <summary>Decodes the metadata of a stored offset.</summary>
     public static KafkaCommit Read(long offset, string metadata)
     {
-        int end = metadata.StartsWith(Prefix, StringComparison.Ordinal) ? metadata.IndexOf(Mark, 1) : -1;
+        int end = IsFull(metadata) ? metadata.IndexOf(Mark, 1) : -1;
         if (end > 0 && metadata[Prefix.Length..end].Split(',') is [var offsetText, var epochText]
             && long.TryParse(offsetText, CultureInfo.InvariantCulture, out long negative)
             && int.TryParse(epochText, CultureInfo.InvariantCulture, out int epoch))

@@ -46,15 +46,7 @@ internal sealed record KafkaMember(KafkaProfile Profile, long Epoch, long Previo
     /// <summary>The partitions that the member has had without interruption since an epoch.</summary>
     public IEnumerable<TopicPartition> KeptSince(long epoch) => Announced.Where(each => FindAssignmentEpoch(each) <= epoch);
 
-    public byte[] Encode()
-    {
-        FieldWriter counter = FieldWriter.Counting();
-        Write(ref counter);
-        var bytes = new byte[counter.Bytes];
-        var writer = new FieldWriter(bytes);
-        Write(ref writer);
-        return bytes;
-    }
+    public byte[] Encode() => FieldWriter.Encode(Write);
 
     private long FindAssignmentEpoch(TopicPartition partition) => AssignedIn?.GetValueOrDefault(partition, Epoch) ?? Epoch;
 

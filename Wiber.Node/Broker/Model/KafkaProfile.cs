@@ -67,7 +67,7 @@ internal sealed record KafkaProfile(string Id, string InstanceId)
         Assignor = reader.ReadText(),
         Pattern = reader.ReadText(),
         RebalanceTimeoutMs = reader.ReadInt32(),
-        TopicNames = reader.ReadTopics(TopicsMax),
+        TopicNames = reader.ReadNames(TopicsMax),
     };
 
     public void Write(ref FieldWriter writer)
@@ -79,7 +79,7 @@ internal sealed record KafkaProfile(string Id, string InstanceId)
 
         writer.Write(Pattern);
         writer.Write(RebalanceTimeoutMs);
-        writer.WriteTopics(TopicNames);
+        writer.WriteNames(TopicNames);
     }
 
     /// <summary>Like equality, but compares the topic names instead of their lists' references.</summary>

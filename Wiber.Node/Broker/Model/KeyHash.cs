@@ -1,8 +1,5 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using Wiber.Client.Api;
-using Wiber.Client.Messages;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Model;
 

@@ -36,15 +36,7 @@ internal sealed record StoredPolicy(string Topic, int Attempts, RetryBackoff Bac
         return policy;
     }
 
-    public byte[] Encode()
-    {
-        FieldWriter writer = FieldWriter.Counting();
-        Write(ref writer);
-        byte[] bytes = new byte[writer.Bytes];
-        writer = new FieldWriter(bytes);
-        Write(ref writer);
-        return bytes;
-    }
+    public byte[] Encode() => FieldWriter.Encode(Write);
 
     public void Write(ref FieldWriter writer)
     {

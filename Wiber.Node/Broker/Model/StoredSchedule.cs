@@ -66,15 +66,7 @@ internal sealed record StoredSchedule(
 
     public bool IsLate(CalendarTime now) => IsActive && now.Us - NextUs > MissedAfterUs;
 
-    public byte[] Encode()
-    {
-        var counter = FieldWriter.Counting();
-        Write(ref counter);
-        byte[] bytes = new byte[counter.Bytes];
-        var writer = new FieldWriter(bytes);
-        Write(ref writer);
-        return bytes;
-    }
+    public byte[] Encode() => FieldWriter.Encode(Write);
 
     private void Write(ref FieldWriter writer)
     {

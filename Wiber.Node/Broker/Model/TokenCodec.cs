@@ -16,9 +16,7 @@ internal static class TokenCodec
 {
     private const int MechanismsMax = 2;
 
-    private delegate void Writing(ref FieldWriter writer);
-
-    public static byte[] Encode(IReadOnlyList<TokenEntry> entries) => Encode((ref writer) =>
+    public static byte[] Encode(IReadOnlyList<TokenEntry> entries) => FieldWriter.Encode((ref writer) =>
     {
         writer.Write(entries.Count);
         foreach (TokenEntry entry in entries)
@@ -27,7 +25,7 @@ internal static class TokenCodec
         }
     });
 
-    public static byte[] Encode(TokenState state) => Encode((ref writer) =>
+    public static byte[] Encode(TokenState state) => FieldWriter.Encode((ref writer) =>
     {
         writer.Write(state.Tokens.Count);
         foreach (StoredToken token in state.Tokens)
@@ -160,16 +158,6 @@ internal static class TokenCodec
         long ms = reader.ReadInt64();
         bool isTime = ms >= DateTimeOffset.MinValue.ToUnixTimeMilliseconds() && ms <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
         return !isTime ? throw Corrupt() : ms == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(ms);
-    }
-
-    private static byte[] Encode(Writing write)
-    {
-        var counter = FieldWriter.Counting();
-        write(ref counter);
-        var bytes = new byte[counter.Bytes];
-        var writer = new FieldWriter(bytes);
-        write(ref writer);
-        return bytes;
     }
 
     private static FormatException Corrupt() => new("the encoded tokens are corrupt");

@@ -34,7 +34,7 @@ internal static class TransactionLimits
     public const int PartitionsOfAllMax = 1_000_000;
 
     /// <summary>
-    /// The <see cref="StateStore.HeldKeys"/> of all partitions, above which the leader aborts the oldest transaction that holds any.
+    /// The <c>HeldKeys</c> of all partitions, above which the leader aborts the oldest transaction that holds any.
     /// </summary>
     public const int HeldKeysMax = 2_000_000;
 }

@@ -3,7 +3,6 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Clock;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Queues;
 

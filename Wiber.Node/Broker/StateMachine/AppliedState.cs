@@ -1,4 +1,3 @@
-using System.Numerics;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Indexes;
@@ -120,16 +119,7 @@ internal sealed class AppliedState : IPartitionContext
     }
 
     /// <summary>What may be in the log behind the last entry applied, see <see cref="Broker.ClusterVersion"/>.</summary>
-    public int ClusterVersion
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _clusterVersion;
-            }
-        }
-    }
+    public int ClusterVersion => _clusterVersion;
 
     /// <summary>The API tokens. For any thread.</summary>
     public TokenState Tokens
@@ -218,7 +208,8 @@ internal sealed class AppliedState : IPartitionContext
         }
 
         BrokerDelta delta = Changes.Freeze(
-            _applied, _clusterVersion, LogBytes, _trim, Topics.NextNumber, _horizon, Groups.Freeze(Changes.Groups), Batches, _buffers);
+            _applied, _clusterVersion, LogBytes, _trim, Topics.NextNumber, _horizon,
+            Groups.Freeze(Changes.Groups), Batches, _buffers);
         Batches.Clear();
         delta = delta with { Tokens = _tokens == _frozenTokens ? null : _tokens, Schedules = Schedules.Freeze() };
         delta = delta with { Owners = Owners.Freeze() };

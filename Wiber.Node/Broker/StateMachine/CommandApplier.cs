@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using System.Diagnostics.CodeAnalysis;
-using System.Text;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;

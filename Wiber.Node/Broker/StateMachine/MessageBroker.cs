@@ -68,6 +68,9 @@ internal sealed partial class MessageBroker
     /// </summary>
     public int ClusterVersion => _state.Horizon.RaisedAt > RestoredTo ? _state.ClusterVersion : Broker.ClusterVersion.First;
 
+    /// <summary>The version that every node with this state supports. A restore does not lower it.</summary>
+    public int StateVersion => _state.ClusterVersion;
+
     /// <summary>The last entry of the backup that this node's cluster was restored from, if it was.</summary>
     public LogIndex RestoredTo
     {

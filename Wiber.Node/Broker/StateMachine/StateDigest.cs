@@ -89,7 +89,8 @@ internal sealed record StateDigest(LogIndex Index, uint Turn, DigestSlice Slice,
 
     private static long CountRows(AppliedState state, TopicState[] topics) =>
         topics.Sum(topic => topic.Partitions.Sum(partition => partition.DigestRows))
-        + state.Transactions.Open.Sum(open => (long)open.RangeCount + open.Partitions.Count + (open.StagedBytes / DigestSlice.BytesPerRow))
+        + state.Transactions.Open.Sum(
+            open => (long)open.RangeCount + open.Partitions.Count + (open.StagedBytes / DigestSlice.BytesPerRow))
         + state.Schedules.CountDigestRows()
         + state.Tokens.Revoked.Count
         + (state.Tokens.Tokens.Sum(token => token.Bytes) / DigestSlice.BytesPerRow);

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;

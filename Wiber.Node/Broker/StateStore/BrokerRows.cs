@@ -1,7 +1,5 @@
-using System.Buffers.Binary;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.StateStore;
@@ -28,7 +26,7 @@ internal readonly record struct TopicRow(int Topic, string Name, TopicConfig Con
 /// <param name="BytesSinceItem">Their record bytes.</param>
 /// <param name="LogBytesAtItem">Bytes of the whole log before that item.</param>
 /// <param name="ProducersForgottenTo">
-/// Producers with ids up to this one may have stored something here that is forgotten, see <see cref="Topics.RecordProducerTable"/>.
+/// Producers with ids up to this one may have stored something here that is forgotten, see <c>RecordProducerTable</c>.
 /// </param>
 internal readonly record struct PartitionRow(
     int Topic,

@@ -1,8 +1,5 @@
-using System.Globalization;
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
-using Wiber.Client.Messages;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.StateStore;
 

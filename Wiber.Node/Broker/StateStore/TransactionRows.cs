@@ -44,15 +44,7 @@ internal sealed class TransactionChanges
     public TransactionRow[] Freeze() =>
         [.. _changed.Select(each => new TransactionRow(each.Key, each.Value is { } state ? Encode(state) : null))];
 
-    public static byte[] Encode(ITransactionState state)
-    {
-        FieldWriter counter = FieldWriter.Counting();
-        state.Write(ref counter);
-        byte[] value = new byte[counter.Bytes];
-        var writer = new FieldWriter(value);
-        state.Write(ref writer);
-        return value;
-    }
+    public static byte[] Encode(ITransactionState state) => FieldWriter.Encode(state.Write);
 }
 
 /// <summary>Offsets of an aborted transaction. The value is: i64 end.</summary>

@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-using System.Security.Cryptography;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Indexes;
@@ -20,7 +18,8 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<KeyHash, KeyPlace>
     private Dictionary<KeyHash, KeyPlace>? _writing;
 
     /// <summary>The negated size of a tombstone, or 0 in a cluster that does not record it yet.</summary>
-    public static int EncodeTombstone(int bytes, IPartitionContext state) => state.Has(ClusterFeature.TombstoneSizes) ? -bytes : 0;
+    public static int EncodeTombstone(int bytes, IPartitionContext state) =>
+        state.Has(ClusterFeature.TombstoneSizes) ? -bytes : 0;
 
     /// <summary>Starts to collect the rows of the next checkpoint.</summary>
     public void Freeze(Dictionary<KeyHash, KeyPlace> next)

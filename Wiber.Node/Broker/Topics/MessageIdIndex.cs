@@ -1,8 +1,6 @@
-using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Topics;
 

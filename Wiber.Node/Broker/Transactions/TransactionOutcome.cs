@@ -1,6 +1,5 @@
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Transactions;
 

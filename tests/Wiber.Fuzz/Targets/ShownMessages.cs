@@ -7,7 +7,6 @@ using Wiber.Node.Api.Compatibility.Lines;
 using Wiber.Node.Api.Compatibility.Seeds;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Fuzz.Targets;

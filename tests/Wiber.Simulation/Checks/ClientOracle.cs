@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;

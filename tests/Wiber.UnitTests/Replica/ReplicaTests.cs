@@ -1,3 +1,5 @@
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -20,6 +22,7 @@ public sealed partial class ReplicaTests
     private readonly Recorder _output = new();
     private readonly Node.Replica.Replica _replica;
     private ulong _persisted;
+    private int _clusterVersion = ClusterVersion.First;
     private long _wallUs = 1_800_000_000_000_000;
     private bool _isClockConfirmed = true;
 
@@ -52,6 +55,7 @@ public sealed partial class ReplicaTests
             ProposalsPendingMax = ProposalsPendingMax,
             FirstReadId = 1,
             UnhealthyTicks = UnhealthyTicks,
+            ClusterVersion = () => _clusterVersion,
             IsDiskFull = () => _isDiskFull,
             IsDiverged = () => _isDiverged,
             IsDisputed = () => _isDisputed,
@@ -59,6 +63,22 @@ public sealed partial class ReplicaTests
         };
         _replica = new Node.Replica.Replica(
             core, _output, new HybridClock(() => new ClockReading(_wallUs, null), () => default, () => _isClockConfirmed), replicaOptions, _ => { });
+    }
+
+    [Theory]
+    [InlineData(ClusterVersion.Kafka, false)]
+    [InlineData(ClusterVersion.Archive, true)]
+    public void A_group_is_appended_only_if_the_cluster_version_has_all_its_commands(int version, bool isAppended)
+    {
+        BecomeLeader();
+        _clusterVersion = version;
+        LogIndex before = _replica.Status.LastIndex;
+        PendingProposal[] group = [Pending(ProposalAcks.Quorum), new(Proposal.Of(EntryKind.Command, new Reclaim().Encode()))];
+
+        Propose(group);
+
+        Assert.Equal(isAppended ? 2UL : 0, _replica.Status.LastIndex - before);
+        Assert.All(group, each => Assert.Equal(!isAppended, each.IsRefused));
     }
 
     [Fact]

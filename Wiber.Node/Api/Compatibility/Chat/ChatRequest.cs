@@ -7,7 +7,6 @@ using Wiber.Client.Messages;
 using Wiber.Client.Text;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Json;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Node.Api.Compatibility.Chat;

@@ -6,7 +6,6 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Node.Api.Compatibility.Chat;

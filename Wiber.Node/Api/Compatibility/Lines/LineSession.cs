@@ -7,7 +7,6 @@ using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Node.Api.Compatibility.Lines;

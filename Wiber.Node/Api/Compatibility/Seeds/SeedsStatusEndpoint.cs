@@ -5,7 +5,6 @@ using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Ordering;
 using Wiber.Node.Background.ClockSync;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;

@@ -6,7 +6,6 @@ using Wiber.Node.Api.Ordering;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background.ClockSync;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Clock;
 using Wiber.Node.Peers;

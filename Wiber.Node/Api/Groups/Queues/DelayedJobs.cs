@@ -4,7 +4,6 @@ using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.Reading;

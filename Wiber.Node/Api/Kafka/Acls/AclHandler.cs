@@ -1,5 +1,4 @@
 using Wiber.Client.Security;
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Tokens;

@@ -1,5 +1,4 @@
 using Wiber.Client.Security;
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Groups;

@@ -1,6 +1,4 @@
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 

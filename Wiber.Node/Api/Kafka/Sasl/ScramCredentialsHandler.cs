@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
 using Wiber.Client.Security;
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Tokens;

@@ -1,4 +1,3 @@
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Background.ClockSync;

@@ -1,5 +1,4 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Broker;

@@ -1,8 +1,5 @@
-using System.Text;
-using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues.State;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups.State;
 

@@ -83,7 +83,7 @@ internal enum GroupStatus
     /// <summary>See <see cref="GroupOutcome.Queue"/>.</summary>
     Exchanged = 8,
 
-    /// <summary><see cref="Commands.SteerJobs"/>, <see cref="Commands.DeclareQueue"/> or <see cref="Commands.LimitQueue"/> was applied.</summary>
+    /// <summary><c>SteerJobs</c>, <c>DeclareQueue</c> or <c>LimitQueue</c> was applied.</summary>
     Steered = 9,
 
     /// <summary>There is no such group.</summary>

@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using Wiber.Node.Broker.Commands;
-using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups.State;

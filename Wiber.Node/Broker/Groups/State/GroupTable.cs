@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
-using Wiber.Client.Configuration;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.StateStore;

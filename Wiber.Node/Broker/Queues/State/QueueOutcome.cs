@@ -1,12 +1,11 @@
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Queues.State;
 
 /// <summary>The outcome of <see cref="Commands.ExchangeJobs"/>.</summary>
 /// <param name="Jobs">The leased jobs, all of one topic, in log order.</param>
-/// <param name="Lease">The entry that leased them, or the command's <see cref="Commands.ExchangeJobs.After"/> if there are none.</param>
+/// <param name="Lease">The entry that leased them, or the command's <c>ExchangeJobs.After</c> if there are none.</param>
 internal sealed record QueueOutcome(IReadOnlyList<LeasedJob> Jobs, LogIndex Lease)
 {
     /// <summary>Whether the only job is a suspect.</summary>

@@ -6,7 +6,7 @@ using Microsoft.Data.Sqlite;
 namespace Wiber.Node.Broker.StateStore.Tries;
 
 /// <summary>
-/// Writes entries into a trie, within the transaction of <see cref="StateStore.Sqlite.SqliteDeltaWriter"/>. After messages were removed, it also
+/// Writes entries into a trie, within the transaction of <c>SqliteDeltaWriter</c>. After messages were removed, it also
 /// sweeps the trie once for stale entries, a part per transaction.
 /// </summary>
 /// <param name="connection">The file.</param>

@@ -1,6 +1,7 @@
 using Mono.Cecil;
 using Wiber.Client.Messages;
 using Wiber.Client.Security;
+using Wiber.Node;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;

@@ -29,17 +29,18 @@ public sealed class GroupVersionTests(SingleNode node) : IClassFixture<SingleNod
     {
         var log = new TestLog();
         var broker = new MessageBroker(new MemoryBrokerStore(), log);
-        var rules = new CommandRules(node.Get<LiveSettings>(), broker);
         var join = new JoinGroup("g", "m", "", 10_000, ["t"]);
         GroupCommand[] added =
             [join with { IsQueue = true }, new ExchangeJobs("g", "m", LogIndex.Zero, LogIndex.Zero), new PauseGroup("g", true)];
 
         broker.Apply(log.AppendCommand(new RaiseVersion(ClusterVersion.Kafka, LogIndex.Zero)));
-        Assert.Null(rules.ValidateGroupVersion(join));
-        Assert.All(added, command => Assert.Equal(ProblemCode.NotReady, rules.ValidateGroupVersion(command)?.Code));
+        Assert.Null(CommandRules.ValidateVersion(join, broker.ClusterVersion));
+        Assert.All(
+            added,
+            command => Assert.Equal(ProblemCode.NotReady, CommandRules.ValidateVersion(command, broker.ClusterVersion)?.Code));
 
         broker.Apply(log.AppendCommand(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero)));
-        Assert.Null(rules.ValidateGroupVersion(added[0]));
+        Assert.Null(CommandRules.ValidateVersion(added[0], broker.ClusterVersion));
     }
 
     [Fact]

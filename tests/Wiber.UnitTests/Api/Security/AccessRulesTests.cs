@@ -3,7 +3,7 @@ using System.Net.Http.Headers;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
 using Wiber.Client.Security;
-using Wiber.Node.Api.Admission;
+using Wiber.Node;
 using Wiber.Node.Api.Security;
 
 namespace Wiber.UnitTests.Api.Security;

@@ -2,7 +2,6 @@ using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Backups;
 using Wiber.Node.Background.Backups;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues;

@@ -1,6 +1,5 @@
 using System.Text;
 using Wiber.Client.Text;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;

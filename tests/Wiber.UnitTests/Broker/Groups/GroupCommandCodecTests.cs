@@ -117,7 +117,7 @@ public sealed class GroupCommandCodecTests
     [Theory]
     [MemberData(nameof(WrongNames))]
     public void A_command_over_a_limit_can_not_be_written(string name) =>
-        Assert.Throws<ArgumentException>(() => Wrong[name].Encode());
+        Assert.Throws<Wiber.Node.InvariantException>(() => Wrong[name].Encode());
 
     [Fact]
     public void A_command_over_a_limit_can_not_be_read()

@@ -1,4 +1,3 @@
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 

@@ -5,7 +5,6 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
-using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.StateStore.Sqlite;
 
 namespace Wiber.UnitTests.Broker.StateStore;

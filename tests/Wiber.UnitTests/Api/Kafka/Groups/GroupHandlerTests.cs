@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using Wiber.Client.Configuration;
+using Wiber.Node;
 using Wiber.Node.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka;

@@ -1,7 +1,6 @@
 using System.Net.Http.Json;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Model;
 using Wiber.UnitTests.Api.OpenApi;
 using GroupDescription = Wiber.Client.Api.Groups.GroupDescription;
