@@ -124,7 +124,7 @@ internal sealed class NodeWebServer(
     private void UseMiddleware(WebApplication app)
     {
         app.Use(FastPathConnection.TrackResponses);
-        app.Use(BeginElsewhere);
+        app.Use(YieldToPool);
         app.UseMiddleware<LingeringClose>();
 
         // The meter counts requests by their route.
@@ -155,10 +155,10 @@ internal sealed class NodeWebServer(
         security.Tokens is null ? null : new ConnectionReserve(limits.Files, Quotas.Clients, connectionsMax);
 
     /// <summary>
-    /// Threads that serve another node, or the disk, tell clients what became of their messages. A client that has sent its next request
-    /// already must not keep them with that.
+    /// A peer connection's thread or the storage thread writes the response to a publish. It must not also handle the client's next,
+    /// pipelined request.
     /// </summary>
-    private static RequestDelegate BeginElsewhere(RequestDelegate next)
+    private static RequestDelegate YieldToPool(RequestDelegate next)
     {
         return context => Thread.CurrentThread.IsThreadPoolThread || ClientSocket.Serves(context) ? next(context) : YieldAsync(context);
 

@@ -102,6 +102,10 @@ internal sealed class HttpPeers(
             // The job polls again.
             response = fromFailure is null ? default : fromFailure(exception.Message);
         }
+        catch (Exception exception)
+        {
+            logger.LogError(exception, "a request to another node failed unexpectedly");
+        }
         finally
         {
             onEnd(response);

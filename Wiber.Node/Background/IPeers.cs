@@ -40,6 +40,6 @@ internal interface IPeers
     /// <summary>Blocks, and returns null if the node does not supply the page.</summary>
     public ArchivePage? FetchArchive(NodeId peer, CopyRequest request, ReplicaStatus status);
 
-    /// <inheritdoc cref="AskPeers"/>
+    /// <inheritdoc cref="Recovery.AskPeers"/>
     public IReadOnlyList<PeerLog> AskLogs(IReadOnlyList<Member> members, PeerLogRequest request);
 }

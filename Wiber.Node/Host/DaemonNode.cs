@@ -47,13 +47,23 @@ internal sealed class DaemonNode : IAsyncDisposable
         _jobs = new JobRunner(Loop.TryPropose, logger, parts.OnFatal);
         _peers = new HttpPeers(addresses, _network, _client, parts.Clock, logger, _jobs.Stopping);
         _access = new AccessServices(parts, data, _replica, addresses, _client);
-        MaintainFiles((SqliteBrokerStore)data.Store);
-        _runtime = new NodeRuntime(new NodeEnvironment(parts.Settings, parts.Disk, data, clocks, Random.Shared, _peers, _jobs, _replica, logger)
+        var env = new NodeEnvironment(parts.Settings, parts.Disk, data, clocks, Random.Shared, _peers, _jobs, _replica, logger)
         {
             Tokens = _access.Tokens,
             Marker = MemberMarker.FromEnvironment(Config.DataDirectory),
             RebuildAllowedAtMs = parts.RebuildAllowedAtMs,
-        });
+        };
+        try
+        {
+            MaintainFiles((SqliteBrokerStore)data.Store);
+            _runtime = new NodeRuntime(env);
+        }
+        catch
+        {
+            // The process can continue with a recovery, so the host's threads must end.
+            _replica.DisposeAsync().AsTask().GetAwaiter().GetResult();
+            throw;
+        }
     }
 
     public ReplicaLoop Loop => _replica.Loop;

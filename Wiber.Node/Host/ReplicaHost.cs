@@ -13,11 +13,12 @@ namespace Wiber.Node.Host;
 /// <summary>
 /// Carries out the replica's output with the daemon's threads and sockets. A publish takes these steps:
 /// <list type="number">
-/// <item>The client connection's thread admits it, and runs a round of the <see cref="ReplicaLoop"/>, which sends it to the followers.</item>
+/// <item>The client connection's thread admits it, and runs a round of the <see cref="ReplicaLoop"/>, which sends it to the followers.
+/// During an earlier write, it only queues it, for the round that follows that write.</item>
 /// <item>On each follower, the peer connection's thread runs a round, which appends it.</item>
 /// <item>On every node, the <see cref="StorageThread"/> writes and syncs it, and runs a round. A follower's round sends its response.</item>
 /// <item>On the leader, a follower's response or its own sync commits it. That thread then runs the <see cref="Applier"/>, which
-/// responds to the client.</item>
+/// responds to the client. Large batches, and responses that need more work, move to the thread pool.</item>
 /// </list>
 /// </summary>
 internal sealed class ReplicaHost : IReplicaHost, IAsyncDisposable
@@ -98,7 +99,7 @@ internal sealed class ReplicaHost : IReplicaHost, IAsyncDisposable
         _network.Update(membership);
     }
 
-    /// <summary>Writes and applies the entries in flight.</summary>
+    /// <summary>Writes the queued entries. Those that are not applied yet are applied at the next start.</summary>
     public async ValueTask DisposeAsync()
     {
         await Loop.DisposeAsync();

@@ -85,7 +85,7 @@ internal sealed class PeerEndpoint(
 
     public PeerLiveness Liveness => network.Liveness;
 
-    /// <summary>A stream that was taken did not begin.</summary>
+    /// <summary>Releases an accepted stream, whether or not it was served.</summary>
     public void Forget(PeerHello hello) => network.RemoveSender(hello);
 
     /// <summary>A peer has one stream. If it begins another, the earlier one is dead, though nothing may ever say so.</summary>

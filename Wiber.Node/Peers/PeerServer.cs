@@ -7,8 +7,8 @@ using Wiber.Client.Measuring;
 namespace Wiber.Node.Peers;
 
 /// <summary>
-/// The port for the other nodes. Each of its connections has a thread that blocks on it, so that one thread reads a message, writes
-/// and syncs what is in it, and answers: a web server would wake a second one for each (docs/internals/tuning.md).
+/// The peer port. Each connection has a thread that blocks on it and runs the replica loop for its messages. Kestrel would wake a
+/// second thread for each message.
 /// </summary>
 internal sealed class PeerServer : IAsyncDisposable
 {
@@ -76,7 +76,7 @@ internal sealed class PeerServer : IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            // A thread waits for the disk; whoever stops that ends it.
+            // A request that reads from a hanging disk must not block the shutdown.
         }
     }
 

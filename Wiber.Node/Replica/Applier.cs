@@ -7,7 +7,8 @@ namespace Wiber.Node.Replica;
 
 /// <summary>
 /// Applies committed entries to the broker in order, outside the loop's rounds, and completes their proposals. It has no thread:
-/// the thread whose round committed the entries applies small jobs, and the thread pool those that are large or may block.
+/// the thread whose round committed the entries applies small jobs, and the thread pool those that are large or must wait for a
+/// checkpoint. A small job can still read the state store.
 /// </summary>
 internal sealed class Applier : IAsyncDisposable
 {
@@ -51,7 +52,7 @@ internal sealed class Applier : IAsyncDisposable
         _log = log;
         _install = install;
         _onFatal = onFatal;
-        _runAll = _ => RunQueued(mayBlock: true);
+        _runAll = _ => Drain(inlineJobsMax: null);
         _appliedIndex = broker.AppliedIndex.Value;
         Signal = new AppliedSignal(broker.AppliedIndex);
     }
@@ -64,15 +65,15 @@ internal sealed class Applier : IAsyncDisposable
     /// <summary>For readers that must not answer before an index is applied.</summary>
     public AppliedSignal Signal { get; }
 
-    /// <summary>Queues a job for <see cref="RunQueued()"/>. Jobs must be consecutive.</summary>
+    /// <summary>Queues a job for <see cref="RunQueued"/>. Jobs must be consecutive.</summary>
     public void Enqueue(ApplierJob job) => _jobs.Enqueue(job);
 
     /// <summary>Runs small jobs on this thread, and moves the others to the thread pool.</summary>
-    public void RunQueued()
+    public void RunQueued(bool mayInline)
     {
         if (!_jobs.IsEmpty && _turn.Ask())
         {
-            RunQueued(mayBlock: false);
+            Drain(mayInline ? LightJobsMax : 0);
         }
     }
 
@@ -82,14 +83,15 @@ internal sealed class Applier : IAsyncDisposable
         _isOver = true;
         if (_turn.Ask())
         {
-            RunQueued(mayBlock: true);
+            Drain(inlineJobsMax: null);
         }
 
         await _ended.Task;
         _stop.Dispose();
     }
 
-    private void RunQueued(bool mayBlock)
+    /// <summary>The limit is null on a thread that may block.</summary>
+    private void Drain(int? inlineJobsMax)
     {
         bool isLast;
         var done = new List<ApplyJob>();
@@ -99,7 +101,7 @@ internal sealed class Applier : IAsyncDisposable
             isLast = _isOver;
             while (TakeNext() is { } job)
             {
-                if (!mayBlock && (done.Count == LightJobsMax || !IsLight(job)))
+                if (inlineJobsMax is not null && (done.Count == inlineJobsMax || !IsLight(job)))
                 {
                     _deferred = job;
 
@@ -115,7 +117,7 @@ internal sealed class Applier : IAsyncDisposable
                     done.Add(apply);
                 }
 
-                if (mayBlock && !_jobs.IsEmpty)
+                if (inlineJobsMax is null && !_jobs.IsEmpty)
                 {
                     // These responses must not wait for the remaining jobs.
                     ThreadPool.UnsafeQueueUserWorkItem(static jobs => jobs.ForEach(Notify), done, preferLocal: false);

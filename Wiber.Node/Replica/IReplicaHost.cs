@@ -9,7 +9,7 @@ internal interface IReplicaHost : IReplicaOutput
     /// <summary>Whether the log or the state store waits for free space.</summary>
     public bool IsDiskFull { get; }
 
-    /// <summary>The only late binding of the node: the replica needs services that read its status.</summary>
+    /// <summary>The replica is bound late, because it needs services that read its status.</summary>
     public void Attach(Replica replica);
 
     public ReplicaStatus GetStatus();

@@ -6,7 +6,7 @@ using Wiber.Node.Storage;
 namespace Wiber.Node.Replica;
 
 /// <summary>
-/// The node's event loop. A round feeds all queued events to the replica, and then sends and queues its output. It never waits for
+/// The node's event loop. A round feeds the queued events to the replica, and then sends and queues its output. It never waits for
 /// the disk. Proposals that arrive during a write form the next batch, so group commit needs no timer.
 /// </summary>
 /// <remarks>
@@ -15,7 +15,7 @@ namespace Wiber.Node.Replica;
 /// </remarks>
 internal sealed class ReplicaLoop : IAsyncDisposable
 {
-    /// <summary>A full queue rejects proposals and blocks peer connections.</summary>
+    /// <summary>The limit of each queue. Beyond it, proposals are rejected and peer connections block.</summary>
     public const int EventsMax = 16_384;
 
     /// <summary>Keeps a flood of one kind of event from delaying the others.</summary>
@@ -41,9 +41,8 @@ internal sealed class ReplicaLoop : IAsyncDisposable
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly WorkTurn _turn = new();
     private readonly Action _flushOutput;
-    private readonly Action _applyCommitted;
+    private readonly Action<bool> _applyCommitted;
     private readonly Action<Exception> _onFatal;
-    private readonly Action<object?> _continueInPool;
 
     private readonly TickClock _clock;
     private Replica _replica = null!;
@@ -61,15 +60,16 @@ internal sealed class ReplicaLoop : IAsyncDisposable
 
     /// <param name="tickInterval">The length of the core's tick.</param>
     /// <param name="flushOutput">Starts the sends and the write of a round. It is the round's last step.</param>
-    /// <param name="applyCommitted">Runs on the same thread after the round, when another thread can already run the next.</param>
+    /// <param name="applyCommitted">Runs after the rounds, outside the turn. Its argument is whether this thread may apply entries.</param>
     /// <param name="onFatal">Stops the node.</param>
-    public ReplicaLoop(TimeSpan tickInterval, Action flushOutput, Action applyCommitted, Action<Exception> onFatal)
+    public ReplicaLoop(TimeSpan tickInterval, Action flushOutput, Action<bool> applyCommitted, Action<Exception> onFatal)
     {
         _flushOutput = flushOutput;
         _applyCommitted = applyCommitted;
         _onFatal = onFatal;
-        _continueInPool = _ => RunRounds(RoundsInPoolMax);
-        _clock = new TickClock(tickInterval, RunRound);
+
+        // Applying can read the state store, and ticks must continue while a disk hangs.
+        _clock = new TickClock(tickInterval, () => RunRounds(roundsMax: 1, mayApply: false));
     }
 
     /// <summary>The replica's state, at most a tick old; its role and leader are as of the last round.</summary>
@@ -223,17 +223,17 @@ internal sealed class ReplicaLoop : IAsyncDisposable
     }
 
     /// <summary>Runs a round on this thread. If one is in progress, it requests another and returns.</summary>
-    private void RunRound()
-    {
-        if (_isRunning && _turn.Ask())
-        {
-            RunRounds(roundsMax: 1);
-        }
-    }
+    private void RunRound() => RunRounds(roundsMax: 1, mayApply: true);
 
-    private void RunRounds(int roundsMax)
+    private void RunRounds(int roundsMax, bool mayApply)
     {
-        for (int rounds = 0; rounds < roundsMax; rounds++)
+        if (!_isRunning || !_turn.Ask())
+        {
+            return;
+        }
+
+        bool isIdle = false;
+        for (int rounds = 0; rounds < roundsMax && !isIdle; rounds++)
         {
             _turn.Begin();
             if (!_ended.Task.IsCompleted)
@@ -241,15 +241,17 @@ internal sealed class ReplicaLoop : IAsyncDisposable
                 HandleWaiting();
             }
 
-            if (_turn.TryEnd())
-            {
-                _applyCommitted();
-                return;
-            }
+            isIdle = _turn.TryEnd();
         }
 
-        ThreadPool.UnsafeQueueUserWorkItem(_continueInPool, null, preferLocal: false);
-        _applyCommitted();
+        if (!isIdle)
+        {
+            // Any thread can run the next round, so a blocked thread pool delays no heartbeat.
+            _turn.Release();
+            ThreadPool.UnsafeQueueUserWorkItem(static loop => loop.RunRounds(RoundsInPoolMax, mayApply: true), this, preferLocal: false);
+        }
+
+        _applyCommitted(mayApply);
     }
 
     private void HandleWaiting()

@@ -17,4 +17,7 @@ internal sealed class WorkTurn
 
     /// <summary>Releases the turn. Returns false if there is more work, and the caller must begin again.</summary>
     public bool TryEnd() => Interlocked.CompareExchange(ref _state, Free, Taken) == Taken;
+
+    /// <summary>Releases the turn although work remains. The caller must have another thread ask for it.</summary>
+    public void Release() => Volatile.Write(ref _state, Free);
 }

@@ -15,13 +15,11 @@ namespace Wiber.Node.Api.Tokens;
 
 /// <summary>The token routes of the peer port.</summary>
 internal sealed class PeerTokensEndpoint(
-    NodeId self, ClusterConfig clusterConfig, MessageBroker broker, ReplicaLoop loop, Applier applier, Leadership leadership,
+    NodeId self, ClusterConfig clusterConfig, MessageBroker broker, Applier applier, ReadGate gate,
     LogProposer proposer, AdmissionControl admission, ConnectedClients clients, CancellationToken stopping,
     Authenticator? authenticator = null)
 {
     public static readonly TimeSpan ApplyTimeout = TimeSpan.FromSeconds(3);
-
-    private readonly ReadGate _gate = new(loop, leadership, applier, stopping);
 
     /// <summary>Waits until this node has applied an entry, for at most <see cref="ApplyTimeout"/>.</summary>
     public static async Task WaitForAsync(Applier applier, LogIndex index, CancellationToken aborted, CancellationToken stopping)
@@ -42,7 +40,7 @@ internal sealed class PeerTokensEndpoint(
         PeerTokensRequest request = await SmallBody.ReadAsync(
             context.Request, PeerTokensJsonContext.Default.PeerTokensRequest, Problem.InvalidArgument);
         await WaitForAsync(applier, new LogIndex(request.AppliedIndexMin), context.RequestAborted, stopping);
-        bool isCurrent = request.WantsState && await _gate.TryConfirmAsync(context.RequestAborted);
+        bool isCurrent = request.WantsState && await gate.TryConfirmAsync(context.RequestAborted);
 
         // The index is read first, so the state and what is enforced are at least as new.
         LogIndex applied = broker.AppliedIndex;

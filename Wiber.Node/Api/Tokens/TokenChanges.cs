@@ -21,7 +21,7 @@ namespace Wiber.Node.Api.Tokens;
 /// the leader, because the leader may not know a token of this node's file.
 /// </summary>
 internal sealed class TokenChanges(
-    NodeId self, MessageBroker broker, ReplicaLoop loop, Applier applier, Leadership leadership, LogProposer proposer,
+    NodeId self, MessageBroker broker, ReplicaLoop loop, Applier applier, ReadGate gate, LogProposer proposer,
     AdmissionControl admission, PeerNetwork network, ConnectedClients clients, TokenPeers tokenPeers, CancellationToken stopping,
     Authenticator? authenticator = null)
 {
@@ -31,8 +31,6 @@ internal sealed class TokenChanges(
 
     /// <summary>A new cluster raises its version just after its first election.</summary>
     private static readonly TimeSpan VersionTimeout = TimeSpan.FromSeconds(2);
-
-    private readonly ReadGate _gate = new(loop, leadership, applier, stopping);
 
     private Authenticator Tokens => authenticator ?? throw new ProblemException(TokenProblems.Disabled());
 
@@ -51,7 +49,7 @@ internal sealed class TokenChanges(
     public async Task<TokenList> ListAsync(CancellationToken aborted)
     {
         NodeTokens[] nodes = await SurveyAsync(LogIndex.Zero, aborted);
-        if (!await _gate.TryConfirmAsync(aborted))
+        if (!await gate.TryConfirmAsync(aborted))
         {
             nodes[0] = nodes[0] with { Problem = "has no contact with a majority" };
         }
@@ -84,7 +82,7 @@ internal sealed class TokenChanges(
     /// <exception cref="ProblemException">Tokens are off.</exception>
     public async Task<IReadOnlyList<TokenEntry>> ReadAsync(CancellationToken aborted)
     {
-        await _gate.TryConfirmAsync(aborted);
+        await gate.TryConfirmAsync(aborted);
         Tokens.Refresh();
         return [.. Tokens.Store.Entries.Where(entry => !entry.IsPrevious)];
     }
@@ -256,7 +254,7 @@ internal sealed class TokenChanges(
         NodeTokens[] nodes = await SurveyAsync(LogIndex.Zero, aborted, onlyConnected: true);
         try
         {
-            await _gate.ConfirmAsync(aborted);
+            await gate.ConfirmAsync(aborted);
         }
         catch (ProblemException error) when (error.Problem.Code == ProblemCode.NoLeader)
         {

@@ -15,10 +15,9 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
 {
     private readonly ulong _epoch;
     private readonly CancellationTokenSource _stop = new();
-    private readonly JobRequests _ntpRequest = new();
 
     /// <summary>The responses of the current round, which the next step records.</summary>
-    private readonly ConcurrentQueue<Action?> _responses = new();
+    private readonly ConcurrentQueue<Action> _responses = new();
 
     // Of what the rounds, the looks and those who ask share.
     private readonly Lock _sync = new();
@@ -36,6 +35,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     private TaskCompletionSource<ClockStatus>? _requested;
     private TaskCompletionSource<ClockStatus>? _inFlight;
     private int _pendingCount;
+    private Task _ntpRequest = Task.CompletedTask;
 
     public ClockSynchronizer(
         NodeId self, ulong epoch, SynchronizedClock clock, HybridClock times, ClockOptions config, IPeers peers, ILogger logger)
@@ -85,7 +85,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         RecordResponses();
-        if (Look() && _pendingCount == 0 && _ntpRequest.IsIdle())
+        if (Look() && _pendingCount == 0)
         {
             BeginRound();
         }
@@ -145,7 +145,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        await _ntpRequest.DrainAsync();
+        await _ntpRequest;
         lock (_sync)
         {
             _requested?.TrySetCanceled();
@@ -215,7 +215,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         }
 
         _pendingCount = others.Length + 1;
-        _ntpRequest.Start(MeasureReferenceAsync());
+        _ntpRequest = MeasureReferenceAsync();
         foreach ((Member member, bool mustNotify) in others)
         {
             _peers.MeasureClock(member, mustNotify, measured => Enqueue(() => Record(member.Id, measured)));
@@ -224,18 +224,19 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
 
     private async Task MeasureReferenceAsync()
     {
-        bool wasAsked = false;
-        try
+        Task<bool> request = _ntp.AskAsync(_stop.Token);
+        await ((Task)request).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Enqueue(() =>
         {
-            wasAsked = await _ntp.AskAsync(_stop.Token);
-        }
-        finally
-        {
-            Enqueue(wasAsked ? () => _discipline.SetReference(_ntp.Reference) : null);
-        }
+            // A failure is rethrown in the job's step, where the failure policy applies.
+            if (request.GetAwaiter().GetResult())
+            {
+                _discipline.SetReference(_ntp.Reference);
+            }
+        });
     }
 
-    private void Enqueue(Action? record)
+    private void Enqueue(Action record)
     {
         _responses.Enqueue(record);
         Signal.Set();
@@ -247,10 +248,11 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         {
             while (_responses.TryDequeue(out Action? record))
             {
-                record?.Invoke();
+                _pendingCount--;
+                record();
                 ClockMoment now = Now();
                 Decide(now);
-                if (--_pendingCount == 0)
+                if (_pendingCount == 0)
                 {
                     _discipline.EndRound(now, View());
                     _inFlight?.TrySetResult(Status);

@@ -9,14 +9,15 @@ using Wiber.Node.Replica;
 namespace Wiber.Node.Background.Consumers;
 
 /// <summary>On the leader, aborts the transactions that <see cref="TransactionTimeouts"/> finds.</summary>
-internal sealed class TransactionWatch(
-    MessageBroker broker, Func<ReplicaStatus> status, ILogger logger, long heldKeysMax = TransactionLimits.HeldKeysMax) : IJob
+internal sealed class TransactionWatch(MessageBroker broker, Func<ReplicaStatus> status, ILogger logger) : IJob
 {
     private const int ActiveIntervalMs = 250;
     private const int IdleIntervalMs = 1_000;
 
     private readonly TransactionTimeouts _timeouts = new();
     private long _oldestSeenMs = long.MaxValue;
+
+    public long HeldKeysMax { get; set; } = TransactionLimits.HeldKeysMax;
 
     public string Name => "transaction_timeouts";
 
@@ -27,7 +28,7 @@ internal sealed class TransactionWatch(
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        List<AbortTransaction> due = _timeouts.FindDue(broker.Transactions, new ElapsedTime(nowMs * 1_000), heldKeysMax);
+        List<AbortTransaction> due = _timeouts.FindDue(broker.Transactions, new ElapsedTime(nowMs * 1_000), HeldKeysMax);
         Volatile.Write(ref _oldestSeenMs, _timeouts.OldestSeenMs ?? long.MaxValue);
         if (due.Count == 0 || status().Role != Role.Leader)
         {

@@ -33,7 +33,8 @@ internal sealed record NodeHealth(
     };
 
     /// <summary>Whether this node is healthy, has all messages, and has space for more. Each node judges only itself.</summary>
-    public bool CountsAsMargin => Verdict == HealthVerdict.Ok && Archiver.Status.IsComplete && Disk.Space.Level < SpaceLevel.Reserve;
+    public bool CountsAsMargin => Verdict == HealthVerdict.Ok && Archiver.Status.IsComplete
+        && (Disk.Space.Measure() is not { } usage || usage.FreeBytes >= usage.ReserveBytes);
 
     /// <summary>On the leader, the number of voters that can fail while a healthy majority remains; otherwise null.</summary>
     public int? Margin => Status() is { Role: Role.Leader, Membership.Voters: var voters } status

@@ -46,7 +46,7 @@ internal sealed class DeliveryServices
         _consumers = new ConsumerWatch(_broker.Groups);
         _gapRisks = new GapRiskWatch(_broker, clocks.Expiry, () => env.Settings.Log.RetentionMs, () => env.Data.Log.Segments[^1].First.Previous);
         _skips = new SkipWatch(_broker);
-        _transactions = env.Decorate(new TransactionWatch(_broker, status, env.Logger));
+        _transactions = new TransactionWatch(_broker, status, env.Logger);
 
         env.Jobs.Add([new DelayedDeliveryJob(_broker, status, Delays, budget, env.Logger, IsBlocked)], due);
         env.Jobs.Add([new GroupSessionWatch(_broker, Sessions, status, env.Logger)]);

@@ -113,7 +113,19 @@ internal sealed class NodeProfile
         };
     }
 
-    public RaftOptions Narrow(RaftOptions options) => _shared with { Self = options.Self, Random = _random, Now = options.Now };
+    public RaftOptions Narrow(RaftOptions options) => options with
+    {
+        AppendBytesMax = _shared.AppendBytesMax,
+        InflightMax = _shared.InflightMax,
+        InflightBytesMax = _shared.InflightBytesMax,
+        TailBytesMax = _shared.TailBytesMax,
+        UncommittedBytesMax = _shared.UncommittedBytesMax,
+        ReadsPendingMax = _shared.ReadsPendingMax,
+        SnapshotChunkBytesMax = _shared.SnapshotChunkBytesMax,
+        BacklogBytesMin = _shared.BacklogBytesMin,
+        TransitTicksMax = _shared.TransitTicksMax,
+        Defects = _shared.Defects,
+    };
 
     public ReplicaOptions Narrow(ReplicaOptions options) => options with
     {

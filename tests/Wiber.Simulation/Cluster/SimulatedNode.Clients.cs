@@ -32,6 +32,7 @@ internal sealed partial class SimulatedNode
             return Offer(new Proposed(pending));
         }
 
+        Check.That(problem.Status is 503 or 507, $"{Name} permanently rejects a valid proposal: {problem.Detail}");
         _world.Tally.Add($"rejected by admission: {problem.Code}");
         _world.Trace.Line(Name, $"rejects a proposal: {problem.Detail}");
         pending.End(new ProposalResult(ProposalStatus.Overloaded));

@@ -17,6 +17,9 @@ namespace Wiber.Simulation.Cluster;
 // Schedules the background jobs of the real assembly, and narrows or breaks its options.
 internal sealed partial class SimulatedNode : IJobScheduler
 {
+    /// <summary>Low enough that runs reach it.</summary>
+    private const int HeldKeysMax = 200;
+
     private readonly List<JobLane> _lanes = [];
 
     public long NowMs => _world.Events.NowUs / 1000;
@@ -30,6 +33,7 @@ internal sealed partial class SimulatedNode : IJobScheduler
             return;
         }
 
+        (first as TransactionWatch)?.HeldKeysMax = HeldKeysMax;
         var lane = new JobLane(NullLogger.Instance, scheduled);
         var timer = new SimulatedLane(_world, this, lane, first is ExpiryClock ? _profile.CompactionUs : null);
         _lanes.Add(lane);
@@ -92,7 +96,6 @@ internal sealed partial class SimulatedNode : IJobScheduler
             Archived = () => _world.Mutant == Mutant.SegmentsRemovedBeforeArchived && Broker.HasArchive ? _brokerStore.Flush() : retention.Archived(),
             IsTopicConfirmed = _world.Mutant == Mutant.RetentionNotConfirmed ? _ => true : retention.IsTopicConfirmed,
         },
-        TransactionWatch => new TransactionWatch(Broker, GetStatus, NullLogger.Instance, heldKeysMax: 200),
         _ => options,
     };
 }

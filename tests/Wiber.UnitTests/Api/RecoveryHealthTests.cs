@@ -1,5 +1,8 @@
 using System.Net;
+using System.Text.Json;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Diagnostics;
 using Wiber.Node.Api;
 using Wiber.Node.Background.Health;
 using Wiber.Node.Replica;
@@ -26,8 +29,10 @@ public sealed class RecoveryHealthTests(SingleNode node) : IClassFixture<SingleN
         Assert.Equal(HttpStatusCode.OK, ready.StatusCode);
         Assert.Contains("wiber_health{verdict=\"disk_unreliable\"} 1", await node.Http.GetStringAsync("/metrics"));
         Assert.True(node.Get<NodeHealth>().ReportDisk().IsUnreliable);
+        await AssertMarginAsync(counts: false);
         folder.Delete(recursive: true);
         await WaitForAsync(HealthVerdict.Ok);
+        await AssertMarginAsync(counts: true);
     }
 
     [Fact]
@@ -36,6 +41,13 @@ public sealed class RecoveryHealthTests(SingleNode node) : IClassFixture<SingleN
         NodeHealth waiting = node.Get<NodeHealth>() with { RecoveryWait = () => "entry 7 is corrupt" };
 
         Assert.Equal(("repairing", false, true), (waiting.Verdict.Code(), waiting.Verdict.IsReady(), waiting.ReportDisk().IsUnreliable));
+    }
+
+    /// <summary>The front ends count from the statuses, because they must also work without a leader.</summary>
+    private async Task AssertMarginAsync(bool counts)
+    {
+        NodeStatus status = JsonSerializer.Deserialize(await node.Http.GetStringAsync("/v1/status"), WiberJsonContext.Default.NodeStatus)!;
+        Assert.Equal((counts, counts), (node.Get<NodeHealth>().CountsAsMargin, ClusterMargin.Of([status]).WithSpace == 1));
     }
 
     private Task WaitForAsync(HealthVerdict verdict) =>

@@ -26,7 +26,7 @@ public sealed class ApplierTests
         LogEntry entry = new Broker.TestLog().AppendTopic("t");
         var job = new ApplyJob(entry.Index, entry.Index, [entry], []);
         applier.Enqueue(job);
-        applier.RunQueued();
+        applier.RunQueued(mayInline: true);
         return new WeakReference(job);
     }
 }

@@ -44,7 +44,7 @@ public sealed class ReplicaLoopTests : IAsyncLifetime
             new HybridClock(() => new ClockReading(1_800_000_000_000_000, null), () => default),
             new ReplicaOptions { ProposalTimeoutTicks = 100_000, ProposalTimeoutAfterLossTicks = 100_000, FirstReadId = 1 },
             _ => { });
-        _loop = new ReplicaLoop(Tick, NoteRound, () => { }, _fatal.Enqueue);
+        _loop = new ReplicaLoop(Tick, NoteRound, _ => { }, _fatal.Enqueue);
         _loop.Attach(replica);
         _disk.Loop = _loop;
         _loop.Start();

@@ -24,7 +24,7 @@ namespace Wiber.Node.Api.Kafka.Groups;
 /// <param name="loop">Knows who leads.</param>
 /// <param name="proposer">Brings changes into the log.</param>
 /// <param name="gate">Tells whether this node is behind.</param>
-/// <param name="onFatal">Told when a rule of the node's own is broken.</param>
+/// <param name="fatal">Told when a rule of the node's own is broken.</param>
 internal sealed class GroupCoordinator(
     MessageBroker broker, ReplicaLoop loop, LogProposer proposer, ReadGate gate, FatalErrors fatal) : IAsyncDisposable
 {
