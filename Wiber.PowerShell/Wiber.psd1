@@ -138,7 +138,7 @@
     PrivateData          = @{
         PSData = @{
             Tags         = @('Messaging', 'Queue', 'PubSub', 'Raft', 'Cluster', 'FaultTolerance', 'PSEdition_Core', 'Linux', 'MacOS', 'Windows')
-            ReleaseNotes = 'https://github.com/wiber/wiber/blob/main/CHANGELOG.md'
+            ReleaseNotes = 'See CHANGELOG.md in the source repository.'
         }
     }
 }
