@@ -58,6 +58,7 @@ internal sealed class ReplicationServices
         ProposalTimeoutAfterLossTicks = ToTicks(env.Settings.Cluster.Raft.ElectionTimeoutMsMax),
         HandoverTicks = ToTicks(Math.Max(HandoverMsMin, env.Settings.Cluster.Raft.ElectionTimeoutMsMax)),
         FirstReadId = (ulong)env.Random.NextInt64(),
+        ClusterVersion = () => env.Data.Broker.StateVersion,
         IsDiskFull = () => env.Replica.IsDiskFull,
         IsRetired = () => Retirement.IsRetired,
         IsDiverged = () => digests.IsDiverged,
