@@ -4,7 +4,7 @@ namespace Wiber.Node;
 
 /// <summary>
 /// Numbers that no other node and no other start gets by chance. They are no secrets, so they do not load the cryptographic
-/// library, which a node without TLS never needs (docs/internals/tuning.md).
+/// library, which a node without TLS never needs.
 /// </summary>
 internal static class RandomNumber
 {

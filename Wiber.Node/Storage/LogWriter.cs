@@ -36,7 +36,7 @@ internal sealed class LogWriter(IDisk disk, LogStoreOptions options, LogRecovery
 
     /// <summary>
     /// Whether the log is likely to be read beyond its last segment's length. If not, older records do not stay in the system's memory:
-    /// new ones take their pages, which costs less than fresh ones, and other programs have more (docs/internals/tuning.md).
+    /// new ones take their pages, which costs less than fresh ones, and other programs have more.
     /// </summary>
     public bool IsRead { get; set; } = true;
 

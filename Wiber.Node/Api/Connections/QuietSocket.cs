@@ -9,7 +9,7 @@ namespace Wiber.Node.Api.Connections;
 
 /// <summary>
 /// Waits until something comes on a connection. The runtime can do that, too, but never ends it: from then on all that comes wakes its
-/// event loop and threads of its pool, also where another thread reads it (docs/internals/tuning.md). On Linux this asks the system itself, which
+/// event loop and threads of its pool, also where another thread reads it. On Linux this asks the system itself, which
 /// tells once.
 /// </summary>
 internal sealed class QuietSocket(Socket socket) : IDisposable
