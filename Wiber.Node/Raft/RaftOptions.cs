@@ -82,7 +82,7 @@ public sealed record RaftOptions
 
 /// <summary>
 /// Mistakes that implementations of Raft are known for, made on purpose. The simulator switches one on to show that it would be
-/// found (docs/internals/simulation.md); a daemon has no way to.
+/// found (docs/internals/testing.md); a daemon has no way to.
 /// </summary>
 [Flags]
 internal enum RaftDefects

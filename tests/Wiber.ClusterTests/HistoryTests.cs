@@ -9,7 +9,7 @@ namespace Wiber.ClusterTests;
 /// <summary>
 /// What clients see is as if there were one log and one operation at a time. Method: concurrent clients are recorded while real
 /// processes are killed and suspended, and both checkers of tests/Wiber.Testing judge every topic. That they find what is wrong
-/// is tested too. The long version is tests/Wiber.Trials; docs/internals/histories.md has the reasoning.
+/// is tested too. The long version is tests/Wiber.Trials; docs/internals/testing.md has the reasoning.
 /// </summary>
 [Collection(Alone.Name)]
 public sealed class HistoryTests

@@ -4,7 +4,7 @@ namespace Wiber.Testing.Histories;
 
 /// <summary>
 /// Takes what reads revealed into account for publishes of unknown outcome, so that a search need not guess it. What is decided
-/// about the reduced history is true of the whole one, see docs/internals/histories.md.
+/// about the reduced history is true of the whole one, see docs/internals/testing.md.
 /// </summary>
 public static class HistoryReduction
 {

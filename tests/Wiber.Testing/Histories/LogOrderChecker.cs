@@ -3,7 +3,7 @@ namespace Wiber.Testing.Histories;
 /// <summary>
 /// Decides whether the history of one append-only log is linearizable, in the time of a sort. The answers themselves name the
 /// order: what is stored at offset 0, reads with end 1, what is stored at offset 1, and so on; so there is nothing to search,
-/// only to look whether that order goes against time. docs/internals/histories.md has the proof.
+/// only to look whether that order goes against time. docs/internals/testing.md has the proof.
 /// </summary>
 public static class LogOrderChecker
 {

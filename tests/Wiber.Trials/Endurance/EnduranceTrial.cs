@@ -6,7 +6,7 @@ using Wiber.Testing.Networks;
 
 namespace Wiber.Trials.Endurance;
 
-/// <summary>Runs all features together on three hosts, under a month's events. See docs/internals/faults.md.</summary>
+/// <summary>Runs all features together on three hosts, under a month's events. See docs/internals/testing.md.</summary>
 internal sealed class EnduranceTrial(EnduranceOptions options, Hosts hosts, Recorder recorder)
 {
     /// <summary>The part of the duration that is left for the clients to finish, and for the checks.</summary>

@@ -9,7 +9,7 @@ using Wiber.Testing.Networks;
 
 namespace Wiber.Trials.Links;
 
-/// <summary>Three nodes with default settings and TLS on limited links. See docs/internals/faults.md.</summary>
+/// <summary>Three nodes with default settings and TLS on limited links. See docs/internals/testing.md.</summary>
 internal sealed class LinksTrial(LinksOptions options, NodeNetwork network, TestCluster cluster, CancellationToken interrupted)
 {
     private const int MiB = 1 << 20;
