@@ -1,5 +1,4 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Groups;

@@ -6,7 +6,6 @@ using System.Threading.Channels;
 using Microsoft.AspNetCore.Http.Features;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using Wiber.Node.Storage;
 
 namespace Wiber.Node.Peers;
 

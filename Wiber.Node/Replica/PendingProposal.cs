@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Threading.Channels;
 using System.Threading.Tasks.Sources;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using Wiber.Node.Raft;
-using Wiber.Node.Storage;
 
 namespace Wiber.Node.Replica;
 

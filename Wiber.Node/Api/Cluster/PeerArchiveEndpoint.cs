@@ -1,7 +1,6 @@
 using System.Globalization;
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Background.Digests;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;

@@ -1,6 +1,5 @@
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Background.Digests;
 using Wiber.Node.Background.Health;
 using Wiber.Node.Peers;
 

@@ -1,17 +1,13 @@
 using System.Diagnostics;
 using System.Text.Json;
 using Wiber.Client.Api;
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
-using Wiber.Node.Api.Limits;
-using Wiber.Node.Api.Schedules;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Health;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;

@@ -1,19 +1,12 @@
-using System.Diagnostics;
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Node.Api.Admission;
-using Wiber.Node.Api.Json;
-using Wiber.Node.Api.Limits;
-using Wiber.Node.Api.Schedules;
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Background.DiskSpace;
-using Wiber.Node.Peers;
-using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
-using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Api.Cluster;
 

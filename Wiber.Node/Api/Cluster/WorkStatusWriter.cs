@@ -1,9 +1,6 @@
-using System.Diagnostics;
 using System.Text.Json;
 using Wiber.Client.Api;
-using Wiber.Client.Backups;
 using Wiber.Node.Api.Admission;
-using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Schedules;
 using Wiber.Node.Api.Tokens;
@@ -11,11 +8,7 @@ using Wiber.Node.Background.Consumers;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.Leases;
 using Wiber.Node.Background.Retention;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
-using Wiber.Node.Peers;
-using Wiber.Node.Raft;
-using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Cluster;
 

@@ -7,7 +7,6 @@ using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background.Bootstrap;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;

@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Wiber.Client.Measuring;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Storage;
 
 namespace Wiber.Node.Api.Connections;
 

@@ -2,7 +2,6 @@ using System.Globalization;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;

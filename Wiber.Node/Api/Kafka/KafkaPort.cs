@@ -6,12 +6,7 @@ using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Sasl;
 using Wiber.Node.Api.Kafka.Transactions;
-using Wiber.Node.Api.Publishing;
-using Wiber.Node.Api.Reading;
-using Wiber.Node.Api.Topics;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
-using Wiber.Node.Peers;
 using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Kafka;

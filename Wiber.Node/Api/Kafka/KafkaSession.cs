@@ -7,7 +7,6 @@ using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Sasl;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Reading;
 using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Kafka;

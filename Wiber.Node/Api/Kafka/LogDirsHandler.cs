@@ -1,6 +1,5 @@
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Background.DiskSpace;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using LogDirPartition = Wiber.Node.Api.Kafka.Protocol.DescribeLogDirsResponse.DescribeLogDirsPartition;

@@ -7,7 +7,6 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
 using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;

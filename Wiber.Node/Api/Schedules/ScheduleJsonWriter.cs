@@ -8,7 +8,6 @@ using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.DiskSpace;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.Schedules;

@@ -1,5 +1,4 @@
 using Wiber.Client.Security;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Tokens;

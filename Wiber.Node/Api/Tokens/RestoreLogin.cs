@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;

@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
 using Wiber.Node.Api.Connections;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 

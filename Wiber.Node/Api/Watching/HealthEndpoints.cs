@@ -1,7 +1,6 @@
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.Bootstrap;
 using Wiber.Node.Background.Health;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;

@@ -2,13 +2,11 @@ using Wiber.Node.Background.Archiving;
 using Wiber.Node.Background.Bootstrap;
 using Wiber.Node.Background.Digests;
 using Wiber.Node.Background.DiskSpace;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
-using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Background.Health;
 

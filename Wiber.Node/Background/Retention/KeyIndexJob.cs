@@ -1,4 +1,3 @@
-using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Topics;
 
 namespace Wiber.Node.Background.Retention;

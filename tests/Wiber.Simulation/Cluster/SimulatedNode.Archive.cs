@@ -1,7 +1,6 @@
 using Wiber.Node.Background;
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;

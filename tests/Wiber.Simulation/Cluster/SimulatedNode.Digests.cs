@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Digests;
 using Wiber.Node.Broker.Commands;

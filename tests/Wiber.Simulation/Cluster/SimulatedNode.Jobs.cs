@@ -6,7 +6,6 @@ using Wiber.Node.Background.Consumers;
 using Wiber.Node.Background.Recovery;
 using Wiber.Node.Background.Retention;
 using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Checks;

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Processes;
-using Wiber.Node.Background;
 using Wiber.Node.Background.Recovery;
 using Wiber.Node.Host;
 using Wiber.Node.Peers;
@@ -10,7 +9,6 @@ using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Repair;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Runs;
-using Wiber.Simulation.StateStore;
 using Wiber.Simulation.Storage;
 
 namespace Wiber.Simulation.Cluster;

@@ -1,6 +1,4 @@
-using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Background;
-using Wiber.Node.Background.Archiving;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;

@@ -5,7 +5,6 @@ using Wiber.Node.Background;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
-using Wiber.Node.Clock;
 using Wiber.Node.Host;
 using Wiber.Node.Host.Composition;
 using Wiber.Node.Peers;

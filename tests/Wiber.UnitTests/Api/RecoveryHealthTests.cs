@@ -3,7 +3,6 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Diagnostics;
-using Wiber.Node.Api;
 using Wiber.Node.Background.Health;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;

@@ -1,4 +1,3 @@
-using Wiber.Node.Api;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Legacy;
 using Wiber.Node.Replica;

@@ -1,10 +1,7 @@
 using System.Text.Json;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Json;
-using Wiber.Node.Api.Ordering;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Publishing;
-using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
 
 namespace Wiber.Node.Api.Compatibility.Seeds;

@@ -7,7 +7,6 @@ using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Leases;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;

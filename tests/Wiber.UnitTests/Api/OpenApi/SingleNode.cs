@@ -10,7 +10,6 @@ using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Retention;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Host;
