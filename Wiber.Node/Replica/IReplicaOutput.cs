@@ -177,7 +177,7 @@ internal sealed record ReplicaOptions
     public Func<bool> IsDisputed { get; init; } = () => false;
 
     /// <summary>The cluster version of the applied state, which limits the commands. It must not block.</summary>
-    public Func<int> ClusterVersion { get; init; } = () => Broker.ClusterVersion.Newest;
+    public required Func<int> ClusterVersion { get; init; }
 
     /// <summary>Called with the follower and the reason when an unhealthy leader offers its leadership.</summary>
     public Action<NodeId, string> OnHandover { get; init; } = (_, _) => { };

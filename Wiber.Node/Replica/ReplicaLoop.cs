@@ -47,6 +47,7 @@ internal sealed class ReplicaLoop : IAsyncDisposable
     private Replica _replica = null!;
     private volatile bool _isRunning;
     private volatile bool _isWriting;
+    private bool _isQueuedInPool;
     private int _ticksHeld;
     private int _busyTicksLeft;
     private ulong _durableSequence;
@@ -247,10 +248,19 @@ internal sealed class ReplicaLoop : IAsyncDisposable
         {
             // Any thread can run the next round, so a blocked thread pool delays no heartbeat.
             _turn.Release();
-            ThreadPool.UnsafeQueueUserWorkItem(static loop => loop.RunRounds(RoundsInPoolMax, mayApply: true), this, preferLocal: false);
+            if (!Interlocked.Exchange(ref _isQueuedInPool, true))
+            {
+                ThreadPool.UnsafeQueueUserWorkItem(static loop => loop.ContinueInPool(), this, preferLocal: false);
+            }
         }
 
         _applyCommitted(mayApply);
+    }
+
+    private void ContinueInPool()
+    {
+        Volatile.Write(ref _isQueuedInPool, false);
+        RunRounds(RoundsInPoolMax, mayApply: true);
     }
 
     private void HandleWaiting()

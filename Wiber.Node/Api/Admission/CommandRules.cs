@@ -26,6 +26,8 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
     /// <summary>Adds the resource to the declared right, and refines a right that depends on the state or the caller.</summary>
     public Operation OperationOf(in Caller caller, BrokerCommand command) => command switch
     {
+        { Info.Right: ClientAction.None } => new(caller, ClientAction.None),
+
         // A delayed message creates the topic that it waits in.
         CreateTopic { Name: PlannedDelivery.WaitingTopic } create when create.Config == TopicConfig.Default =>
             new(caller, ClientAction.Publish),

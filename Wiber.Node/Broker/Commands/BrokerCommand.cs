@@ -11,15 +11,17 @@ namespace Wiber.Node.Broker.Commands;
 /// A node stops at a command that it cannot decode, so a released encoding never changes. To add a command, or a field:
 /// <list type="number">
 /// <item>Add a named <see cref="ClusterFeature"/> with an unreleased <see cref="ClusterVersion"/>. A new version also needs a
-/// <c>MessageVersion</c> and a row in <c>VersionRaiser.AllowedBy</c>.</item>
-/// <item>Add a record to this folder, with <see cref="Info"/>, <see cref="IsValid"/>, <see cref="Write"/> and a row in
+/// <c>MessageVersion</c>, a row in <c>VersionRaiser.AllowedBy</c>, and a higher <see cref="ClusterVersion.Newest"/>.</item>
+/// <item>Add a type number, and a sealed record with <see cref="Info"/>, <see cref="IsValid"/>, <see cref="Write"/> and a row in
 /// <see cref="ReadFields"/>. Write a new field only if it is used, and declare its feature in that case.</item>
-/// <item>If its right is on a topic, name the topic in <c>CommandRules.OperationOf</c>. Until then clients are denied.</item>
+/// <item>If its right is on a topic, name the topic in <c>CommandRules.OperationOf</c>. Until then clients are denied. Name any further
+/// topics in <c>CommandRules.FindDeniedTopic</c>, and count new resources in <c>ClusterLimits</c> and <c>QuotaControl</c>.</item>
 /// <item>Apply it in <c>CommandApplier</c> or <c>GroupApplier</c>, from the entry and the state alone: no clock, randomness or
 /// log read. The state may have changed since the proposal, and a retry may apply it twice.</item>
 /// <item>Add new state to <c>AppliedState</c>, <c>BrokerState</c>, <c>BrokerDelta</c>, <c>StateDigest</c>, the schema, loader and
 /// writer in StateStore/Sqlite, and the simulator's <c>MemoryBrokerStore</c>.</item>
-/// <item>Propose it with <c>LogProposer</c> for a client, or with <c>ProposalBatch</c> in a background job.</item>
+/// <item>Propose it with <c>LogProposer</c> for a client, or with <c>ProposalBatch</c> in a background job. A job first checks
+/// <c>MessageBroker.Supports</c>, because the replica rejects an unsupported command without logging it.</item>
 /// <item>Add it to <c>SampleCommands</c> and <c>CommandInfoTests</c>, which fail without it.</item>
 /// </list>
 /// </remarks>

@@ -99,7 +99,7 @@ internal sealed record SkipOccurrence(string Name, LogIndex ExpectedVersion, lon
     public override bool IsValid => base.IsValid && NextUs is >= 0 and <= StoredSchedule.NeverUs;
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.SkipOccurrence, ClusterFeature.SkippedOccurrences, ClientAction.Publish, RunsOnFullDisk: true);
+        new(BrokerCommandType.SkipOccurrence, ClusterFeature.SkippedOccurrences, ClientAction.None, RunsOnFullDisk: true);
 
     public override StoredSchedule? Change(StoredSchedule? old, LogIndex index) =>
         old is { Definition.SkipsIfUnfinished: true } && NextUs > old.NextUs

@@ -42,7 +42,13 @@ public sealed class ReplicaLoopTests : IAsyncLifetime
             core,
             _disk,
             new HybridClock(() => new ClockReading(1_800_000_000_000_000, null), () => default),
-            new ReplicaOptions { ProposalTimeoutTicks = 100_000, ProposalTimeoutAfterLossTicks = 100_000, FirstReadId = 1 },
+            new ReplicaOptions
+            {
+                ProposalTimeoutTicks = 100_000,
+                ProposalTimeoutAfterLossTicks = 100_000,
+                FirstReadId = 1,
+                ClusterVersion = () => Node.Broker.ClusterVersion.Newest,
+            },
             _ => { });
         _loop = new ReplicaLoop(Tick, NoteRound, _ => { }, _fatal.Enqueue);
         _loop.Attach(replica);
