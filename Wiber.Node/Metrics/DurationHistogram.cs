@@ -32,9 +32,6 @@ internal sealed class DurationHistogram
     /// <summary>How many there were in each bucket, the last one for what is over every bound.</summary>
     public long[] ReadCounts() => [.. _counts];
 
-    /// <summary>Records the time since a timestamp of the stopwatch.</summary>
-    public void RecordSince(long started) => Record(Stopwatch.GetTimestamp() - started);
-
     /// <summary>Records a duration in ticks of the stopwatch.</summary>
     public void Record(long ticks)
     {

@@ -156,17 +156,6 @@ internal sealed partial class PartitionState
         }
     }
 
-    /// <summary>Where to begin reading the last messages.</summary>
-    /// <param name="count">How many.</param>
-    /// <param name="previous">The last entry whose messages this node does not have.</param>
-    public PartitionStart StartAtLast(int count, LogIndex previous)
-    {
-        lock (_gate)
-        {
-            return StartAt(FindLastMessages(count), FindBounds(previous));
-        }
-    }
-
     /// <summary>Where to begin looking for the first message of a time or later.</summary>
     /// <param name="timestampUs">Microseconds since 1970.</param>
     /// <param name="previous">The last entry whose messages this node does not have.</param>

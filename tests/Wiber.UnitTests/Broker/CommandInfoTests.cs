@@ -60,7 +60,7 @@ public sealed class CommandInfoTests
 
     [Fact]
     public void Only_background_jobs_propose_the_internal_commands() => Assert.Equal(
-        ["ExpireGroup", "ExpireProducers", "IndexKeys", "RaiseVersion", "ReportSilence", "TrimLog"],
+        ["ExpireGroup", "ExpireProducers", "IndexKeys", "RaiseVersion", "ReportSilence", "SkipOccurrence", "TrimLog"],
         SampleCommands.All.Where(each => each.Info.Right == ClientAction.None).Select(each => each.GetType().Name).Order());
 
     [Fact]
