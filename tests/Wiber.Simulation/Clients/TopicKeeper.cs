@@ -3,6 +3,7 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 using Wiber.Simulation.Cluster;
 using PlannedDelivery = Wiber.Client.Api.PlannedDelivery;
 
@@ -95,6 +96,8 @@ internal sealed class TopicKeeper
                 (_isUnderWay, _command) = (false, null);
                 break;
             case CallProgress.Failed:
+                // Admission can reject a change permanently, and retrying it would block the other duties.
+                _command = _call.Pending[0].Task is { IsCompleted: true, Result.Status: ProposalStatus.Overloaded } ? null : _command;
                 _isUnderWay = false;
                 _nextUs = _world.Events.NowUs + _call.RetryUs;
                 break;

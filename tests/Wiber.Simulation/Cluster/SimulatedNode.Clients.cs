@@ -32,7 +32,6 @@ internal sealed partial class SimulatedNode
             return Offer(new Proposed(pending));
         }
 
-        Check.That(problem.Status is 503 or 507, $"{Name} permanently rejects a valid proposal: {problem.Detail}");
         _world.Tally.Add($"rejected by admission: {problem.Code}");
         _world.Trace.Line(Name, $"rejects a proposal: {problem.Detail}");
         pending.End(new ProposalResult(ProposalStatus.Overloaded));
@@ -59,7 +58,7 @@ internal sealed partial class SimulatedNode
         {
             // A protocol's lookup of the topic can be outdated, so the state machine must still meet deleted topics and partitions.
             var destination = new BatchDestination(Encoding.ASCII.GetString(header.Topic), int.MaxValue, int.MaxValue);
-            return admission.CheckBatch(default, destination, batch) ?? admission.TakeDiskSpace(default, batch);
+            return RequireTransient(admission.CheckBatch(default, destination, batch) ?? admission.TakeDiskSpace(default, batch));
         }
 
         Check.That(BrokerCommand.TryDecode(batch.Body, out BrokerCommand? command), $"a client has sent an invalid command");
@@ -70,7 +69,13 @@ internal sealed partial class SimulatedNode
         }
         catch (ProblemException exception)
         {
-            return exception.Problem;
+            // A client may try settings that would delete the jobs of a declared queue.
+            bool mayBeInvalid = command is AlterTopic alter && Broker.Groups.ListDeclared().Any(queue => queue.Topic == alter.Name);
+            return mayBeInvalid ? exception.Problem : RequireTransient(exception.Problem);
         }
     }
+
+    private Problem? RequireTransient(Problem? problem) => problem?.Status is null or 503 or 507
+        ? problem
+        : throw new SimulationException($"{Name} permanently rejects a valid proposal: {problem.Detail}");
 }
