@@ -25,11 +25,12 @@ internal sealed class PeerContacts(TimeProvider time)
         Contact contact = _contacts.GetValueOrDefault(peer) ?? new Contact();
         lock (contact)
         {
-            return $"{peer}: last heartbeat {Age(contact.HeartbeatMs)}, last byte {Age(contact.ByteMs)}";
+            long nowMs = time.NowMs();
+            return $"{peer}: last heartbeat {Age(contact.HeartbeatMs, nowMs)}, last byte {Age(contact.ByteMs, nowMs)}";
         }
     }
 
-    private string Age(long? atMs) => atMs is null ? "never" : $"{time.NowMs() - atMs} ms ago";
+    private static string Age(long? atMs, long nowMs) => atMs is null ? "never" : $"{nowMs - atMs} ms ago";
 
     private sealed class Contact
     {
