@@ -7,12 +7,16 @@ internal sealed class BlindSupport(Func<long> nowUs)
 {
     private readonly Dictionary<NodeId, (LogEnd End, Term Term)> _beforeRevert = [];
     private readonly Dictionary<(Term Term, NodeId Leader), string> _causes = [];
+    private readonly HashSet<(Term Term, NodeId Leader)> _leaders = [];
 
     /// <summary>The time of the last blind vote; null if there was none.</summary>
     public long? VotedUs { get; private set; }
 
     /// <summary>Describes the blind support for a term's leader; null if it had none.</summary>
-    public string? Find(Term term, NodeId leader) => _causes.GetValueOrDefault((term, leader));
+    public string? Find(Term term) =>
+        _causes.FirstOrDefault(cause => cause.Key.Term == term && _leaders.Contains(cause.Key)).Value;
+
+    public void Led(Term term, NodeId leader) => _leaders.Add((term, leader));
 
     public void Reverted(NodeId node, LogEnd end, Term term)
     {

@@ -44,8 +44,7 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
     public int Leaders => _leaders.Count;
 
     /// <summary>A blind vote for a candidate that lost explains nothing.</summary>
-    public string? FindBlindSupport(Term term) =>
-        _leaders.Where(each => each.Term == term).Select(each => Blind.Find(term, each.Node)).FirstOrDefault(cause => cause is not null);
+    public string? FindBlindSupport(Term term) => Blind.Find(term);
 
     /// <summary>How many changes of members are committed.</summary>
     public int MembershipChanges => _members.Changes;
@@ -95,6 +94,12 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
         {
             // A sole voter requests no votes.
             Blind.Voted(node, core.CurrentTerm, node, new LogEnd(medium.LastTerm, medium.LastIndex));
+        }
+
+        if (core.Role == Role.Leader)
+        {
+            // A leader's first entry can already conflict, before its round has ended.
+            Blind.Led(core.CurrentTerm, node);
         }
 
         if (batch.Reset is { } reset)
@@ -312,6 +317,7 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
     private void Lead(NodeId node, RaftCore core)
     {
         Term term = core.CurrentTerm;
+        Blind.Led(term, node);
         if (!_leaders.Add((term, node)))
         {
             return;
