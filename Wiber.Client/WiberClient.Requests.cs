@@ -22,8 +22,8 @@ public sealed partial class WiberClient
     /// <param name="options">The request options, or null to use the defaults.</param>
     /// <param name="cancellationToken">The token to stop waiting. The request is not withdrawn.</param>
     /// <exception cref="WiberApiException">
-    /// The request was rejected, or no reply arrived in time (<see cref="WiberErrorCodes.NoAnswer"/>). If the cluster is
-    /// unavailable, the error is that of a publish. The request might still be processed; see
+    /// The request was rejected, or no reply arrived in time (<see cref="WiberErrorCodes.NoAnswer"/>). If the request
+    /// was not acknowledged, the error is that of a publish. The request might still be processed; see
     /// <see cref="WiberApiException.MayBeStored"/>.
     /// </exception>
     public async Task<Message> RequestAsync(
@@ -84,8 +84,8 @@ public sealed partial class WiberClient
 
             if (Outage is { } outage)
             {
-                string detail = $"{problem}, and the cluster is unavailable: {outage.Detail}";
-                throw new WiberApiException(outage.Code, outage.Status, detail, outage) { MayBeStored = true };
+                // A transient code would make callers send the stored request again.
+                throw new WiberApiException(WiberErrorCodes.NoAnswer, null, $"{problem}, and the last attempt failed: {outage.Detail}", error);
             }
 
             string advice = stored.Duplicate && request.Id is not null

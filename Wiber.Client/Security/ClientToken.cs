@@ -26,11 +26,11 @@ internal sealed class ClientToken(string? token, string? path = null)
         : new(null);
 
     /// <summary>Marks a rejection that a rotation can explain. A file that has never worked is a configuration error.</summary>
-    public void Note(Attempt attempt)
+    public void Note(Attempt attempt, bool mayWait)
     {
         if (attempt.Error is { Code: WiberErrorCodes.Unauthorized } rejection)
         {
-            rejection.AwaitsSecret = _hasWorked && _file is not null;
+            rejection.AwaitsSecret = mayWait && _hasWorked && _file is not null;
         }
         else if (attempt.Outcome is AttemptOutcome.Answered or AttemptOutcome.Refused)
         {

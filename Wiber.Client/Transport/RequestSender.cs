@@ -117,13 +117,13 @@ internal sealed partial class RequestSender : IDisposable
                 CallStep step = await DecideAsync(call, attempt, token, cancellationToken).ConfigureAwait(false);
                 if (pinned is null)
                 {
-                    _token.Note(attempt);
+                    // A client that could neither report its wait nor has asked for one would hang silently.
+                    _token.Note(attempt, mayWait: _options is not { Report: null, ReportThrottling: null, WaitsForCluster: false });
                     _report.Note(node, attempt, step, next: call.Node);
                 }
 
-                // Callers repeat a long poll at once, and each rejection of a secret costs a connection and an audit record.
-                long delayMs = step.Error is { AwaitsSecret: true } ? request.Wait.ToMs() : 0;
-                delayMs = Math.Min(delayMs, Timing.RepeatMsMin) + step.DelayMs;
+                // Callers retry at once, and each rejection of a secret costs a connection and an audit record.
+                long delayMs = step.Error is { AwaitsSecret: true } ? Timing.RepeatMsMin : step.DelayMs;
                 if (delayMs > 0)
                 {
                     await Task.Delay(TimeSpan.FromMilliseconds(delayMs), Policy.Time, cancellationToken).ConfigureAwait(false);

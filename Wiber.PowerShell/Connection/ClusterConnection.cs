@@ -107,8 +107,8 @@ internal sealed class ClusterConnection : IDisposable
         }
     }
 
-    /// <summary>A client of the same cluster that is not told of to anyone, for what outlives the cmdlet.</summary>
-    public WiberClient Reopen() => CreateClient(Options with { Report = null, ReportThrottling = null });
+    /// <summary>Creates a client that outlives the cmdlet, and therefore cannot write to its streams.</summary>
+    public WiberClient Reopen(Action<string>? warn) => CreateClient(Options with { Report = null, ReportThrottling = warn });
 
     public void Dispose() => Client.Dispose();
 

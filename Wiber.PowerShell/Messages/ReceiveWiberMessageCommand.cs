@@ -366,7 +366,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         bool isParallel = EngineInternals.FindParallel(CommandRuntime) is not null;
         ClusterConnection connection = Connect();
         GroupConsumer consumer = Join(connection);
-        ManualCommits? commits = ManualCommit ? new ManualCommits(consumer, connection.Reopen, isParallel) : null;
+        ManualCommits? commits = ManualCommit ? new ManualCommits(consumer, () => connection.Reopen(warn: null), isParallel) : null;
         try
         {
             Write(

@@ -75,6 +75,7 @@ internal sealed class CommandRunner(GlobalOptions options, CommandStreams stream
         SetupException setup => (setup.IsInvalidInput ? ExitCode.Usage : ExitCode.Failed, setup.Message),
         NodeStartException start => (start.ExitCode == ExitCode.Usage ? ExitCode.Usage : ExitCode.Failed, start.LocalMessage),
         WiberApiException api => (ExitCodeOf(api), api.LocalMessage),
+        TimeoutException { InnerException: WiberApiException { AwaitsSecret: true } } => (ExitCode.Failed, error.Message),
         TimeoutException => (ExitCode.NoLeader, error.Message),
         BackupException or RollingRestartException or NodeControlException => (ExitCode.Failed, error.Message),
         IOException or UnauthorizedAccessException => (ExitCode.Failed, error.Message),

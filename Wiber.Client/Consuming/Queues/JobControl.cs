@@ -247,7 +247,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         {
             string problem = $"the jobs of queue {queue} did not end within {timeout?.TotalSeconds:0.###} s: {_summary}";
             throw client.Outage is { } outage
-                ? new TimeoutException($"{problem}; the cluster is unavailable: {outage.Detail}", outage)
+                ? new TimeoutException($"{problem}; the last attempt failed: {outage.Detail}", outage)
                 : new JobTimeoutException(problem);
         }
     }

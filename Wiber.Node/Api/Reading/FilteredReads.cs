@@ -80,7 +80,7 @@ internal sealed class FilteredReads(MessageBroker broker, string topic, Filtered
         budget -= stored.Bytes;
         foreach (FilteredRead read in HashValues(message).SelectMany(value => _byValue[value]))
         {
-            if ((budget -= stored.Bytes) < 0)
+            if ((budget -= stored.Bytes - (read.Filter.Text is null ? message.Payload.Length : 0)) < 0)
             {
                 return false;
             }

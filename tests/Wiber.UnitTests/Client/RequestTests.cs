@@ -109,7 +109,8 @@ public sealed class RequestTests(SingleNode node) : IClassFixture<SingleNode>, I
 
         var error = await Assert.ThrowsAsync<WiberApiException>(() => client.RequestAsync("outage", "tea", options));
 
-        Assert.Equal((code, true, mayBeStored), (error.Code, error.IsTransient, error.MayBeStored));
+        bool isStored = path.EndsWith("replies/messages", StringComparison.Ordinal);
+        Assert.Equal((isStored ? WiberErrorCodes.NoAnswer : code, !isStored, mayBeStored), (error.Code, error.IsTransient, error.MayBeStored));
         Assert.DoesNotContain("worker", error.Message, StringComparison.Ordinal);
     }
 

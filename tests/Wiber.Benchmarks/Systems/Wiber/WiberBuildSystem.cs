@@ -4,7 +4,7 @@ namespace Wiber.Benchmarks.Systems.Wiber;
 internal sealed class WiberBuildSystem(string name, string pathVariable, string nodes, string[] workloads) : IBenchmarkSystem
 {
     public static readonly WiberBuildSystem Baseline = new(
-        SystemNames.WiberBaseline, "WIBER_BASELINE_NODE", "the nodes of another build", ["A", "B", "C", "D", "E", "F", "H"]);
+        SystemNames.WiberBaseline, "WIBER_BASELINE_NODE", "the nodes of another build", ["A", "B", "C", "D", "E", "F", "H", "J"]);
 
     public static readonly WiberBuildSystem Trimmed = new(
         SystemNames.WiberTrimmed,

@@ -134,10 +134,12 @@ public sealed class FetchPoolTests : IWaitRoute
         }
     }
 
-    [Fact]
-    public async Task An_uncommitted_reply_causes_a_backoff()
+    [Theory]
+    [InlineData("id", null)]
+    [InlineData(null, "key=a")]
+    public async Task An_uncommitted_reply_or_an_ignored_filter_causes_a_backoff(string? correlationId, string? filter)
     {
-        var read = new PooledRead(_pool, new WaitedRead(ReplyAddress.RepliesTopic, 0, CorrelationId: "id"));
+        var read = new PooledRead(_pool, new WaitedRead(ReplyAddress.RepliesTopic, 0, CorrelationId: correlationId) { Filter = filter });
         Task<FetchAnswer> FetchAsync() => read.FetchAsync(TimeSpan.FromHours(1), _ => Task.FromResult(Empty), default);
         await FetchAsync();
         Assert.All(Enumerable.Range(0, FetchPool.LongPollsMax), _ => Assert.True(_pool.TryBeginLongPoll(isActive: true)));
