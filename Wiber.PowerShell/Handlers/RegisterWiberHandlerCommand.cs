@@ -3,7 +3,6 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Services;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -373,7 +372,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
         // A service waits for the handlers itself, after its script has ended.
         _foreground ??= Wait && !ServiceLink.IsOpen ? new ForegroundWorker() : null;
-        HandlerRun run = Start(script, connection.Reopen(line => Console.Error.WriteLine($"WARNING: {TerminalText.EscapeLines(line)}")));
+        HandlerRun run = Start(script, connection.Reopen(WorkerSession.Warn));
         Announce(run.JoinWarning);
 
         // With -Member, the user has named a second worker on purpose.

@@ -54,4 +54,7 @@ public static class WorkerSession
             Console.Error.WriteLine(Console.IsErrorRedirected ? lines : TerminalText.EscapeLines(lines));
         }
     }
+
+    /// <summary>Writes a warning of a handler's client, even in an interactive session, where no cmdlet may be running.</summary>
+    internal static void Warn(string text) => Console.Error.WriteLine($"WARNING: {TerminalText.EscapeLines(text)}");
 }
