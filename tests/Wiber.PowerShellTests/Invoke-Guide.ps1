@@ -49,6 +49,7 @@ $pages = @{
 $rules = [ordered]@{
     ': sudo '                                                 = 'changes the machine'
     '^installation: (Unblock-File|.*ProgramFiles)'            = 'changes the machine'
+    '^windows-servers: '                                      = 'needs three Windows servers'
     ': wiber (service|worker|install|backup schedule)'        = 'needs the service manager'
     '-Wiber(Service|Worker)|egister-WiberBackup'              = 'needs the service manager'
     ': (dotnet|git|\./build\.ps1|Expand-Archive) |PSResource' = 'builds or installs software'
