@@ -17,6 +17,7 @@ internal sealed partial class SimulatedNode
     private ReplicaEvent.PrefixRemoved? _prefixRemoved;
     private LogIndex _commitBefore;
     private long _turns;
+    private PendingRead? _unconfirmed;
     private ReplicaStatus? _status;
 
     /// <summary>The membership as of the last tick, as others are told of it.</summary>
@@ -88,6 +89,12 @@ internal sealed partial class SimulatedNode
     private void Look()
     {
         _checker.Acted(Id, Core, _commitBefore);
+        Check.That(
+            Core.DurableIndex <= LogIndex.Max(Core.PreviousIndex, Record.Previous.Index)
+                || Record.Holds(Core.DurableIndex, Core.EndAt(Core.DurableIndex).Term),
+            $"{Name} counts entry {Core.DurableIndex} as durable, but its disk lacks it");
+        Check.That(_unconfirmed?.Task is not { IsCompleted: true, Result: not null }, $"{Name} confirms a read without asking its peers");
+        _unconfirmed = null;
         _timerWatch!.Look(Core);
         _quorumWatch!.Look(Core);
         _commitBefore = Core.CommitIndex;
@@ -131,6 +138,10 @@ internal sealed partial class SimulatedNode
     {
         Term term = Core.CurrentTerm;
         received.Deliver(_replica!);
+        Check.That(
+            received.Message is not InstallSnapshot { Base.Link: var link } || received.Message.Term < term || _checker.IsForked
+                || Core.CommitIndex >= link.Index || Core.TermAt(link.Index) != link.Term,
+            $"{Name} would replace its log with a snapshot that the log matches");
         _timerWatch!.Received(received.From, received.Message, term, Core);
         _quorumWatch!.Received(received.From);
     }
@@ -143,6 +154,7 @@ internal sealed partial class SimulatedNode
             return;
         }
 
+        _unconfirmed = Core.Membership.Voters.Count > 2 ? read : null;
         _replica!.RequestRead(read);
     }
 

@@ -235,6 +235,7 @@ internal sealed partial class SimulatedNode
         _quorumWatch = new QuorumWatch(Name, _profile.ElectionTimeoutTicksMin);
         (Addresses, Dispatcher) = (new NodeAddresses(Config!), new SimulatedDispatcher(_world, Broker));
         Assemble(_data, life);
+        Check.That(Core.VotedFor == _data.State.HardState.VotedFor, $"{Name} has forgotten its vote");
         (Membership, _commitBefore, IsUp) = (Core.Membership, Core.CommitIndex, true);
         OpenCoordinator();
         After(_world.Random.Next(World.TickUs), Tick);
