@@ -31,7 +31,7 @@ $pages = @{
     }
     production      = @{ Blocks = 'ProductionGuideTests'; Nodes = 3 }
     queues          = @{ Setup = { Add-Csv; New-WiberQueue render; Add-DeadJob render render intro }; Fill = @{ '@41' = '@0' } }
-    recovery        = @{ Fill = @{ FILE = './'; ID = 'n1' } }
+    recovery        = @{ Fill = @{ FILE = './'; ID = 'n1'; PATH = '.wiber/n1' } }
     scaling         = @{ Fill = @{ 'broker1:9092' = '127.0.0.1:9093' }; Setup = { Start-Target; Send-WiberMessage moved tea } }
     schedules       = @{ Fill = @{ 'target.toml' = 'other/cluster.toml' }; Setup = { Start-Target } }
     schemas         = @{ Blocks = 'Manual.Tests.ps1' }
@@ -65,6 +65,7 @@ $rules = [ordered]@{
     ': wiber (run --reply|bundle --host|topics alter NAME)$'  = 'is a fragment'
     ': wiber (mirror|token|dead)$'                            = 'is a fragment'
     ': \S+ -(Nodes|Queue|First|Parallel 8)$|: Import-Csv \|'  = 'is a fragment'
+    ': Invoke-Command -HostName$'                             = 'is a fragment'
 
     ': wiber init'                                            = { Stop-Cluster; Remove-Item * -Recurse; Invoke-Step; Start-Cluster }
     'kcat -'                                                  = (Get-Command kcat -ErrorAction Ignore) ? { Invoke-Step } : 'needs kcat'
@@ -72,7 +73,13 @@ $rules = [ordered]@{
     ' --offline '                                             = { Stop-Cluster; Remove-Item *.wiberbackup; Invoke-Step; Start-Cluster }
     ': wiber-node --id'                                       = { Stop-Cluster; Invoke-Step -Until 'n1'; Start-Cluster }
     ': wiber-node --log-format'                               = { Stop-Cluster; Invoke-Step "$code --id n1" -Until '\{"'; Start-Cluster }
-    ': wiber (topics delete|quotas release) '                 = { Invoke-Step "$code --yes" }
+    ': wiber status --watch$'                                 = { Invoke-Step -Until 'leader' }
+    ' --salvage --from '                                      = { Stop-Cluster; Remove-Item *.wiberbackup; Invoke-Step; Start-Cluster }
+    '^recovery: wiber backup FILE'                            = { Remove-Item *.wiberbackup; Invoke-Step }
+    ': wiber restore FILE -c staging'                         = {
+        Invoke-Step 'mkdir staging; cp cluster.toml staging; wiber backup clone.wiberbackup'
+        Stop-Cluster; Invoke-Step $code.Replace('./', 'clone.wiberbackup'); Stop-Cluster; Start-Cluster
+    }
     ': wiber bench$'                                          = { Invoke-Step "$code --count 100" }
     ': Measure-WiberCluster$'                                 = { Invoke-Step "$code -Count 100" }
     ': wiber (gateway|up --web)'                              = { Invoke-Step -Until ':8080' }
