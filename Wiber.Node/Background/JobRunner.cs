@@ -11,18 +11,11 @@ internal sealed class JobRunner(Func<IReadOnlyList<PendingProposal>, bool> tryPr
     private const int BackoffFactor = 8;
 
     private const int BackoffMsMax = 30_000;
-    private const int StartMsMax = 3_000;
 
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<string, DateTimeOffset> _lastSuccess = new();
     private readonly List<(JobLane Lane, Func<Task> Start)> _lanes = [];
     private Task _run = Task.CompletedTask;
-
-    /// <summary>
-    /// Lanes without a signal only maintain data, so they wait for this task, for a limited time. Loading and compiling their code would
-    /// otherwise delay the first election.
-    /// </summary>
-    public Task Started { private get; init; } = Task.CompletedTask;
 
     public long NowMs => Environment.TickCount64;
 
@@ -38,7 +31,7 @@ internal sealed class JobRunner(Func<IReadOnlyList<PendingProposal>, bool> tryPr
     public void Add(IReadOnlyList<IJob> jobs, JobSignal? signal = null)
     {
         JobLane lane = CreateLane(jobs);
-        _lanes.Add((lane, () => Task.Run(() => RunAsync(lane, signal))));
+        _lanes.Add((lane, () => Task.Run(() => RunAsync(lane, signal ?? new JobSignal()))));
     }
 
     /// <summary>Adds a job that runs on a dedicated thread.</summary>
@@ -94,14 +87,8 @@ internal sealed class JobRunner(Func<IReadOnlyList<PendingProposal>, bool> tryPr
         }
     }
 
-    private async Task RunAsync(JobLane lane, JobSignal? signal)
+    private async Task RunAsync(JobLane lane, JobSignal signal)
     {
-        if (signal is null)
-        {
-            await Task.WhenAny(Started, Task.Delay(StartMsMax, Stopping));
-            signal = new JobSignal();
-        }
-
         long startedMs = Environment.TickCount64;
         while (true)
         {

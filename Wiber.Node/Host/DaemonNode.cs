@@ -44,7 +44,7 @@ internal sealed class DaemonNode : IAsyncDisposable
         (_network, _client) = Connect(addresses, clocks.Clock);
         var roles = new RoleLog(addresses, data.Self, _network.Contacts, logger);
         _replica = new ReplicaHost(data, _network, roles, logger, parts.OnFatal, parts.Stopping);
-        _jobs = new JobRunner(Loop.TryPropose, logger, parts.OnFatal) { Started = Loop.LeaderKnown };
+        _jobs = new JobRunner(Loop.TryPropose, logger, parts.OnFatal);
         _peers = new HttpPeers(addresses, _network, _client, parts.Clock, logger, _jobs.Stopping);
         _access = new AccessServices(parts, data, _replica, addresses, _client);
         var env = new NodeEnvironment(parts.Settings, parts.Disk, data, clocks, Random.Shared, _peers, _jobs, _replica, logger)
