@@ -78,8 +78,10 @@ internal sealed class WaitEndpoint(
             ? $"\"reads\" must have 1 to {WaitRequest.ReadsMax} items, but has {reads.Length}"
             : request.Id?.Length > IdCharsMax
             ? $"\"id\" has {request.Id.Length} characters, which exceeds the limit of {IdCharsMax}"
-            : reads.Any(each => each?.Topic is null || each.Partition < 0)
-            ? "each read must have a \"topic\", and its \"partition\" must not be negative"
+            : Array.FindIndex(reads, each => each?.Topic is null) is >= 0 and var unnamed
+            ? $"the field \"reads[{unnamed}].topic\" is missing"
+            : Array.FindIndex(reads, each => each.Partition < 0) is >= 0 and var negative
+            ? $"the field \"reads[{negative}].partition\" must not be negative"
             : reads.Any(each => each is { CorrelationId: not null } and not { Topic: ReplyAddress.RepliesTopic, Partition: not null })
             ? $"a read with a \"correlationId\" must specify a partition of the topic \"{ReplyAddress.RepliesTopic}\""
             : null;

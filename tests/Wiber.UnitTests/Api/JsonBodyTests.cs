@@ -16,6 +16,7 @@ public sealed class JsonBodyTests(SingleNode node) : IClassFixture<SingleNode>
     [InlineData("topics", """{"\ud800":1}""", "not valid Unicode")]
     [InlineData("wait", """{"reads":{}}""", "\"reads\" must be an array")]
     [InlineData("wait", """{"reads":[{"topic":"a"},{"topic":1}]}""", "\"reads[1].topic\" must be a string")]
+    [InlineData("wait", """{"reads":[{"topic":"a"},{}]}""", "\"reads[1].topic\" is missing")]
     [InlineData("groups/g/commits", """{"offsets":[{"topic":"a","partition":0}]}""", "\"offsets[0].offset\" is missing")]
     [InlineData("groups/g/commits", """{"offsets":null}""", "\"offsets\" must be an array")]
     [InlineData("groups/g/limit", "{}", "\"maxRunning\" is missing")]
