@@ -212,7 +212,8 @@ Describe 'A declared queue' {
     }
 }
 
-Describe 'Three lines' {
+# The PowerShell host for Wine cannot run a job process, which the killed worker is.
+Describe 'Three lines' -Tag NotOnWine {
     BeforeAll {
         $cluster = Start-ScenarioCluster
         Push-Location $TestDrive
