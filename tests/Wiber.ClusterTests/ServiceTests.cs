@@ -11,6 +11,10 @@ namespace Wiber.ClusterTests;
 /// The service of samples/Shop as a user runs it: orders come by HTTP, go through a topic, and are charged.
 /// <c>WIBER_OUTAGE_SECONDS</c> has the cluster down for longer.
 /// </summary>
+/// <remarks>
+/// The test kills the leader, redeploys the service and stops the cluster. It checks that each order is charged once. By default,
+/// the nodes restart at once.
+/// </remarks>
 public sealed class ServiceTests : IDisposable
 {
     private const int OrderCount = 400;

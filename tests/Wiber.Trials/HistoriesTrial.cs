@@ -6,6 +6,19 @@ using Wiber.Testing.Histories;
 namespace Wiber.Trials;
 
 /// <summary>Records what clients see while nodes are killed and suspended, and checks whether it is linearizable.</summary>
+/// <remarks>
+/// <para>The program exits with 1 if a history is not linearizable or the checkers disagree. It saves the history as NDJSON, one
+/// operation per line. The seed determines the order of faults and the clients' requests, but thread scheduling makes each run
+/// different.</para>
+/// <para>Stale reads: to provoke them, the test suspends the leader until another is elected. Eight readers query the old leader
+/// from 50 ms before it resumes until 300 ms after. The old leader thus resumes with requests waiting, while it still believes
+/// that it leads.</para>
+/// <para>The read consistency levels <c>leader</c> and <c>local</c> are not linearizable by design, so the checkers must reject
+/// their histories (<c>--reads leader</c>, <c>--reads local</c>). A <c>local</c> read is stale at any node that lags
+/// briefly.</para>
+/// <para>A read with <c>consistency=leader</c> can be stale in two ways. A suspended leader can resume and respond before it
+/// learns of its successor. Or a new leader can respond before it has applied its whole log.</para>
+/// </remarks>
 internal static class HistoriesTrial
 {
     private const int LogLinesShown = 12;

@@ -6,6 +6,12 @@ using Wiber.Testing.Requests;
 namespace Wiber.Trials;
 
 /// <summary>Generated HTTP and Kafka requests against three nodes whose heaps are capped, and then a restart of all nodes.</summary>
+/// <remarks>
+/// <para><c>--plaintext</c> runs without TLS and tokens, which enables redirects and the POST fast path.</para>
+/// <para>Requests are sent in episodes. Six run at once and share topics, so replaying one alone may not reproduce a race.
+/// Requests that add a node use only the test cluster's own addresses; stop and restart only validate. Besides crashes and
+/// internal errors, an operation that never succeeds fails the run, because its requests did not get past the first check.</para>
+/// </remarks>
 internal static class RequestsTrial
 {
     private const long HeapBytesMax = 512 * 1024 * 1024;

@@ -1,6 +1,14 @@
 namespace Wiber.Testing.Endurance;
 
 /// <summary>Compares the findings of doctor with the faults that were injected into a cluster of three voters.</summary>
+/// <remarks>
+/// <para>A client runs the cluster checks of <c>wiber doctor</c> twice a second, and this class compares the
+/// findings with the faults. Doctor must name the node and the symptom within 10 s, and end the warning within 2 s of the
+/// recovery. A new address, a corrupt archive and a corrupt state store may go unreported if the node recovers within
+/// 10 s.</para>
+/// <para>The check ignores a missing leader during an election, the short-lived certificates, the quotas that the load exceeds on
+/// purpose, and stalls of the machine.</para>
+/// </remarks>
 public sealed class DoctorChecker(EnduranceHistory history)
 {
     public const long LimitMs = 10_000;

@@ -4,6 +4,21 @@ namespace Wiber.Testing.Endurance;
 public sealed record EnduranceVerdict(string Check, IReadOnlyList<string> Findings);
 
 /// <summary>Judges an endurance trial from its records alone.</summary>
+/// <remarks>
+/// <para>It checks that:</para>
+/// <list type="bullet">
+/// <item>messages, jobs, transactions, schedules and quotas keep their guarantees, and the state digests match;</item>
+/// <item>none of Wiber's clients waits more than 5 s. A consumer must progress in every partition, and a group counts as one
+/// client. Kafka clients, which have their own timeouts, must resume within a minute. Time does not count while a majority is
+/// down or has no space, or while the whole machine stalls. A killed client, and the group of a killed worker, get 10 s, which is
+/// the session timeout;</item>
+/// <item>memory, open files and disk use are bounded. In runs of at least twelve minutes, their peak in the last third is also at
+/// most 1.25 times that in the first, plus 32 MiB, 20 files, and 4 MiB and the kept messages respectively. Each disk is compared
+/// with the fullest disk of the first third. In runs of at least 50 minutes, the node that is not restarted must level off: its
+/// median anonymous memory in the last third exceeds the higher of the other two by at most 3 % of its median RSS in the first
+/// third. Mapped files are excluded, because the kernel can reclaim them at any time.</item>
+/// </list>
+/// </remarks>
 public static class EnduranceChecker
 {
     public static IReadOnlyList<EnduranceVerdict> Check(EnduranceHistory history)

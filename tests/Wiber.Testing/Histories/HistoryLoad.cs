@@ -8,6 +8,13 @@ namespace Wiber.Testing.Histories;
 /// Concurrent clients whose operations are recorded. Each lane has publishers, patient and impatient ones, and a reader at each
 /// node that waits there whatever happens to the node: its question is among the first that a resumed node answers.
 /// </summary>
+/// <remarks>
+/// <para>A publish and its retries count as one operation, because they share a producer sequence number. A read of a topic that
+/// does not exist yet counts as a read of an empty log. The history ends with a linearizable read of every whole topic at every
+/// node.</para>
+/// <para>Some publishers time out after 400 ms, which produces unknown outcomes. After 1,500 attempted operations, clients move
+/// to a new topic to keep each history short enough to check.</para>
+/// </remarks>
 public sealed class HistoryLoad : IAsyncDisposable
 {
     /// <summary>The client that reads every topic when all others have ended.</summary>

@@ -1,6 +1,6 @@
 namespace Wiber.Testing.Histories;
 
-/// <summary>What can be wrong with the history of an append-only log; docs/internals/testing.md proves that this is all.</summary>
+/// <summary>What can be wrong with the history of an append-only log; <c>LogOrderChecker</c> proves that this is all.</summary>
 public enum LogAnomalyKind
 {
     /// <summary>An offset has two different messages.</summary>

@@ -10,6 +10,16 @@ using Wiber.Testing;
 namespace Wiber.Trials.Corruptions;
 
 /// <summary>Seeded corruptions of every kind of file of one or several nodes. See docs/internals/corruption.md.</summary>
+/// <remarks>
+/// <para>Each seed selects a file of one node, and flips a bit, overwrites a page, truncates the file, deletes it or puts an
+/// older copy back. Every response must be correct or a transient error. All nodes must become healthy voters again, or a single
+/// node must report the loss.</para>
+/// <para>A failure prints the command that repeats its choices. The content of the files also depends on timing. Unit tests cover
+/// the short-lived files in <c>snapshot/</c>.</para>
+/// <para><c>--victims 3 --cases 300</c> corrupts two or three nodes at once. The cluster must recover within 90 s if every entry
+/// that a majority had has an intact copy, and a majority has its identity and vote. Otherwise a node may report a specific
+/// reason instead. A corrupt archive file, or an archive with an older manifest, counts as lost completely.</para>
+/// </remarks>
 internal sealed class CorruptionsTrial(BackupFile backup, int victims)
 {
     /// <summary>Consecutive seeds share a cluster. With one victim, every fifth cluster is a single node.</summary>

@@ -7,6 +7,15 @@ using Wiber.Testing.Networks;
 namespace Wiber.Trials.Endurance;
 
 /// <summary>Runs all features together on three hosts, under a month's events. See docs/internals/testing.md.</summary>
+/// <remarks>
+/// <para>Three nodes are set up as in the production guide, each in a network namespace with a tmpfs of 128 MiB. Log
+/// segments have 1 MiB. Certificates last two minutes, and expiring topics keep messages for at most five.</para>
+/// <para>Events occur one at a time, and all kinds once in every four minutes. They include failed leaders, replaced hosts,
+/// corrupt files, hanging and full disks, revoked tokens and restores. Each fault of the leader lasts longer than a client may
+/// pause. All nodes are killed only once. Afterwards, one node is never restarted, so that it can show a leak.</para>
+/// <para>The trial does not change the leader while a killed member's session is running out. Every new leader restarts the
+/// session timers, so that member's partitions would wait for up to another 10 s.</para>
+/// </remarks>
 internal sealed class EnduranceTrial(EnduranceOptions options, Hosts hosts, Recorder recorder)
 {
     /// <summary>The part of the duration that is left for the clients to finish, and for the checks.</summary>

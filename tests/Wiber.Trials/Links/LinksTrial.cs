@@ -9,7 +9,17 @@ using Wiber.Testing.Networks;
 
 namespace Wiber.Trials.Links;
 
-/// <summary>Three nodes with default settings and TLS on limited links. See docs/internals/testing.md.</summary>
+/// <summary>Three nodes with default settings and TLS on limited links.</summary>
+/// <remarks>
+/// <para><c>--rate</c> limits each direction between a node and all others together; 0 is unlimited. <c>--loss</c> also applies
+/// to each direction.</para>
+/// <para>Five producers with default options and unlimited links send requests of 200 bytes to 8 MiB without a pause, and read
+/// each one back. The trial fails on an election, an error, a lost or duplicated message, or a node with more than 1 GiB of
+/// memory. In a run of ten minutes or more, a node's peak memory in the last third must be within 25 % plus 64 MiB of that in the
+/// first.</para>
+/// <para><c>catch-up</c> wipes a follower twice: it recovers from the log, and then from a snapshot and the archive. The bytes
+/// that reach it, with packet headers, must be at most 1.2 times the payloads, which are random.</para>
+/// </remarks>
 internal sealed class LinksTrial(LinksOptions options, NodeNetwork network, TestCluster cluster, CancellationToken interrupted)
 {
     private const int MiB = 1 << 20;

@@ -10,6 +10,11 @@ namespace Wiber.Trials.Workers;
 /// Runs jobs on programs, script blocks and hosted consumers while workers are stopped, killed and added and leaders are killed.
 /// <see cref="JobChecker"/> then checks the workers' own records.
 /// </summary>
+/// <remarks>
+/// A job cannot record when it was acknowledged, so the trial polls the committed offsets every 50 ms. In a queue, the committed
+/// offset waits for all earlier jobs and can lag far behind a job's acknowledgement. To cover that gap, a job that succeeded may
+/// run again only if its worker was killed within 5 s.
+/// </remarks>
 internal sealed class WorkersTrial(WorkersOptions options, TestCluster cluster, string folder)
 {
     private const int BurstJobs = 500;

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace Wiber.UnitTests.Testing;
 
 /// <summary>
-/// The proof in docs/internals/testing.md, tried: over thousands of small random histories, right ones and corrupted ones, the order
+/// The proof in <c>LogOrderChecker</c>, tried: over thousands of small random histories, right ones and corrupted ones, the order
 /// conditions say exactly what a search over all orders says, with the unknown outcomes as they are and reduced.
 /// </summary>
 public sealed class CheckerAgreementTests(ITestOutputHelper output)
