@@ -46,7 +46,7 @@ internal sealed class MemoryBrokerContents
 
     public LogIndex ReclaimRequestedAt { get; set; }
 
-    public MemorySchedules Schedules { get; } = new();
+    public SortedDictionary<string, StoredSchedule> Schedules { get; } = new(StringComparer.Ordinal);
 
     public SortedDictionary<(int Topic, int Partition, long Block), LiveBlockRow> LiveBlocks { get; } = [];
 
@@ -115,7 +115,15 @@ internal sealed class MemoryBrokerContents
         ApplyFilters(delta);
         ApplyCompaction(delta.Compaction);
         ReclaimRequestedAt = delta.ReclaimRequestedAt;
-        Schedules.Apply(delta.Schedules);
+        foreach ((string name, StoredSchedule? schedule) in delta.Schedules)
+        {
+            Schedules.Remove(name);
+            if (schedule is not null)
+            {
+                Schedules.Add(name, schedule);
+            }
+        }
+
         if (delta.Trims.Count > 0)
         {
             RemoveTrimmed(delta.Trims.ToDictionary(trim => (trim.Topic, trim.Partition)));
@@ -142,7 +150,7 @@ internal sealed class MemoryBrokerContents
         Owners = [.. Owners.Values],
         Transactions = [.. Transactions.Values],
         ReclaimRequestedAt = ReclaimRequestedAt,
-        Schedules = Schedules.ToArray(),
+        Schedules = [.. Schedules.Values],
     };
 
     private void ApplyCompaction(CompactionChanges changes)
