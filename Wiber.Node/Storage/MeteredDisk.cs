@@ -91,7 +91,6 @@ internal sealed class StorageCounters
     private long _syncs;
     private long _bytesWritten;
     private long _lastSyncUs;
-    private long _maxSyncUs;
 
     /// <summary>Gathered writes.</summary>
     public long Writes => Volatile.Read(ref _writes);
@@ -107,9 +106,6 @@ internal sealed class StorageCounters
     /// <summary>How long the last sync of a file or folder took, in microseconds.</summary>
     public long LastSyncUs => Volatile.Read(ref _lastSyncUs);
 
-    /// <summary>How long the slowest took, in microseconds.</summary>
-    public long MaxSyncUs => Volatile.Read(ref _maxSyncUs);
-
     public void OnWrite(long bytes)
     {
         Interlocked.Increment(ref _writes);
@@ -124,6 +120,5 @@ internal sealed class StorageCounters
         SyncDurations.Record(ticks);
         Interlocked.Increment(ref _syncs);
         Volatile.Write(ref _lastSyncUs, durationUs);
-        Volatile.Write(ref _maxSyncUs, Math.Max(Volatile.Read(ref _maxSyncUs), durationUs));
     }
 }

@@ -62,7 +62,8 @@ internal sealed class ScheduleJsonWriter(
         json.WriteString("timeZone"u8, definition.TimeZone);
 
         // Browsers do not know the Windows names, which have no slash.
-        if (definition.TimeZone != "UTC" && !definition.TimeZone.Contains('/', StringComparison.Ordinal) && FindCalendar(definition) is { } zoned)
+        if (definition.TimeZone != "UTC" && !definition.TimeZone.Contains('/', StringComparison.Ordinal)
+            && CronCalendar.Find(definition) is { } zoned)
         {
             json.WriteString("ianaTimeZone"u8, zoned.ZoneId);
         }
@@ -87,7 +88,7 @@ internal sealed class ScheduleJsonWriter(
             json.WriteString("warning"u8, warning);
         }
 
-        if (hasPreview && schedule.IsActive && FindCalendar(definition) is { } calendar)
+        if (hasPreview && schedule.IsActive && CronCalendar.Find(definition) is { } calendar)
         {
             json.WriteStartArray("nextRuns"u8);
             foreach (DateTimeOffset run in calendar.ListFrom(schedule.NextUs).Take(PreviewRuns))
@@ -123,19 +124,6 @@ internal sealed class ScheduleJsonWriter(
             json.WriteStartObject("scheduleErrors"u8);
             Array.ForEach(shown, schedule => json.WriteString(schedule.Name, FindError(schedule) ?? "its next run is more than a minute late"));
             json.WriteEndObject();
-        }
-    }
-
-    /// <summary>Null if the schedule was created by a node with newer time zone data.</summary>
-    private static CronCalendar? FindCalendar(ScheduleDefinition definition)
-    {
-        try
-        {
-            return new CronCalendar(definition.Cron, definition.TimeZone);
-        }
-        catch (FormatException)
-        {
-            return null;
         }
     }
 

@@ -52,6 +52,19 @@ internal sealed class CronCalendar
     /// <summary>The IANA name of the time zone.</summary>
     public string ZoneId => _zone.Id;
 
+    /// <summary>Null if the schedule was created by a node with newer time zone data.</summary>
+    public static CronCalendar? Find(ScheduleDefinition definition)
+    {
+        try
+        {
+            return new CronCalendar(definition.Cron, definition.TimeZone);
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Returns the first occurrence after a time, or <see cref="StoredSchedule.NeverUs"/>.</summary>
     public long FindNext(long afterUs)
     {

@@ -42,26 +42,14 @@ internal sealed class ScheduleRewind(MessageBroker broker, DelayedDelivery delay
         }
     }
 
-    private static CronCalendar? FindCalendar(ScheduleDefinition definition)
-    {
-        try
-        {
-            return new CronCalendar(definition.Cron, definition.TimeZone);
-        }
-        catch (FormatException)
-        {
-            // DueSchedules pauses the schedule when it is due.
-            return null;
-        }
-    }
-
     private List<PlanSchedule> Scan(CalendarTime now)
     {
         List<PlanSchedule> commands = [];
         HashSet<StoredSchedule> ahead = [];
         foreach (StoredSchedule schedule in broker.Schedules.ToArray().Where(each => each.IsActive && each.Next > now))
         {
-            CronCalendar? calendar = FindCalendar(schedule.Definition);
+            // Without a calendar, DueSchedules pauses the schedule when it is due.
+            CronCalendar? calendar = CronCalendar.Find(schedule.Definition);
             if (calendar?.FindUnpublished(schedule, now.Us) is { } nextUs && nextUs < schedule.NextUs)
             {
                 commands.Add(new PlanSchedule(schedule.Name, schedule.Version, ScheduleState.Active, nextUs));

@@ -188,7 +188,6 @@ public sealed class LogStoreTests
         Assert.Equal(
             (1, 1, OneSegment.SegmentBytes - SegmentHeader.Bytes), CountOf(() => store.Persist([Batch(_log.AppendMany(4, 64))])));
         Assert.Equal((1, 1, 512), CountOf(() => store.Persist([Batch(_log.AppendMany(4, 64))])));
-        Assert.True(counters.MaxSyncUs >= counters.LastSyncUs);
 
         (long Writes, long Syncs, long Bytes) CountOf(Action change)
         {
