@@ -101,7 +101,7 @@ try
     if (options.MarkdownFile is { } file)
     {
         string report = MarkdownReport.Write(options, commandLine, wiber.IsNative, systems, skipped, results);
-        File.WriteAllText(file, MarkdownReport.KeepSummary(report, file) + MarkdownReport.ReadOtherMeasurements(file));
+        File.WriteAllText(file, report);
     }
 
     string[] judged = [SystemNames.Wiber, SystemNames.WiberTls, SystemNames.WiberTrimmed, SystemNames.WiberDistant];

@@ -8,8 +8,6 @@ namespace Wiber.Benchmarks.Reports;
 internal static class MarkdownReport
 {
     private const string NodeFolder = "out/native";
-    private const string SectionStart = "\n## ";
-    private const string OtherMeasurements = "\n## Other measurements\n";
 
     /// <summary>Writes the document.</summary>
     /// <param name="options">What was asked for.</param>
@@ -37,7 +35,7 @@ internal static class MarkdownReport
             "",
             "## Method",
             "",
-            "`tests/Wiber.Benchmarks` generates this page up to the end of this section, except for the summary.",
+            "`tests/Wiber.Benchmarks` generates this page.",
             "",
             "```sh",
             .. isNative
@@ -85,21 +83,4 @@ internal static class MarkdownReport
         ];
         return string.Join('\n', lines) + "\n";
     }
-
-    /// <summary>Inserts the summary of an existing page, if it has one, before the first section of a new report.</summary>
-    public static string KeepSummary(string report, string file)
-    {
-        string? summary = Array.Find(ReadPage(file).Split(SectionStart), each => each.StartsWith("Summary\n", StringComparison.Ordinal));
-        return summary is null ? report : report.Insert(report.IndexOf(SectionStart, StringComparison.Ordinal), SectionStart + summary);
-    }
-
-    /// <summary>Returns the last section of an existing report, which holds the results of other programs, or an empty string.</summary>
-    public static string ReadOtherMeasurements(string file)
-    {
-        string report = ReadPage(file);
-        int start = report.IndexOf(OtherMeasurements, StringComparison.Ordinal);
-        return start < 0 ? "" : report[start..];
-    }
-
-    private static string ReadPage(string file) => File.Exists(file) ? File.ReadAllText(file).ReplaceLineEndings("\n") : "";
 }
