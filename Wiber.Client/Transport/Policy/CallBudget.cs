@@ -10,10 +10,11 @@ internal sealed class CallBudget(ClientPolicy policy, TimeSpan timeout, long sta
     private const int BrokenTransfersMax = 3;
 
     private long _lastProgress = Timing.Never;
+    private long _setupMs;
     private int _brokenTransfers;
     private bool _hasAttemptProgressed;
 
-    public long Expiry => (policy.HasDeadline ? start : Math.Max(start, _lastProgress)) + timeout.ToMs();
+    public long Expiry => (policy.HasDeadline ? start : Math.Max(start + _setupMs, _lastProgress)) + timeout.ToMs();
 
     public long LeftMs => Expiry - policy.Time.Now;
 
@@ -21,6 +22,12 @@ internal sealed class CallBudget(ClientPolicy policy, TimeSpan timeout, long sta
 
     /// <summary>The call has waited in one of the client's own queues, where the progress of the requests ahead counts.</summary>
     public void NoteQueued() => Restart(policy.LastProgress);
+
+    /// <summary>
+    /// Opening a connection is progress. A timeout closes the connection, so if a slow handshake left too little time for the
+    /// response, every call would fail. Only the longest setup counts, so that reconnecting cannot extend a call indefinitely.
+    /// </summary>
+    public void NoteConnected(long setupMs) => _setupMs = Math.Max(_setupMs, setupMs);
 
     public void NoteTransfer(long time)
     {

@@ -45,6 +45,7 @@ internal sealed class ConnectionSetup
         if (isOpen)
         {
             _request?.NoteConnected();
+            _request?.Budget?.NoteConnected(_time.Now - Start);
         }
     }
 }

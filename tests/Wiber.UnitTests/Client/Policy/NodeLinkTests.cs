@@ -104,6 +104,22 @@ public sealed class NodeLinkTests
     }
 
     [Theory]
+    [InlineData(false, 300, 2_200, true)]
+    [InlineData(false, 60_000, 3_900, false)]
+    [InlineData(true, 300, 2_000, false)]
+    public void A_slow_handshake_counts_against_a_deadline_but_not_against_an_idle_timeout(
+        bool isDeadline, int responseMs, int endMs, bool succeeds)
+    {
+        var timeout = TimeSpan.FromSeconds(2);
+        var bench = new PolicyBench(isDeadline ? new() { CallTimeout = timeout } : new WiberClientOptions().WithIdleTimeout(timeout), 1);
+        bench.Hosts[0].HandshakeMs = 1_900;
+
+        SimulatedCall call = bench.Finish(bench.Write((_, _) => bench.After(responseMs)));
+
+        Assert.Equal((succeeds, endMs), (call.End!.Error is null, (int)bench.Now));
+    }
+
+    [Theory]
     [InlineData(900, 1)]
     [InlineData(4_000, 3)]
     public void An_overloaded_client_opens_at_most_one_connection_per_node(int handshakeMs, int connections)
