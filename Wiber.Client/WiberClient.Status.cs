@@ -73,7 +73,11 @@ public sealed partial class WiberClient
     /// </summary>
     /// <returns>The cluster status. A node that does not respond in time is included with the information available.</returns>
     public async Task<ClusterStatus> GetClusterStatusAsync(CancellationToken cancellationToken = default) =>
-        (await SurveyAsync(skipsDisconnected: false, cancellationToken).ConfigureAwait(false)).Status;
+        (await SurveyAsync(cancellationToken).ConfigureAwait(false)).Status;
+
+    /// <summary>The health check of Hosting 0.5.0 calls this overload.</summary>
+    internal Task<(ClusterStatus Status, NodeStatus[] Responses)> SurveyAsync(CancellationToken cancellationToken) =>
+        SurveyAsync(skipsDisconnected: false, cancellationToken);
 
     /// <summary>Returns the result of <see cref="GetClusterStatusAsync"/>, and the response of each node.</summary>
     internal async Task<(ClusterStatus Status, NodeStatus[] Responses)> SurveyAsync(

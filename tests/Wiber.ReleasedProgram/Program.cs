@@ -1,8 +1,13 @@
 // Uses only the API of the last release, as its guides showed it. It throws if a result differs.
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Reflection;
+using System.Reflection.Metadata;
+using System.Reflection.Metadata.Ecma335;
+using System.Reflection.PortableExecutable;
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Wiber.Client;
 using Wiber.Client.Api;
@@ -17,6 +22,8 @@ CancellationToken token = deadline.Token;
 await using WiberTestCluster cluster = await WiberTestCluster.StartAsync();
 using var client = new WiberClient(ClusterConfig.Load(cluster.Config.FilePath), new() { CallTimeout = TimeSpan.FromMinutes(1) });
 
+ResolveReferences(typeof(ITopic<>).Assembly);
+ResolveReferences(typeof(WiberTestCluster).Assembly);
 await PublishAndConsumeAsync();
 await RequestAsync();
 await RunServiceAsync();
@@ -75,10 +82,27 @@ async Task RunServiceAsync()
     await host.Services.GetRequiredService<ITopic<int>>().PublishAsync(7, id: "order-7");
     await host.StartAsync();
     Expect(7, await handled.Task.WaitAsync(token));
+    HealthReport health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(token);
+    Expect(null, health.Entries["wiber"].Exception);
     await host.StopAsync();
 
     Expect("send orders: 7 tags, process orders: 8 tags", string.Join(", ", spans.Select(Describe)));
     Expect(spans.First().Id, spans.Last().ParentId);
+}
+
+// These packages also call internal members of Wiber.Client, and a missing one would otherwise fail only when it is called.
+static void ResolveReferences(Assembly assembly)
+{
+    using var file = new PEReader(File.OpenRead(assembly.Location));
+    MetadataReader metadata = file.GetMetadataReader();
+    foreach (MemberReferenceHandle member in metadata.MemberReferences)
+    {
+        // A member of a generic type can be resolved only with the type arguments of its caller.
+        if (metadata.GetMemberReference(member).Parent.Kind == HandleKind.TypeReference)
+        {
+            assembly.ManifestModule.ResolveMember(MetadataTokens.GetToken(member));
+        }
+    }
 }
 
 static string Describe(Activity span) => $"{span.OperationName}: {span.TagObjects.Count()} tags";
