@@ -13,6 +13,7 @@ internal sealed partial class SimulatedNode : IReplicaHost
     private const int FullRetryUs = 300_000;
 
     private readonly Queue<ApplierJob> _applyJobs = new();
+    private IReadOnlyList<LogEntry> _lastAppended = [];
     private bool _isApplying;
 
     public int HandoverOffers { get; private set; }
@@ -35,11 +36,18 @@ internal sealed partial class SimulatedNode : IReplicaHost
             $"writes {batch.Sequence}: {batch.HardState} {batch.Chunks.Count} chunks, "
                 + $"reset {batch.Reset?.Link.Index}, from {batch.TruncateFrom}, {batch.Entries.Count} entries");
         _checker.Written(Id, Core, batch);
+        _lastAppended = batch.Entries;
         _storage!.Persist(batch);
     }
 
     void IReplicaOutput.Send(NodeId to, RaftMessage message)
     {
+        if (_world.ProbesHaveEntries && message is AppendEntries { Entries: [] } probe && _lastAppended is [var first, ..]
+            && probe.PreviousTerm < probe.Term && (first.Index, first.Term) == (probe.PreviousIndex.Next, probe.Term))
+        {
+            message = probe with { Entries = [first] };
+        }
+
         _world.Trace.Line(Name, $"-> {to} {message}");
         _checker.Sent(Id, Core, Record, to, message);
         _network.Send(Id, to, message);

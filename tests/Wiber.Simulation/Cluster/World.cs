@@ -23,6 +23,9 @@ internal sealed record World(
     /// <inheritdoc cref="SimulationOptions.OmittedJob"/>
     public string? OmittedJob { get; init; }
 
+    /// <inheritdoc cref="SimulationOptions.ProbesHaveEntries"/>
+    public bool ProbesHaveEntries { get; init; }
+
     /// <summary>Nothing bad happens any more: the cluster has to show that it recovers.</summary>
     public bool IsHealed { get; set; }
 
@@ -34,6 +37,14 @@ internal sealed record World(
 
     /// <summary>Runs the next tick. An event that stands for a slow thread calls it to let time pass.</summary>
     public required Action RunTick { get; init; }
+
+    public void RunTicks(int count)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            RunTick();
+        }
+    }
 
     /// <summary>An id that no other one is, as long as the seed is the same.</summary>
     public Guid NextGuid()

@@ -21,7 +21,7 @@ internal sealed class LossDrill(World world, List<SimulatedNode> members, FaultI
     private IEnumerable<SimulatedNode> Keepers => members.Where(node => _copies[node].HasDisk);
 
     /// <summary>Returns true if the cluster must now recover, and false after it has waited correctly.</summary>
-    public bool Run()
+    public bool Run(IEnumerable<SimulatedNode> formerMembers)
     {
         members.ForEach(node => faults.Hold(node));
         ArchivedMessage[] archived = [.. ListArchived(members)];
@@ -34,7 +34,7 @@ internal sealed class LossDrill(World world, List<SimulatedNode> members, FaultI
             Wait("no majority of disks", () => !members.Exists(node => node is { IsUp: true, Core.Role: Role.Leader })
                 && members.Except(Keepers).All(node => node.IsUp ? !node.IsHealthy : node.Wait is not null));
         }
-        else if (!_copies.Values.Any(copy => copy.HasMembers))
+        else if (!_copies.Values.Any(copy => copy.HasMembers) && !RecoversMembershipFrom(formerMembers))
         {
             Wait("no membership", () => Keepers.All(node => !node.IsUp && node.Wait is not null));
         }
@@ -69,6 +69,21 @@ internal sealed class LossDrill(World world, List<SimulatedNode> members, FaultI
         }
     }
 
+    /// <summary>
+    /// A removed node can supply the membership at the start of a member's log if its own log reaches that far. The member's log has
+    /// the later changes. Members ask only the nodes in their cluster.toml, so waiting is correct too.
+    /// </summary>
+    private bool RecoversMembershipFrom(IEnumerable<SimulatedNode> formerMembers)
+    {
+        if (!formerMembers.Any(former => Keepers.Any(node => former.Record.LastIndex >= node.Record.Previous.Index)))
+        {
+            return false;
+        }
+
+        world.RunTicks(WaitTicks);
+        return Keepers.Any(node => node.IsUp);
+    }
+
     private bool IsLive(ArchivedMessage message) => message.IsLive(topics);
 
     private IEnumerable<ArchivedMessage> ListArchived(IEnumerable<SimulatedNode> nodes, string folder = StorageLayout.ArchiveFolder) =>
@@ -80,11 +95,7 @@ internal sealed class LossDrill(World world, List<SimulatedNode> members, FaultI
         world.Tally.Add($"loss drills that must wait: {reason}");
         ArchivedMessage[] messages = [.. ListArchived(members)];
         LogIndex stored = members.Max(node => node.StoredIndex);
-        for (int tick = 0; tick < WaitTicks; tick++)
-        {
-            world.RunTick();
-        }
-
+        world.RunTicks(WaitTicks);
         Check.That(isReported(), $"the cluster has {reason}, but does not wait and report that");
         Check.That(members.Max(node => node.StoredIndex) >= stored, $"the waiting cluster gave up its newest state");
         Check.That(

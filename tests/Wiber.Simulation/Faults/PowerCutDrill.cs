@@ -23,11 +23,7 @@ internal sealed class PowerCutDrill(World world, List<SimulatedNode> members, Fa
         members.ForEach(node => node.TearsNextWrite = world.Random.Next(3) > 0);
         members.ForEach(faults.PreventRestart);
         Propose(leader, BatchEntries);
-        for (int i = 0; i < WriteTicksMax; i++)
-        {
-            world.RunTick();
-        }
-
+        world.RunTicks(WriteTicksMax);
         foreach (SimulatedNode node in members)
         {
             faults.Hold(node, losesPower: true);

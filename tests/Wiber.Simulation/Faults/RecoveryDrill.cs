@@ -31,7 +31,7 @@ internal sealed class RecoveryDrill(World world, List<SimulatedNode> members, Fa
     private void SwapFolders()
     {
         _voters.ForEach(node => node.MountCopyOf(_voters[(_voters.IndexOf(node) + 1) % _voters.Count]));
-        RunTicks(400);
+        world.RunTicks(400);
     }
 
     /// <summary>Each of the last entries stays intact on only one voter, and no voter has them all.</summary>
@@ -53,7 +53,7 @@ internal sealed class RecoveryDrill(World world, List<SimulatedNode> members, Fa
         holders.ForEach(node => faults.Hold(node, losesPower: true));
         holders[1..].ForEach(node => node.RotEntry(last));
         members.FindAll(node => node != holders[0]).ForEach(faults.Release);
-        RunTicks(300);
+        world.RunTicks(300);
     }
 
     /// <summary>Only one node has not forgotten the last entries, and all nodes start together.</summary>
@@ -75,11 +75,11 @@ internal sealed class RecoveryDrill(World world, List<SimulatedNode> members, Fa
     {
         List<SimulatedNode> corrupt = _voters[1..(((_voters.Count - 1) / 2) + 1)].FindAll(node => node.RotArchive());
         corrupt.ForEach(node => node.IsFetchBlocked = true);
-        RunTicks(900);
+        world.RunTicks(900);
         faults.Hold(_voters[0]);
         _voters[0].Rot(path => path == StorageLayout.Identity);
         faults.Release(_voters[0]);
-        RunTicks(300);
+        world.RunTicks(300);
         corrupt.ForEach(node => node.IsFetchBlocked = false);
     }
 
@@ -106,13 +106,5 @@ internal sealed class RecoveryDrill(World world, List<SimulatedNode> members, Fa
             },
             "the entries of the recovery drill are committed");
         return holders[0].Record.LastIndex;
-    }
-
-    private void RunTicks(int count)
-    {
-        for (int i = 0; i < count; i++)
-        {
-            world.RunTick();
-        }
     }
 }

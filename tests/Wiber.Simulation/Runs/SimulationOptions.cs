@@ -26,6 +26,12 @@ public sealed record SimulationOptions(int Seed, int Ticks, int Nodes = 0, Mutan
         init;
     }
 
+    /// <summary>
+    /// Whether a new leader sends its first entry without waiting for a response, as Raft allows. Only then can a follower truncate
+    /// entries that it is still writing, because its first response in a term waits for all earlier writes.
+    /// </summary>
+    public bool ProbesHaveEntries { get => field || Mutant is Mutant.CountsReplacedWrites; init; }
+
     /// <summary>The name of a background job that no node runs, which the run should notice.</summary>
     public string? OmittedJob { get; init; }
 }

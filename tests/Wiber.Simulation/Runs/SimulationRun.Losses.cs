@@ -68,7 +68,7 @@ public sealed partial class SimulationRun
         }
 
         stopped.ForEach(node => node.Kill());
-        if (new LossDrill(_world, stopped, _faults, _model.Topics).Run())
+        if (new LossDrill(_world, stopped, _faults, _model.Topics).Run(_nodes.Except(stopped)))
         {
             List<SimulatedNode>? members = null;
             WaitFor(() => (members = FindMembersAtRest()) is not null, "all members at rest after the loss drill");

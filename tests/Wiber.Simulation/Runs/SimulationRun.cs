@@ -89,6 +89,7 @@ public sealed partial class SimulationRun
         {
             RunTick = Tick,
             OmittedJob = options.OmittedJob,
+            ProbesHaveEntries = options.ProbesHaveEntries,
         };
         int machines = voters + (plan.ChangeInterval > 0 ? SpareMachines : 0);
         _network = new SimulatedNetwork(_world, machines);
