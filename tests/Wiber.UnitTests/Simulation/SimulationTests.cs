@@ -82,6 +82,17 @@ public sealed class SimulationTests
         Enumerable.Range(0, 20),
         i => SimulationRun.Run(new SimulationOptions(firstSeed + (60 * i), Ticks: 1_500, Nodes: 3) { OmittedJob = job }).Failure is not null);
 
+    [FullSearchTheory]
+    [InlineData(3)]
+    public void A_replaced_write_counts_as_durable_only_with_the_bug(int firstSeed)
+    {
+        SimulationOptions found = Enumerable.Range(firstSeed, 100)
+            .Select(seed => new SimulationOptions(seed, Ticks, Nodes: 3, Mutant.CountsReplacedWrites))
+            .First(options => SimulationRun.Run(options).Failure?.Contains("as durable", StringComparison.Ordinal) == true);
+
+        Assert.Null(SimulationRun.Run(found with { Mutant = Mutant.None, ProbesHaveEntries = true }).Failure);
+    }
+
     /// <summary>Every tenth seed has small disks.</summary>
     [FullSearchTheory]
     [InlineData(Mutant.LogIgnoresReserve, 9, "exhausted its own disk")]
