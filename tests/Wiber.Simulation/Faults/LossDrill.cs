@@ -75,12 +75,12 @@ internal sealed class LossDrill(World world, List<SimulatedNode> members, FaultI
     /// </summary>
     private bool RecoversMembershipFrom(IEnumerable<SimulatedNode> formerMembers)
     {
-        if (!formerMembers.Any(former => Keepers.Any(node => former.Record.LastIndex >= node.Record.Previous.Index)))
+        if (!formerMembers.Any(former => former.IsRunning && Keepers.Any(node => former.Record.LastIndex >= node.Record.Previous.Index)))
         {
             return false;
         }
 
-        world.RunTicks(WaitTicks);
+        RunAndCheckCopies();
         return Keepers.Any(node => node.IsUp);
     }
 
@@ -93,10 +93,15 @@ internal sealed class LossDrill(World world, List<SimulatedNode> members, FaultI
     private void Wait(string reason, Func<bool> isReported)
     {
         world.Tally.Add($"loss drills that must wait: {reason}");
+        RunAndCheckCopies();
+        Check.That(isReported(), $"the cluster has {reason}, but does not wait and report that");
+    }
+
+    private void RunAndCheckCopies()
+    {
         ArchivedMessage[] messages = [.. ListArchived(members)];
         LogIndex stored = members.Max(node => node.StoredIndex);
         world.RunTicks(WaitTicks);
-        Check.That(isReported(), $"the cluster has {reason}, but does not wait and report that");
         Check.That(members.Max(node => node.StoredIndex) >= stored, $"the waiting cluster gave up its newest state");
         Check.That(
             !messages.Except(ListArchived(members, folder: "")).Any(IsLive),
