@@ -33,7 +33,7 @@ internal sealed record BenchmarkOptions
           --jobs N                   how many jobs H measures; its backlog is five times as many (200,000)
           --rate N                   messages per second of J (500)
           --kills N                  how often E kills the leader in each round; fewer once they have taken twice --seconds (5)
-          --markdown FILE            write the tables with the machine and the settings to a file too
+          --markdown FILE            also write the tables, the machine and the settings to this file, replacing its content
           --quick                    only Wiber and the floor, fractions of a second each: whether it works, not how fast it is
 
         Instead of the workloads, it can measure cases of everyday use, each as a ratio to a baseline. --markdown then replaces only
