@@ -12,10 +12,9 @@ namespace Wiber.Node.Broker.Archiving;
 /// does not stop at an open transaction.
 /// </summary>
 /// <param name="log">The log and the archive.</param>
-/// <param name="findUnavailable">Returns the last entry whose messages count as removed because no tier has them.</param>
 /// <param name="sink">Receives the blocks.</param>
 /// <param name="bytesMax">The copy stops after this many bytes, before compression.</param>
-internal sealed class MessageCopier(ILogReader log, Func<LogIndex> findUnavailable, BlockSink sink, long bytesMax)
+internal sealed class MessageCopier(ILogReader log, BlockSink sink, long bytesMax)
 {
     private const int ReadBytes = 256 * 1024;
     private const int AttemptsMax = 5;
@@ -110,7 +109,8 @@ internal sealed class MessageCopier(ILogReader log, Func<LogIndex> findUnavailab
             return true;
         }
 
-        var cursor = new PartitionCursor(partition, partition.StartAtFirst(findUnavailable()));
+        // Only the state decides what is dead. A repair can remove entries from the log whose messages other nodes still have.
+        var cursor = new PartitionCursor(partition, partition.StartAtFirst(LogIndex.Zero));
         cursor.SkipTo(_position.After.Next);
         using var memory = new RentedMemory();
         var scanner = new LogScanner(log, [cursor], LogIndex.Min(through, cursor.Bounds.LastIndex), ReadBytes, memory.Take);

@@ -25,7 +25,7 @@ internal sealed partial class MessageBroker
         AppliedState state = _state;
         return state.Applied.Index < request.Through
             ? new CopyResult(request.From, $"this node has not applied entry {request.Through}")
-            : new MessageCopier(_log, FindUnavailable, sink, bytesMax).Copy(state.Topics, request);
+            : new MessageCopier(_log, sink, bytesMax).Copy(state.Topics, request);
     }
 
     /// <summary>

@@ -366,6 +366,35 @@ public sealed class ArchiveRepairTests
         Assert.Equal((follower.Log.PreviousIndex, follower.Log.PreviousIndex), (backedUp.Through, backedUp.Files[^1].Listed.Through));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_state_from_before_the_archive_asks_a_peer_about_the_entries_that_its_log_has_lost(bool wereTrimmed)
+    {
+        var history = new TestLog { InitialVersion = ClusterVersion.First };
+        var leader = new ArchivingNode();
+        var follower = new ArchivingNode { Peers = { leader } };
+        history.AppendTopic("t");
+        for (int entry = 0; entry < 300; entry++)
+        {
+            history.AppendMessages("t", new TestMessage(new string('x', 300)));
+        }
+
+        follower.Follow(history);
+        LogIndex lost = follower.Log.RemovePrefix(history.LastIndex).Index;
+        leader.Follow(history);
+        history.AppendCommand(wereTrimmed ? leader.Broker.PlanTrim(lost)! : new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero));
+        leader.Follow(history);
+        leader.Settle();
+        leader.Log.RemovePrefix(lost);
+        Assert.False(follower.Archiver.TryCover(history.LastIndex));
+
+        follower.Settle();
+
+        Assert.True(follower.Archiver.TryCover(history.LastIndex));
+        Assert.Equal(wereTrimmed ? 301 - (int)lost.Value : 300, CountMessages(follower));
+    }
+
     [Fact]
     public void A_follower_without_space_for_old_and_new_messages_first_frees_those_that_expired_meanwhile()
     {
