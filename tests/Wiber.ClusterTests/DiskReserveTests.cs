@@ -36,8 +36,16 @@ public sealed class DiskReserveTests : IAsyncLifetime
     {
         await StartAsync(nodes => nodes.Config.DataDirectory, megabytes: 120, TestProfile.Local);
 
-        (int stored, _) = await FillAsync();
-        await _cluster.WaitForCatchUpAsync();
+        // One measurement grants only part of the headroom, and fast producers can use that up before the next one.
+        int stored = 0;
+        await TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                stored += await FillAsync();
+                await _cluster.WaitForCatchUpAsync();
+                return _disk.FreeBytes <= 24L << 20;
+            },
+            "the producers to approach the reserve of 12 MiB");
         Assert.InRange(_disk.FreeBytes, 6L << 20, 40L << 20);
 
         await _cluster.KillAllAsync();
@@ -96,23 +104,18 @@ public sealed class DiskReserveTests : IAsyncLifetime
         await _cluster.Client.CreateTopicAsync(new NewTopic { Topic = Topic, Partitions = 1 });
     }
 
-    /// <summary>Publishes until every producer is rejected.</summary>
-    private async Task<(int Stored, WiberApiException Rejection)> FillAsync()
+    /// <summary>Publishes until every producer is rejected, and returns the number of stored messages.</summary>
+    private async Task<int> FillAsync()
     {
         int stored = 0;
-        WiberApiException[] rejections = await Task.WhenAll(Enumerable.Range(0, Producers).Select(async _ =>
+        await Task.WhenAll(Enumerable.Range(0, Producers).Select(async _ =>
         {
-            while (true)
+            while (await TryPublishAsync(Topic, PayloadBytes) is null)
             {
-                if (await TryPublishAsync(Topic, PayloadBytes) is { } rejection)
-                {
-                    return rejection;
-                }
-
                 Assert.InRange(Interlocked.Increment(ref stored), 1, 250);
             }
         }));
-        return (stored, rejections[0]);
+        return stored;
     }
 
     private async Task DeleteAndResumeAsync()
