@@ -150,4 +150,8 @@ internal sealed class Progress(NodeId id, MemberRole role, LogIndex next)
 /// <param name="SnapshotBytesSent">With a snapshot on its way: what of it is on the follower's disk.</param>
 /// <param name="SnapshotBytesTotal">With a snapshot on its way: its size.</param>
 public readonly record struct FollowerStatus(
-    NodeId Id, LogIndex Match, bool IsActive, long? SnapshotBytesSent, long? SnapshotBytesTotal);
+    NodeId Id, LogIndex Match, bool IsActive, long? SnapshotBytesSent, long? SnapshotBytesTotal)
+{
+    /// <summary>Whether a probe has shown what the follower lacks. Until then, a new leader's match is zero for any log.</summary>
+    internal bool IsLagKnown { get; init; }
+}

@@ -18,8 +18,11 @@ public sealed partial class RaftCore
     public long UncommittedBytes => _uncommittedBytes;
 
     /// <summary>What the leader knows of its followers; empty elsewhere. For status only.</summary>
-    public IEnumerable<FollowerStatus> Followers => _followers.Select(each => new FollowerStatus(
-        each.Id, each.Match, each.IsRecentlyActive, each.Transfer?.Offset, each.Transfer?.TotalBytes));
+    public IEnumerable<FollowerStatus> Followers => _followers.Select(each =>
+        new FollowerStatus(each.Id, each.Match, each.IsRecentlyActive, each.Transfer?.Offset, each.Transfer?.TotalBytes)
+        {
+            IsLagKnown = each.Match > LogIndex.Zero || each.IsReplicating || each.Transfer is not null,
+        });
 
     /// <summary>Whether a proposal would be taken now.</summary>
     public ProposeResult CanPropose

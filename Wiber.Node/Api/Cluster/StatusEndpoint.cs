@@ -146,9 +146,7 @@ internal sealed class StatusEndpoint(
             foreach (FollowerStatus follower in status.Followers.Where(each => each.Id == peer.Id))
             {
                 json.WriteNumber("matchIndex"u8, follower.Match.Value);
-
-                // A new leader does not know the log of a follower that has not replied yet.
-                if (follower.IsActive || follower.Match > LogIndex.Zero)
+                if (follower.IsLagKnown)
                 {
                     json.WriteNumber("lagBytes"u8, usageMeter.MeasureLag(follower, status.CommitIndex));
                 }

@@ -11,6 +11,23 @@ namespace Wiber.UnitTests.Raft;
 public sealed class ReplicationTests
 {
     [Fact]
+    public void A_new_leader_does_not_know_the_lag_of_a_follower_that_has_only_rejected_a_probe()
+    {
+        RaftGroup group = RaftGroup.WithLogs([1, 1, 1], [1, 1], [1, 1, 1]);
+        group[1].Do(core => core.Campaign());
+        while (!Follower().IsActive)
+        {
+            group.Deliver(group.Network.TakeAt(0));
+        }
+
+        Assert.Equal((LogIndex.Zero, false), (Follower().Match, Follower().IsLagKnown));
+        group.Settle();
+        Assert.True(Follower().IsLagKnown);
+
+        FollowerStatus Follower() => group[1].Core.Followers.FirstOrDefault(each => each.Id == RaftGroup.Id(2));
+    }
+
+    [Fact]
     public void Commits_an_entry_of_an_earlier_term_only_through_one_of_its_own()
     {
         // Figure 8 (c) of the paper: entry 2 of term 2 comes to a majority in term 4, but may still be lost.
