@@ -90,7 +90,7 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, ICluster
                 ? ClusterFinding.Error(
                     "Folder",
                     node.Id,
-                    $"the node has acknowledged messages that the leader lacks: {File.ReadAllText(path).Trim('\0')}",
+                    $"the node has acknowledged messages that the leader lacks: {SharedFile.ReadAllText(path).Trim('\0')}",
                     $"Stop the node, and save them with `wiber backup FILE --offline --node {node.Id}` before you choose a history.")
                 : null;
         }

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Text;
 
 namespace Wiber.Client.Files;
 
@@ -41,6 +42,18 @@ public static class SharedFile
     /// <exception cref="UnauthorizedAccessException">The caller lacks permission to read the file.</exception>
     public static FileStream OpenRead(string path) =>
         new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+
+    /// <summary>Reads a file that a running node might have open. On Windows, <see cref="File.ReadAllBytes"/> would fail.</summary>
+    internal static byte[] ReadAllBytes(string path)
+    {
+        using FileStream file = OpenRead(path);
+        using var content = new MemoryStream();
+        file.CopyTo(content);
+        return content.ToArray();
+    }
+
+    /// <inheritdoc cref="ReadAllBytes"/>
+    internal static string ReadAllText(string path) => Encoding.UTF8.GetString(ReadAllBytes(path));
 
     private static void Try(Action change)
     {

@@ -38,7 +38,7 @@ public static class NodeFiles
         const string Key = "disk=";
         try
         {
-            return File.ReadLines(Identity(dataDirectory))
+            return SharedFile.ReadAllText(Identity(dataDirectory)).Split('\n')
                 .FirstOrDefault(line => line.StartsWith(Key, StringComparison.Ordinal))?[Key.Length..];
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)

@@ -27,7 +27,7 @@ internal sealed class MemberMarker(string folder, string dataDirectory)
 
     /// <summary>Whether the data folder is the one with which the node was last a member.</summary>
     public bool MatchesData =>
-        Exists && File.Exists(IdentityPath) && File.ReadAllBytes(_path).SequenceEqual(File.ReadAllBytes(IdentityPath));
+        Exists && File.Exists(IdentityPath) && File.ReadAllBytes(_path).SequenceEqual(SharedFile.ReadAllBytes(IdentityPath));
 
     private string IdentityPath => NodeFiles.Identity(dataDirectory);
 
@@ -37,7 +37,7 @@ internal sealed class MemberMarker(string folder, string dataDirectory)
     public void Save()
     {
         Directory.CreateDirectory(folder);
-        DurableFile.Replace(_path, File.ReadAllBytes(IdentityPath));
+        DurableFile.Replace(_path, SharedFile.ReadAllBytes(IdentityPath));
     }
 
     public void Delete()

@@ -127,8 +127,10 @@ internal sealed class ClusterGuard(ClusterConfig config, SslClientAuthentication
     /// </summary>
     private bool KnowsItsNodes(NodeConfig node, out HashSet<string> disks)
     {
-        disks = [.. config.Nodes.Select(each => NodeFiles.FindDisk(each.DataDirectory)).OfType<string>()];
-        return disks.Count > config.Nodes.Count / 2 || NodeFiles.FindDisk(node.DataDirectory) is not null;
+        // Each file is read once, because a starting node can create it between two reads.
+        string? own = NodeFiles.FindDisk(node.DataDirectory);
+        disks = [.. config.Nodes.Select(each => each.Id == node.Id ? own : NodeFiles.FindDisk(each.DataDirectory)).OfType<string>()];
+        return disks.Count > config.Nodes.Count / 2 || own is not null;
     }
 
     private WiberApiException Describe(NodeConfig node, string[] members)

@@ -19,6 +19,17 @@ public sealed class NodeFilesTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
+    [Fact]
+    public void The_identity_is_readable_while_the_node_has_it_open()
+    {
+        string path = NodeFiles.Identity(_directory);
+        File.WriteAllText(path, "node=n1\ndisk=5f3a\n");
+
+        using FileStream held = File.Open(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+
+        Assert.Equal("5f3a", NodeFiles.FindDisk(_directory));
+    }
+
     [LinuxFact("only Linux has boot IDs")]
     public void A_pid_file_with_another_boot_id_is_current_only_while_the_lock_is_held()
     {
