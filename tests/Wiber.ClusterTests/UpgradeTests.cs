@@ -16,6 +16,7 @@ namespace Wiber.ClusterTests;
 /// <c>0.2.0</c> of that release (commit 9e051f0). <c>version-3</c> has an archive, and <c>0.3.0</c> is of commit e7f775d.
 /// <c>version-4</c> has the formats that commit 2f88a8b introduced, and <c>version-5</c> those of b6d6d8a.
 /// <c>0.4.0</c> is of commit 1d6b129. <c>version-6</c> is of commit 32de74f3. <c>version-7</c> has a declared queue.
+/// <c>0.6.0</c> is of commit ae5bad7, and has a job in every state.
 /// </summary>
 public sealed class UpgradeTests
 {
@@ -27,6 +28,7 @@ public sealed class UpgradeTests
     [InlineData("0.3.0")]
     [InlineData("0.4.0")]
     [InlineData("0.5.0")]
+    [InlineData("0.6.0")]
     public async Task A_folder_of_an_older_build_opens_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
@@ -50,6 +52,7 @@ public sealed class UpgradeTests
     [InlineData("0.3.0")]
     [InlineData("0.4.0")]
     [InlineData("0.5.0")]
+    [InlineData("0.6.0")]
     public async Task A_backup_of_an_older_build_is_restored_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(prepare: config => RestoreAsync(sample, config));
@@ -74,6 +77,8 @@ public sealed class UpgradeTests
     [InlineData("0.4.0", true)]
     [InlineData("0.5.0", false)]
     [InlineData("0.5.0", true)]
+    [InlineData("0.6.0", false)]
+    [InlineData("0.6.0", true)]
     public async Task Transactions_compacted_topics_queues_and_tokens_of_a_release_survive_the_upgrade(
         string sample, bool fromBackup)
     {
@@ -93,6 +98,8 @@ public sealed class UpgradeTests
     [InlineData("0.4.0", true)]
     [InlineData("0.5.0", false)]
     [InlineData("0.5.0", true)]
+    [InlineData("0.6.0", false)]
+    [InlineData("0.6.0", true)]
     public async Task Conditional_messages_and_conflicts_of_an_older_build_keep_their_outcomes(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
@@ -113,6 +120,8 @@ public sealed class UpgradeTests
     [InlineData("0.4.0", true)]
     [InlineData("0.5.0", false)]
     [InlineData("0.5.0", true)]
+    [InlineData("0.6.0", false)]
+    [InlineData("0.6.0", true)]
     public async Task Jobs_schedules_and_quotas_of_an_older_build_survive_the_upgrade(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
@@ -129,6 +138,8 @@ public sealed class UpgradeTests
     [InlineData("version-6", true)]
     [InlineData("0.5.0", false)]
     [InlineData("0.5.0", true)]
+    [InlineData("0.6.0", false)]
+    [InlineData("0.6.0", true)]
     public async Task Locks_start_offsets_and_skipped_occurrences_of_an_older_build_survive_the_upgrade(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
@@ -141,6 +152,8 @@ public sealed class UpgradeTests
     [Theory]
     [InlineData("0.5.0", false)]
     [InlineData("0.5.0", true)]
+    [InlineData("0.6.0", false)]
+    [InlineData("0.6.0", true)]
     public async Task Job_output_and_errors_of_an_older_build_survive_the_upgrade(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
@@ -152,6 +165,8 @@ public sealed class UpgradeTests
     [Theory]
     [InlineData("version-7", false)]
     [InlineData("version-7", true)]
+    [InlineData("0.6.0", false)]
+    [InlineData("0.6.0", true)]
     public async Task Declared_queues_and_schedule_runs_of_an_older_build_survive_the_upgrade(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
@@ -160,6 +175,31 @@ public sealed class UpgradeTests
         Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
         Assert.Equal((QueueSampleData.Policy, "done in attempt 1: exported"), await QueueSampleData.ReadAsync(cluster.Client));
         Assert.Equal(("12 rows", "no such customer"), await OutputSampleData.ReadAsync(cluster.Client));
+    }
+
+    [Theory]
+    [InlineData("0.6.0", false)]
+    [InlineData("0.6.0", true)]
+    public async Task Jobs_in_every_state_survive_the_upgrade(string sample, bool fromBackup)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
+            fromBackup ? RestoreAsync(sample, config) : UnpackAsync(sample, "folder.zip", config.Nodes[0].DataDirectory));
+
+        Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
+        string[] jobs = await JobStateSampleData.ReadAsync(cluster.Client);
+        Assert.Equal(
+            [
+                "0 dead: dead, attempts 1 no such customer",
+                "6 sent-back: unfinished, attempts 0",
+                "2 retrying: unfinished, attempts 1 timed out",
+                "3 after-key: unfinished, attempts 0",
+                "4 postponed: unfinished, attempts 0",
+                "5 done: done, attempts 1",
+                "7 waiting: unfinished, attempts 0",
+                "8 cancelled: cancelled, attempts 0",
+                "delayed: True",
+            ],
+            jobs);
     }
 
     [Theory]

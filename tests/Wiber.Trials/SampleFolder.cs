@@ -27,6 +27,7 @@ internal static class SampleFolder
         await LockSampleData.FillAsync(cluster.Client);
         await OutputSampleData.FillAsync(cluster.Client);
         await QueueSampleData.FillAsync(cluster.Client);
+        await JobStateSampleData.FillAsync(cluster.Client);
         WriteTransactions(cluster, "archived");
         await cluster.Client.CreateTopicAsync(new() { Topic = ConditionSampleData.Topic, CleanupPolicy = "compact" });
         await ConditionSampleData.PublishAsync(cluster.Client, offset: 0);
