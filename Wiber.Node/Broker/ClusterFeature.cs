@@ -84,6 +84,9 @@ internal readonly record struct ClusterFeature(int Since, string Name = "")
     /// <summary>A queue can have a <see cref="Model.StoredPolicy"/>.</summary>
     public static ClusterFeature DeclaredQueues => new(ClusterVersion.JobRecords, "declared queues");
 
+    /// <summary>A job that cannot run, or has ended without success, has a row in the state store, and keeps its position.</summary>
+    public static ClusterFeature JobRows => new(ClusterVersion.JobRows, "job rows");
+
     /// <summary>Any text is a valid group name, as in Kafka.</summary>
     public static ClusterFeature FreeFormGroupNames => new(ClusterVersion.Archive, "free-form group names");
 

@@ -29,6 +29,9 @@ internal static class ClusterVersion
     /// <summary>The version that introduced the details of failed attempts, among other features.</summary>
     public const int JobRecords = 7;
 
+    /// <summary>The version that introduced job rows on disk, among other features.</summary>
+    public const int JobRows = 8;
+
     /// <summary>The newest that this build knows.</summary>
-    public const int Newest = JobRecords;
+    public const int Newest = JobRows;
 }

@@ -38,8 +38,11 @@ internal static class MessageVersion
     /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.JobRecords"/>.</summary>
     public const ushort JobRecords = 9;
 
+    /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.JobRows"/>.</summary>
+    public const ushort JobRows = 10;
+
     /// <summary>The newest that this build knows.</summary>
-    public const ushort Newest = JobRecords;
+    public const ushort Newest = JobRows;
 
     /// <summary>What two nodes use of which one knows this.</summary>
     public static ushort With(ushort other) => Math.Min(other, Newest);
