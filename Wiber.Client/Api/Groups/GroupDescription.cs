@@ -57,6 +57,9 @@ public sealed record QueueJobs
     /// <summary>Gets the number of unfinished jobs that are neither running nor retrying.</summary>
     public required long Waiting { get; init; }
 
+    /// <summary>Gets the number of postponed and delayed jobs, which <see cref="Waiting"/> includes.</summary>
+    public long Postponed { get; init; }
+
     /// <summary>Gets the number of jobs that workers have leased.</summary>
     public required int Running { get; init; }
 

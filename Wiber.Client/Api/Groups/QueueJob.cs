@@ -5,6 +5,9 @@ namespace Wiber.Client.Api.Groups;
 /// <summary>Describes a job of a queue. The position of its message identifies it.</summary>
 public sealed class QueueJob
 {
+    /// <summary>The header of a delayed job: its due time in calendar time, as decimal microseconds since 1970.</summary>
+    internal const string DueHeader = "wiber-job-due";
+
     private int _attempts;
 
     /// <summary>Gets the queue name.</summary>
@@ -72,11 +75,22 @@ public sealed class QueueJob
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public JobAttempt? LastAttempt { get; init; }
 
+    /// <summary>Gets the caller that last cancelled or retried the job by hand, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? ChangedBy { get; init; }
+
+    /// <summary>Gets when the job was last cancelled or retried by hand, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? ChangedAt { get; init; }
+
+    /// <summary>Null for a state of a later release, which counts as unfinished.</summary>
+    internal JobStatus? Status => JobStatusNames.Parse(State);
+
     /// <summary>The time for a table: the job's latest known event.</summary>
-    internal DateTimeOffset? Time => State switch
+    internal DateTimeOffset? Time => Status switch
     {
-        "done" => LastAttempt?.StartedAt,
-        "waiting" or "retrying" => FailedAt,
+        JobStatus.Done => LastAttempt?.StartedAt,
+        JobStatus.Waiting or JobStatus.Retrying => FailedAt,
         _ => null,
     } ?? Since;
 
@@ -92,16 +106,16 @@ public sealed class QueueJob
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal int? RecordedAttempts
     {
-        get => State is "done" or "unknown" && _attempts == 0 ? null : _attempts;
+        get => Status is JobStatus.Done or JobStatus.Unknown && _attempts == 0 ? null : _attempts;
         set => _attempts = value ?? 0;
     }
 
-    internal bool HasEnded => State is "done" or "dead" or "cancelled" or "expired" or "unknown";
+    internal bool HasEnded => Status >= JobStatus.Done;
 
     /// <summary>Cancelling a dead job discards its dead letter.</summary>
-    internal bool CanCancel => !HasEnded || State == "dead";
+    internal bool CanCancel => !HasEnded || Status == JobStatus.Dead;
 
-    internal bool CanRetry => State is "retrying" or "postponed" or "dead";
+    internal bool CanRetry => Status is JobStatus.Retrying or JobStatus.Postponed or JobStatus.Dead;
 
     /// <summary>Returns the job's position, which cancels, retries or awaits it.</summary>
     public JobRange ToRange() => Topic == PlannedDelivery.WaitingTopic && NextRetry is not null

@@ -9,7 +9,6 @@ using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;

@@ -4,7 +4,6 @@ using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Broker.Queues;
-using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 

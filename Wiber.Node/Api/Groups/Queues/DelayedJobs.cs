@@ -5,7 +5,6 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using MessageFilter = Wiber.Node.Broker.Reading.MessageFilter;

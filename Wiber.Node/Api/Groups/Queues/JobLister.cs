@@ -6,7 +6,6 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues;
-using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 

@@ -5,7 +5,6 @@ using Wiber.Node.Api.Schedules;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues;
-using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Clock;
 

@@ -11,7 +11,6 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues;
-using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;

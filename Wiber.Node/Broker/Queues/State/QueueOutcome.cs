@@ -31,18 +31,3 @@ internal readonly record struct LeasedJob(JobId Id, int Attempts, string? Error)
     /// <inheritdoc cref="JobNote.MustRun"/>
     public bool MustRun { get; init; }
 }
-
-/// <summary>The state of a job as shown to users. The API uses the names in lowercase. Unfinished states come first.</summary>
-internal enum JobStatus
-{
-    Waiting,
-    Running,
-    Cancelling,
-    Retrying,
-    Postponed,
-    Done,
-    Dead,
-    Cancelled,
-    Expired,
-    Unknown,
-}

@@ -4,7 +4,6 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker.Queues;
-using Wiber.Node.Broker.Queues.State;
 
 namespace Wiber.UnitTests.Broker.Groups.Queues.Model;
 

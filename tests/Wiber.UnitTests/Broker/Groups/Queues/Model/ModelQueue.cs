@@ -1,5 +1,4 @@
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues.State;
 
 namespace Wiber.UnitTests.Broker.Groups.Queues.Model;
 

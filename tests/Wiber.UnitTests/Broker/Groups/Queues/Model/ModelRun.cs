@@ -1,6 +1,5 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
-using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker.Groups.Queues.Model;
