@@ -10,7 +10,6 @@ using Wiber.Node.Api.Compatibility.Lines;
 using Wiber.Node.Api.Compatibility.Seeds;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Forwarding;
-using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Kafka;
@@ -63,7 +62,7 @@ internal sealed class NodeWebServer(
     private static IServiceCollection AddSharedServices(IServiceCollection services) => services
         .AddSingleton<LogProposer>().AddSingleton<Publisher>().AddSingleton<RelayPublisher>().AddSingleton<ProducerIds>()
         .AddSingleton<TopicChanges>().AddSingleton<MemberChanges>().AddSingleton<TokenChanges>()
-        .AddSingleton<DeadLetterWriter>().AddSingleton<DeadJobSender>().AddSingleton<JobOutputWriter>()
+        .AddSingleton<QueueStepRunner>().AddSingleton<DeadJobSender>()
         .AddSingleton<StorageStatusWriter>().AddSingleton<WorkStatusWriter>().AddSingleton<InjectedFaults>().AddSingleton<RetiredPeers>()
         .AddSingleton<ClusterGate>().AddSingleton<LeaderForwarder>().AddSingleton<RequestKinds>().AddSingleton<SessionServices>()
         .AddSingleton<Func<Caller, ScheduleJsonWriter>>(provider => caller => provider.Create<ScheduleJsonWriter>(caller))

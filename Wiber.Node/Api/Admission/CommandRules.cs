@@ -4,7 +4,6 @@ using Wiber.Client.Security;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Tokens;
-using Wiber.Node.Api.Topics;
 using Wiber.Node.Background;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;

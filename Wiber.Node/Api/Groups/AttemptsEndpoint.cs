@@ -1,10 +1,11 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Background.Leases;
+using Wiber.Node.Background.Queues;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
@@ -26,7 +27,7 @@ namespace Wiber.Node.Api.Groups;
 /// offset_out_of_range, too_large.
 /// </remarks>
 internal sealed class AttemptsEndpoint(
-    MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate, DeadLetterWriter letters)
+    MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate, QueueStepRunner steps)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -51,7 +52,8 @@ internal sealed class AttemptsEndpoint(
         TopicPartition partition = FindPartition(wanted);
 
         // The consumer is warned at the first failure, and not only after the last attempt.
-        string? letterError = deadTopic is null ? null : await letters.CheckAsync(deadTopic, context.Request);
+        string? letterError = null;
+        await steps.RunAsync(deadTopic is null ? [] : DeadLetterWrite.Check(broker, deadTopic, error => letterError = error), context.Request);
         CommittedOffset? committed = broker.Groups.FindOffsets(group)?.TryGetValue(partition, out CommittedOffset found) == true
             ? found
             : null;
@@ -105,10 +107,11 @@ internal sealed class AttemptsEndpoint(
     /// <summary>Lets the group go on behind the message, once that is where dead letters are.</summary>
     private async Task<AttemptAnswer> BuryAsync(HttpRequest request, FailedMessage failed, string deadTopic, bool isBehind)
     {
-        // Behind it, the group may be because of an earlier try of this request, whose answer was lost.
-        LetterOutcome letter = isBehind
-            ? new LetterOutcome(letters.Find(failed, deadTopic), Error: null)
-            : await letters.StoreAsync(failed, deadTopic, request);
+        var write = new DeadLetterWrite(broker, failed, deadTopic);
+        await steps.RunAsync(isBehind ? [] : write.Run(), request);
+
+        // The group may be past the message because of an earlier try of this request, whose response was lost.
+        LetterOutcome letter = isBehind ? new LetterOutcome(write.FindEarlier(), Error: null) : write.Outcome;
         if (!isBehind && !letter.IsRejected)
         {
             GroupAttempt wanted = failed.Attempt;

@@ -1,4 +1,5 @@
 using Wiber.Client.Api.Groups;
+using Wiber.Node.Background.Queues;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
@@ -61,6 +62,9 @@ internal sealed class LeaseExchange
         _steps = Run(command, failures, waitMs).GetEnumerator();
     }
 
+    /// <summary>The output that the request reports. It is stored before the results.</summary>
+    public IReadOnlyList<JobOutput> Outputs { get; init; } = [];
+
     /// <summary>The response. It is valid after the last step, and at every <see cref="LeaseStep.Wait"/>.</summary>
     public LeaseResult Result { get; }
 
@@ -83,14 +87,17 @@ internal sealed class LeaseExchange
 
     private IEnumerable<LeaseStep> Run(ExchangeJobs command, List<JobFailure> failures, int waitMs)
     {
+        if (Outputs.Count > 0)
+        {
+            yield return new LeaseStep.Write(RecordWrite.Run(_broker, _poll, Outputs));
+        }
+
         foreach (string topic in failures.Select(failure => failure.Topic).Distinct())
         {
             if (_caller.FindDeadTopic(topic) is { } deadTopic)
             {
                 // The worker is warned at the first failure, and not only after the last attempt.
-                var check = new LeaseStep.CheckDeadTopic(deadTopic);
-                yield return check;
-                _letterErrors[topic] = check.Error;
+                yield return new LeaseStep.Write(DeadLetterWrite.Check(_broker, deadTopic, error => _letterErrors[topic] = error));
             }
         }
 
@@ -206,7 +213,7 @@ internal sealed class LeaseExchange
             {
                 // The job was cancelled or removed, or this repeats a request whose response was lost.
                 string? deadTopic = _caller.FindDeadTopic(failed.Attempt.Topic);
-                DeadLetterPlace? dead = deadTopic is null ? null : _caller.FindLetter(failed, deadTopic);
+                DeadLetterPlace? dead = deadTopic is null ? null : new DeadLetterWrite(_broker, failed, deadTopic).FindEarlier();
                 Result.Failed.Add(ToDocument(failed) with { Dead = dead });
             }
         }
@@ -263,11 +270,12 @@ internal sealed class LeaseExchange
     /// </summary>
     private IEnumerable<LeaseStep> Finish(List<JobResult> results, List<FailedMessage> exhausted, LogIndex lease)
     {
-        foreach (FailedMessage[] chunk in exhausted.Chunk(ConcurrentLettersMax))
+        foreach (DeadLetterWrite[] chunk in exhausted
+            .Select(failed => new DeadLetterWrite(_broker, failed, _caller.FindDeadTopic(failed.Attempt.Topic)!))
+            .Chunk(ConcurrentLettersMax))
         {
-            var store = new LeaseStep.StoreLetters(chunk);
-            yield return store;
-            foreach ((FailedMessage failed, LetterOutcome letter) in chunk.Zip(store.Outcomes))
+            yield return new LeaseStep.Write([new QueueStep.Fork(chunk.Select(write => write.Run()))]);
+            foreach ((FailedMessage failed, LetterOutcome letter) in chunk.Select(write => (write.Failed, write.Outcome)))
             {
                 int? pauseMs = letter.IsRejected ? Math.Max(LetterOutcome.BackoffMsMin, _poll.Backoff.LongestMs) : null;
                 Result.Failed.Add(ToDocument(failed) with
@@ -324,9 +332,6 @@ internal interface ILeaseCaller
 
     /// <summary>The dead-letter topic for the jobs of a topic, or null if they are retried indefinitely.</summary>
     public string? FindDeadTopic(string topic);
-
-    /// <summary>The position of a dead letter that an earlier request stored, or null.</summary>
-    public DeadLetterPlace? FindLetter(FailedMessage failed, string deadTopic);
 
     /// <summary>Throws if the member may not read the topic.</summary>
     public void RequireReadable(string topic);

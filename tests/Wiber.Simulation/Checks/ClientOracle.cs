@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
+using System.Security.Cryptography;
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
@@ -37,14 +38,29 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
     public static ulong NumberOf(int client, int operation, int position) =>
         ((ulong)client << 48) | ((ulong)operation << 8) | (uint)position;
 
-    /// <summary>A tombstone has no payload, so its number is in the sender field.</summary>
-    public static ulong NumberOf(in MessageView message) => message.IsPayloadNull
-        ? ulong.Parse(message.Sender, CultureInfo.InvariantCulture)
+    /// <summary>
+    /// A dead letter and its copy repeat the payload of their original, so their number is a hash of their id. A tombstone has no
+    /// payload, so its number is in the sender field.
+    /// </summary>
+    public static ulong NumberOf(in MessageView message) =>
+        message.Id.StartsWith("dead:"u8) ? BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(message.Id)) | (0xFFFFUL << 48)
+        : message.IsPayloadNull ? ulong.Parse(message.Sender, CultureInfo.InvariantCulture)
         : Ascii.Equals(message.Key, ScheduleModel.Name) ? ScheduleModel.NumberOf(ScheduleModel.ReadDueUs(message))
         : BinaryPrimitives.ReadUInt64LittleEndian(message.Payload);
 
     /// <summary>A client sends a message for the first time.</summary>
     public void Sent(string topic, ulong number) => _sent.Add(number, model.Topics.RoundsOf(topic));
+
+    /// <summary>A node sends dead letters, copies or records for a client. They may be repeated, and arrive in any order.</summary>
+    public void SentOnBehalf(ReadOnlySpan<byte> body)
+    {
+        MessageBatchReader.TryOpen(body, out MessageBatchReader batch, out _);
+        while (batch.MoveNext())
+        {
+            _sent.TryAdd(NumberOf(batch.Current), 0);
+            Abandoned(NumberOf(batch.Current));
+        }
+    }
 
     /// <summary>The client gave up on a message: it may still appear, once, at any later place.</summary>
     public void Abandoned(ulong number) => _abandoned.Add(number);

@@ -1,5 +1,6 @@
 using Wiber.Client.Transport;
 using Wiber.Node.Background.Leases;
+using Wiber.Node.Background.Queues;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
@@ -13,6 +14,7 @@ using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Clients.Transport;
 using Wiber.Simulation.Cluster;
 using Wiber.Simulation.Runs;
+using JobOutput = Wiber.Client.Api.Groups.JobOutput;
 
 namespace Wiber.Simulation.Clients;
 
@@ -25,7 +27,9 @@ internal sealed class QueueWorker
     private const string Group = QueueModel.Name;
 
     private readonly World _world;
+    private readonly int _number;
     private readonly string _member;
+    private readonly string[] _topics;
     private readonly Random _random;
     private readonly ClusterClient _client;
     private readonly IReadOnlyList<SimulatedNode> _nodes;
@@ -38,14 +42,17 @@ internal sealed class QueueWorker
     private SimulatedCall? _call;
     private Action? _receive;
     private int _attempts;
+    private int _records;
     private bool _isPaused;
     private long _nextUs;
     private int _crashesLeft = 3;
 
-    public QueueWorker(World world, string member, IReadOnlyList<SimulatedNode> nodes)
+    public QueueWorker(World world, int number, string[] topics, IReadOnlyList<SimulatedNode> nodes)
     {
         _world = world;
-        _member = member;
+        _number = number;
+        _member = $"worker{number}";
+        _topics = topics;
         _random = new Random(world.Random.Next());
         _nodes = nodes;
         _client = new ClusterClient(world, _random, nodes);
@@ -80,6 +87,11 @@ internal sealed class QueueWorker
             return;
         }
 
+        if (_random.Next(40) == 0 && leader.Core.Role == Role.Leader && leader.Broker.Supports(ClusterFeature.DeclaredQueues))
+        {
+            leader.Do(leader.Life, () => Declare(leader));
+        }
+
         if (_unconfirmed is not ExchangeJobs)
         {
             (_unconfirmed, _attempts) = (Choose(leader.Broker), 0);
@@ -90,6 +102,31 @@ internal sealed class QueueWorker
             ? _client.Begin(HttpMethod.Post, node => Lease(node, exchange, waitMs), waitMs)
             : _client.Begin(HttpMethod.Post, Propose);
     }
+
+    private void Declare(SimulatedNode leader)
+    {
+        int attempts = _random.Next(5);
+        var declaration = new QueueDeclaration(leader.Broker, Group, policy => policy with { Attempts = attempts })
+        {
+            RetentionMs = _random.Next(2) == 0 ? null : _random.Next(20_000),
+        };
+
+        // A new queue would be declared on a topic of its own name, to which no client publishes.
+        IEnumerable<QueueStep> steps = leader.Broker.Groups.DescribeGroup(Group) is { Members.Count: > 0 } ? declaration.Run() : [];
+        new SimulatedSteps(_world, leader, $"{_member} of {Group}").Run(
+            steps, _ => _world.Tally.Add("declarations", declaration.Status == GroupStatus.Steered ? 1 : 0));
+    }
+
+    /// <summary>A record has no id, so each try of a request stores a message of its own.</summary>
+    private JobOutput[] ListOutputs(MessageBroker broker, ExchangeJobs exchange) => broker.Groups.FindPolicy(Group) is null ? [] :
+    [
+        .. from id in exchange.Results.Select(result => result.First).Concat(exchange.Failures.Select(failure => failure.Job)).Take(3)
+           select new JobOutput
+           {
+               Job = new() { Topic = broker.FindTopicName(id.Partition.Topic) ?? "", Partition = id.Partition.Partition, Offset = id.Offset },
+               Payload = BitConverter.GetBytes(ClientOracle.NumberOf(_number, ++_records, 0)),
+           },
+    ];
 
     private Func<Attempt?> Propose(SimulatedNode node)
     {
@@ -105,8 +142,12 @@ internal sealed class QueueWorker
             _world.Oracle.Queue.NoteCompleted(result.First);
         }
 
+        _world.Oracle.Queue.NoteLimit(_member, _attemptsMax);
         bool skipsLostLease = _attempts++ > 0 && _world.Mutant == Mutant.LostLeaseNotRepeated;
-        var request = new SimulatedLease(_world, node, skipsLostLease ? exchange with { After = node.AppliedIndex } : exchange, _attemptsMax);
+        var request = new SimulatedLease(_world, node, skipsLostLease ? exchange with { After = node.AppliedIndex } : exchange, _attemptsMax)
+        {
+            Outputs = ListOutputs(node.Broker, exchange),
+        };
         bool isLeader = node.Core.Role == Role.Leader;
         _receive = () => Receive(request);
         request.Send(_client.TravelUs(), waitMs);
@@ -123,12 +164,6 @@ internal sealed class QueueWorker
         // Crashes come in series, as with a job that kills its worker.
         int choice = _held.Count > 0 && _crashesLeft > 0 && _random.Next(2) == 0 ? 0 : _random.Next(60);
         _crashesLeft = choice != 0 ? _crashesLeft : _crashesLeft > 0 ? _crashesLeft - 1 : _random.Next(6);
-        if (choice == 12 && leader.Supports(ClusterFeature.DeclaredQueues))
-        {
-            StoredPolicy policy = StoredPolicy.CreateDefault(_world.Oracle.Topics[0]) with { Attempts = _random.Next(5) };
-            return new DeclareQueue(Group, policy);
-        }
-
         if (_joinedAt == LogIndex.Zero || choice is 0 or 1)
         {
             // After a crash or a request to leave, the worker knows nothing of its session.
@@ -136,7 +171,7 @@ internal sealed class QueueWorker
             _joinedAt = LogIndex.Zero;
             return choice == 1 && ended != LogIndex.Zero
                 ? new LeaveGroup(Group, _member, ended, LeaveReason.Left)
-                : new JoinGroup(Group, _member, "", _random.Next(2_000, 5_000), _world.Oracle.Topics) { IsQueue = true };
+                : new JoinGroup(Group, _member, "", _random.Next(2_000, 5_000), _topics) { IsQueue = true };
         }
 
         if (choice == 2 || (_isPaused && choice < 30))

@@ -1,70 +1,62 @@
-using System.Buffers.Binary;
 using Wiber.Client.Messages;
+using Wiber.Node.Background.Queues;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Cluster;
 using DeadLetter = Wiber.Client.Api.DeadLetter;
+using JobStatus = Wiber.Client.Api.Groups.JobStatus;
 
 namespace Wiber.Simulation.Clients;
 
 /// <summary>
-/// Sends each dead job of the queue back at most once, and stores copies for another group, which the queue must skip. It then
-/// records some copies with a command, as the node's retry does, which races with the queue's scan.
+/// Sends each dead job of the queue back at most once, through the real <see cref="SendBack"/>, whose link races with the queue's
+/// scan. It sometimes stops after the copy, as a client's own send-back does. It also stores copies for another group, which the queue
+/// must skip.
 /// </summary>
-internal sealed class SendBackClient(World world, int client, IReadOnlyList<SimulatedNode> nodes, LogModel model)
+internal sealed class SendBackClient(World world, IReadOnlyList<SimulatedNode> nodes, LogModel model)
 {
     private readonly LeaderCall _call = new(world, new Random(world.Random.Next()), nodes, nodes[0]);
-    private JobId? _awaited;
-    private int _operation;
 
     public void Step()
     {
-        if (_awaited is { } original && !world.IsHealed)
+        if (!world.Chance(50))
         {
-            Poll(original);
+            return;
         }
-        else if (world.Chance(50))
+
+        _call.FollowLeader();
+        SimulatedNode leader = _call.Leader;
+        if (leader.IsUp && leader.Core.Role == Role.Leader && leader.Broker.Supports(ClusterFeature.JobControl)
+            && model.Queue.Letters.TryDequeue(out JobId dead) && model.Topics.Find(dead.Partition.Topic) is { } topic)
         {
-            _call.FollowLeader();
-            if (_call.Leader.IsUp && _call.Leader.Core.Role == Role.Leader && _call.Leader.Broker.Supports(ClusterFeature.JobControl)
-                && model.Queue.Letters.TryDequeue(out JobId dead) && model.Topics.Find(dead.Partition.Topic) is { } topic)
-            {
-                world.Tally.Add("send-backs");
-                _call.Begin(Encode(topic.Name, dead, QueueModel.Name), Encode(topic.Name, dead, "other"));
-                _awaited = world.Chance(500) ? dead : null;
-            }
+            _call.Begin(EncodeForOtherGroup(topic.Name, dead));
+            leader.Do(leader.Life, () => Send(leader, dead));
         }
     }
 
-    private void Poll(JobId original)
+    private void Send(SimulatedNode leader, JobId dead)
     {
-        CallProgress progress = _call.Poll();
-        _awaited = progress == CallProgress.Waiting ? original : null;
-        if (progress == CallProgress.Answered && _call.Pending[0].Task.Result.Outcome is { IsStored: true } outcome
-            && model[outcome.Entry.Index].Topic?.Number == original.Partition.Topic)
+        if (leader.Broker.Groups.TryFindJobs(QueueModel.Name, jobs => jobs.Find(dead), out FoundJob job) && job.Status == JobStatus.Dead)
         {
-            var command = new SteerJobs(QueueModel.Name) { SentBack = [new SentBackJob(original, outcome[0].Offset)] };
-            _call.Begin(Proposal.Of(EntryKind.Command, command.Encode()));
+            world.Tally.Add("send-backs");
+            IEnumerable<QueueStep> steps = new SendBack(leader.Broker, QueueModel.Name, mayDelete: _ => world.Chance(800)).Run([job]);
+            new SimulatedSteps(world, leader, "a send-back").Run(world.Chance(500) ? steps : steps.Take(1), _ => { });
         }
     }
 
-    private Proposal Encode(string topic, JobId original, string group)
+    private Proposal EncodeForOtherGroup(string topic, JobId original)
     {
-        ulong number = ClientOracle.NumberOf(client, ++_operation, 0);
-        world.Oracle.Sent(topic, number);
-        world.Oracle.Abandoned(number);
-        byte[] payload = new byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64LittleEndian(payload, number);
-        string id = $"dead:{group}:{original.Partition.Topic}:{original.Partition.Partition}:{original.Offset}";
-        MessageHeader[] headers = DeadLetter.CreateRepublishedHeaders([], topic, group);
+        string id = $"dead:other:{original.Partition.Topic}:{original.Partition.Partition}:{original.Offset}";
+        MessageHeader[] headers = DeadLetter.CreateRepublishedHeaders([], topic, "other");
         var writer = new MessageBatchWriter();
         writer.Begin(topic, original.Partition.Partition);
-        bool isAdded = writer.TryAdd(new MessageContent { Id = id, Key = "0", Headers = headers, Payload = payload }, out _);
+        bool isAdded = writer.TryAdd(new MessageContent { Id = id, Key = "0", Headers = headers, Payload = "copy" }, out _);
         Check.That(isAdded, $"cannot encode the copy of {original}");
+        world.Oracle.SentOnBehalf(writer.Body.Span);
         return Proposal.Of(EntryKind.Messages, writer.Body.ToArray());
     }
 }

@@ -5,6 +5,7 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Cluster;
+using JobOutput = Wiber.Client.Api.Groups.JobOutput;
 using PlannedDelivery = Wiber.Client.Api.PlannedDelivery;
 
 namespace Wiber.Simulation.Clients;
@@ -111,7 +112,8 @@ internal sealed class TopicKeeper
 
     /// <summary>Only one topic has a key in every message.</summary>
     private AlterTopic? ChangePolicy() =>
-        Pick() is { Config: var config } topic && _call.Leader.Broker.Supports(ClusterFeature.CompactionChanges)
+        Pick() is { Config: var config } topic && !topic.Name.EndsWith(JobOutput.TopicSuffix, StringComparison.Ordinal)
+        && _call.Leader.Broker.Supports(ClusterFeature.CompactionChanges)
             ? new AlterTopic(topic.Name, topic.Name == SimulatedClient.CompactedTopic
                 ? config with { Compaction = _random.Next(3) == 0 ? null : new CompactionConfig(false, _random.Next(3_000), 0) }
                 : config with { DeletesFinished = !config.DeletesFinished })

@@ -1,7 +1,6 @@
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Leases;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues;
@@ -19,8 +18,6 @@ namespace Wiber.Simulation.Cluster;
 /// </summary>
 internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJobs request, int? attemptsMax) : ILeaseCaller
 {
-    private const string DeadTopic = "dead";
-
     private readonly int _life = node.Life;
     private LeaseExchange? _exchange;
 
@@ -35,11 +32,11 @@ internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJo
     /// <summary>The last entry that the request has proposed; 0 if there is none.</summary>
     public LogIndex LastEntry { get; private set; }
 
+    public IReadOnlyList<JobOutput> Outputs { get; init; } = [];
+
     public int? AttemptsMax => attemptsMax;
 
-    public string? FindDeadTopic(string topic) => attemptsMax is null ? null : DeadTopic;
-
-    public DeadLetterPlace? FindLetter(FailedMessage failed, string deadTopic) => null;
+    public string? FindDeadTopic(string topic) => attemptsMax is null ? null : new QueueTopics(topic).Dead;
 
     public void RequireReadable(string topic)
     {
@@ -52,7 +49,10 @@ internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJo
         {
             node.Heartbeat(request.Group, request.Member, request.JoinedAt);
             _exchange = new LeaseExchange(
-                node.Broker, node.Runtime.Delivery.FailingWorkers, this, request, [.. request.Failures.Select(Describe)], outlook, waitMs);
+                node.Broker, node.Runtime.Delivery.FailingWorkers, this, request, [.. request.Failures.Select(Describe)], outlook, waitMs)
+            {
+                Outputs = Outputs,
+            };
             Step();
         }
     });
@@ -90,11 +90,8 @@ internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJo
                 world.Tally.Add(wait.IsYielding ? "lease requests that yielded" : "lease requests that waited");
                 After(world.Random.Next(500, 1_001) * wait.TimeoutMs, () => StepIf(node.Core.Role == Role.Leader));
                 break;
-            case LeaseStep.StoreLetters store:
-                After(node.DiskDelayUs(), () => StoreLetters(store));
-                break;
-            default:
-                Step();
+            case LeaseStep.Write write:
+                new SimulatedSteps(world, node, $"{request.Member} of {request.Group}").Run(write.Steps, isDone => After(0, () => StepIf(isDone)));
                 break;
         }
     }
@@ -137,24 +134,6 @@ internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJo
             onEnd(outcome?.Group!.Queue);
             StepIf(outcome is not null && !IsFenced);
         }));
-    }
-
-    /// <summary>The model records the letters. They are not published.</summary>
-    private void StoreLetters(LeaseStep.StoreLetters step)
-    {
-        bool isStored = !world.Chance(200);
-        foreach (FailedMessage failed in isStored ? step.Messages : [])
-        {
-            world.Tally.Add("dead letters");
-            world.Oracle.Queue.NoteDeadLetter(new JobId(failed.Partition, failed.Attempt.Offset), attemptsMax!.Value);
-        }
-
-        bool isRejected = !isStored && node.Broker.Supports(ClusterFeature.JobControl) && world.Chance(300);
-        LetterOutcome outcome = isRejected
-            ? new(null, "rejected")
-            : new(new DeadLetterPlace { Topic = DeadTopic, Partition = 0, Offset = 0 }, null);
-        step.Outcomes = [.. step.Messages.Select(_ => outcome)];
-        StepIf(isStored || isRejected || world.Mutant == Mutant.FailedLetterIgnored);
     }
 
     private void After(long delayUs, Action action) =>

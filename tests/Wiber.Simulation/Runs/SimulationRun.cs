@@ -36,7 +36,7 @@ public sealed partial class SimulationRun
     private const int FirstTransactional = 200;
     private const int DelayedClient = 300;
     private const int FirstConditional = 400;
-    private const int LetterClient = 450;
+    private const int FirstWorker = 450;
 
     private readonly SimulationOptions _options;
     private readonly World _world;
@@ -157,7 +157,8 @@ public sealed partial class SimulationRun
 
         for (int number = 0; options.Seed % 3 == 0 && number < 3; number++)
         {
-            _workers.Add(new QueueWorker(_world, $"worker{number}", _nodes));
+            // Only a queue that reads one topic can be declared while it has workers.
+            _workers.Add(new QueueWorker(_world, FirstWorker + number, [.. oracle.Topics.Take(options.Seed % 9 == 0 ? 2 : 1)], _nodes));
         }
 
         for (int number = 0; options.Seed % 3 == 1 && number < 3; number++)
@@ -173,7 +174,7 @@ public sealed partial class SimulationRun
         _delayed = options.Seed % 3 == 2 ? new DelayedProducer(_world, DelayedClient, _nodes, _model.Topics) : null;
         _scheduler = options.Seed % 6 == 5 ? new ScheduleClient(_world, _nodes, _model.Schedule) : null;
         _owner = options.Seed % 12 == 10 ? new OwnerClient(_world, _nodes) : null;
-        _sender = options.Seed % 12 == 9 ? new SendBackClient(_world, LetterClient, _nodes, _model) : null;
+        _sender = options.Seed % 12 == 9 ? new SendBackClient(_world, _nodes, _model) : null;
         _keeper = new TopicKeeper(_world, _nodes);
     }
 

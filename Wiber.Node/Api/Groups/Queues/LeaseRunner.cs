@@ -17,7 +17,7 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// <summary>Admits one lease request, and runs the steps of its <see cref="LeaseExchange"/> with the caller's permissions.</summary>
 internal sealed class LeaseRunner(
     MessageBroker broker, Leadership leadership, LogProposer proposer, GroupSessions sessions, ClockSynchronizer clocks,
-    FailingWorkers failingWorkers, ProgressTable progressTable, ReadGate gate, DeadLetterWriter letters, JobOutputWriter outputs,
+    FailingWorkers failingWorkers, ProgressTable progressTable, ReadGate gate, QueueStepRunner steps,
     QueueRequests queue, JobRequest request, HttpContext context, CancellationToken stopping) : ILeaseCaller
 {
     private readonly ExchangeJobs _poll = request.Poll;
@@ -27,21 +27,23 @@ internal sealed class LeaseRunner(
 
     public string? FindDeadTopic(string topic) => request.Retry.FindDeadTopic(topic);
 
-    public DeadLetterPlace? FindLetter(FailedMessage failed, string deadTopic) => letters.Find(failed, deadTopic);
-
     public void RequireReadable(string topic) => GroupPath.RequireTopics(context.Request, [topic]);
 
     public async Task<LeaseResult> RunAsync(int waitMs)
     {
         QueueOutlook outlook = await RequireMemberAsync();
         ExchangeJobs command = request.ToCommand(broker, Caller.Of(context.Request), out List<JobFailure> failures);
-        await outputs.StoreAsync(request.Outputs, _poll, context.Request);
+        foreach (JobOutput output in request.Outputs)
+        {
+            Caller.Of(context.Request).Require(ClientAction.ReadTopic, output.Job.Topic);
+        }
+
         if (request.ResolveProgress(broker, Caller.Of(context.Request)) is { } progress)
         {
             progressTable.Set(_poll, progress);
         }
 
-        var exchange = new LeaseExchange(broker, failingWorkers, this, command, failures, outlook, waitMs);
+        var exchange = new LeaseExchange(broker, failingWorkers, this, command, failures, outlook, waitMs) { Outputs = request.Outputs };
         try
         {
             while (exchange.Next(clocks.Elapsed, clocks.Timestamp) is { } step)
@@ -59,12 +61,8 @@ internal sealed class LeaseRunner(
                     case LeaseStep.Wait wait:
                         await WaitAsync(wait);
                         break;
-                    case LeaseStep.CheckDeadTopic check:
-                        check.Error = await letters.CheckAsync(check.DeadTopic, context.Request);
-                        break;
-                    case LeaseStep.StoreLetters store:
-                        store.Outcomes = await Task.WhenAll(store.Messages.Select(
-                            failed => letters.StoreAsync(failed, FindDeadTopic(failed.Attempt.Topic)!, context.Request)));
+                    case LeaseStep.Write write:
+                        await steps.RunAsync(write.Steps, context.Request);
                         break;
                 }
             }

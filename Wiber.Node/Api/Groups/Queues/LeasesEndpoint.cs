@@ -23,8 +23,8 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// </remarks>
 internal sealed class LeasesEndpoint(
     MessageBroker broker, Leadership leadership, LogProposer proposer, NodeLimits limits, GroupSessions sessions,
-    ClockSynchronizer clocks, FailingWorkers failingWorkers, ProgressTable progressTable, ReadGate gate, DeadLetterWriter letters,
-    JobOutputWriter outputs, CancellationToken stopping)
+    ClockSynchronizer clocks, FailingWorkers failingWorkers, ProgressTable progressTable, ReadGate gate, QueueStepRunner steps,
+    CancellationToken stopping)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, QueueRequests> _queues = new(StringComparer.Ordinal);
@@ -48,7 +48,7 @@ internal sealed class LeasesEndpoint(
         try
         {
             result = await new LeaseRunner(
-                broker, leadership, proposer, sessions, clocks, failingWorkers, progressTable, gate, letters, outputs, queue,
+                broker, leadership, proposer, sessions, clocks, failingWorkers, progressTable, gate, steps, queue,
                 request, context, stopping).RunAsync(waitMs);
         }
         finally

@@ -6,10 +6,8 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Commands;
+using Wiber.Node.Background.Queues;
 using Wiber.Node.Broker.Groups.State;
-using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Groups.Queues;
@@ -19,7 +17,7 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// its topic. All run on the leader. Workers and jobs use the routes of groups.
 /// </summary>
 internal sealed class QueuesEndpoint(
-    MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate, TopicChanges topics, PublishEndpoint publish)
+    MessageBroker broker, Leadership leadership, QueueStepRunner steps, ReadGate gate, TopicChanges topics, PublishEndpoint publish)
 {
     public async Task HandleDescribeAsync(HttpContext context) => await WriteAsync(context, await FindAsync(context));
 
@@ -85,61 +83,15 @@ internal sealed class QueuesEndpoint(
 
     private async Task<string?> DeclareAsync(Caller caller, string queue, QueuePolicy wanted, bool runsExisting)
     {
-        var group = broker.Groups.DescribeGroup(queue);
-        if (group is { Jobs: null, Members.Count: > 0 })
+        GroupProblems.RequireRange(wanted.RetentionMs, "retentionMs", 0, QueueDeclaration.RetentionMsMax);
+        var declaration = new QueueDeclaration(broker, queue, policy => DeclaredQueues.Merge(policy, wanted))
         {
-            throw new ProblemException(GroupProblems.Of(GroupStatus.PartitionsAssigned, queue));
-        }
-
-        string[] read = group is null
-            ? []
-            : [.. group.Partitions.Select(each => each.Topic).Union(group.Members.SelectMany(each => each.Member.Topics))];
-        StoredPolicy policy = DeclaredQueues.Merge(broker.Groups.FindPolicy(queue) ?? StoredPolicy.CreateDefault(ChooseTopic(queue, read)), wanted);
-
-        // A topic that already deletes finished messages would delete the skipped ones because of this declaration.
-        QueueStart start = runsExisting || read.Length > 0 || broker.FindConfig(policy.Topic) is not { } config ? QueueStart.Earliest
-            : config.DeletesFinished && wanted.RetentionMs is null ? QueueStart.LatestKeepingEarlier
-            : QueueStart.Latest;
-        var declare = new DeclareQueue(queue, policy, start);
-        TopicConfigCommand[] changes = QueueTopics.Plan(broker, policy.Topic, wanted.RetentionMs);
-
-        // A missing right or an unfinished upgrade must not leave topics behind.
-        Array.ForEach<BrokerCommand>([declare, .. changes], command => proposer.Validate(command, caller));
-        foreach (TopicConfigCommand change in changes)
-        {
-            await ProposeAsync(caller, change);
-        }
-
-        GroupStatus status = (await proposer.ProposeAsync(declare, caller)).Group!.Status;
-        return status != GroupStatus.Steered ? throw new ProblemException(GroupProblems.Of(status, queue))
-            : runsExisting && read.Length > 0 ? $"queue {queue} already existed and keeps its position; to run earlier messages, reset it to earliest"
-            : DescribeSkipped(declare);
+            RetentionMs = wanted.RetentionMs,
+            RunsExisting = runsExisting,
+        };
+        await steps.RunAsync(declaration.Run(), caller.Request!);
+        return declaration.TopicFailure is { } failure ? throw new ProblemException(TopicProblems.Of(failure, failure.Topic))
+            : declaration.Status != GroupStatus.Steered ? throw new ProblemException(GroupProblems.Of(declaration.Status, queue))
+            : declaration.Warning;
     }
-
-    private string? DescribeSkipped(DeclareQueue declared)
-    {
-        string topic = declared.Policy.Topic;
-        long? skipped = broker.Groups.FindOffsets(declared.Group)?.Sum(
-            each => each.Value.Offset - broker.FindBounds(topic, each.Key.Partition)?.FirstOffset);
-        return declared.Start == QueueStart.Earliest || !(skipped > 0) ? null
-            : $"the existing messages of topic {topic} ({skipped}) will not run; to run them, reset the queue to earliest"
-                + (declared.Start == QueueStart.Latest ? "" : ". Until you reset it to earliest or latest, they can keep done jobs from being deleted");
-    }
-
-    private async Task ProposeAsync(Caller caller, TopicConfigCommand change)
-    {
-        ApplyOutcome outcome = await proposer.ProposeAsync(change, caller);
-        if (outcome.Status is not (ApplyStatus.TopicCreated or ApplyStatus.TopicExists or ApplyStatus.TopicAltered))
-        {
-            throw new ProblemException(TopicProblems.Of(outcome, change.Name));
-        }
-    }
-
-    private static string ChooseTopic(string queue, string[] read) => read switch
-    {
-        [] => queue,
-        [var only] => only,
-        _ => throw new ProblemException(GroupProblems.Invalid(
-            $"queue \"{queue}\" reads {read.Length} topics, but a declared queue has one; declare a queue for each topic")),
-    };
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
@@ -7,6 +8,8 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
+using DeadLetter = Wiber.Client.Api.DeadLetter;
+using JobOutput = Wiber.Client.Api.Groups.JobOutput;
 
 namespace Wiber.Simulation.Checks.Models;
 
@@ -31,6 +34,7 @@ internal sealed class QueueModel(ModelTopics topics)
     private readonly List<ModelJob> _jobs = [];
     private readonly HashSet<JobId> _stored = [];
     private readonly HashSet<JobId> _withResult = [];
+    private readonly Dictionary<string, int?> _attemptsMax = new(StringComparer.Ordinal);
     private readonly Dictionary<JobId, LogIndex> _finishedAt = [];
     private readonly List<JobId> _justFinished = [];
     private readonly Dictionary<LogIndex, (JobId Id, LogIndex Lease)[]> _heldAfter = [];
@@ -63,17 +67,14 @@ internal sealed class QueueModel(ModelTopics topics)
     /// <summary>A worker has completed a job, so the leader may finish it.</summary>
     public void NoteCompleted(JobId id) => _withResult.Add(id);
 
-    public void NoteDeadLetter(JobId id, int attemptsMax)
-    {
-        int attempts = _jobs.Find(job => job.Id == id)?.Attempts ?? attemptsMax;
-        Check.That(attempts >= attemptsMax, $"{id} is dead-lettered after {attempts} of {attemptsMax} attempts");
-        _withResult.Add(id);
-    }
+    /// <summary>A worker dead-letters a job after this many attempts, or never.</summary>
+    public void NoteLimit(string member, int? attemptsMax) => _attemptsMax[member] = attemptsMax;
 
     public void NoteEntry(LogEntry entry, Expectation expected)
     {
         _nowUs = entry.Header.TimestampUs;
         if (expected is not { Status: ApplyStatus.Stored, Topic: { } topic, Places: { } places }
+            || topic.Name.EndsWith(JobOutput.TopicSuffix, StringComparison.Ordinal)
             || !MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out _))
         {
             return;
@@ -83,6 +84,12 @@ internal sealed class QueueModel(ModelTopics topics)
         {
             (int partition, long offset) = places[batch.Position];
             var id = new JobId(new TopicPartition(topic.Number, partition), offset);
+            if (topic.Name.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal))
+            {
+                NoteLetter(Encoding.UTF8.GetString(batch.Current.Id));
+                continue;
+            }
+
             string? addressee = SentBackMark.FindAddressee(batch.Current, topic.Name);
             if (addressee is not null)
             {
@@ -144,6 +151,13 @@ internal sealed class QueueModel(ModelTopics topics)
 
         _exchange = null;
         _justFinished.Clear();
+    }
+
+    /// <summary>The id of a letter starts with <c>dead:GROUP:TOPIC:PARTITION:OFFSET</c>.</summary>
+    private void NoteLetter(string id)
+    {
+        long[] position = [.. id.Split(':', '@')[2..5].Select(number => long.Parse(number, CultureInfo.InvariantCulture))];
+        _withResult.Add(new JobId(new TopicPartition((int)position[0], (int)position[1]), position[2]));
     }
 
     /// <summary>Reads the rows that a checkpoint would store.</summary>
@@ -325,6 +339,9 @@ internal sealed class QueueModel(ModelTopics topics)
                     break;
                 default:
                     Check.That(_withResult.Contains(job.Id) || IsRemoved(job.Id), $"{job.Id} is finished, but has no result");
+                    Check.That(
+                        result.Kind != JobResultKind.DeadLettered || job.Attempts >= _attemptsMax[command.Member],
+                        $"{job.Id} is dead-lettered after {job.Attempts} attempts");
                     _balance.Note(job.Id, result.Kind);
                     _jobs.Remove(job);
                     _justFinished.Add(job.Id);

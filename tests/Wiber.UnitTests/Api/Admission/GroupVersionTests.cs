@@ -54,10 +54,11 @@ public sealed class GroupVersionTests(SingleNode node) : IClassFixture<SingleNod
             needsTokens: false, node.Get<LiveSettings>(), older, new ClusterLimits(node.Cluster.Limits, older), new DiskBudget(), NullLogger.Instance));
         var gate = node.Get<ReadGate>();
         var topics = new TopicChanges(node.Broker, node.Get<Leadership>(), node.Get<LiveSettings>(), proposer, gate, node.Get<DelayedDelivery>(), default);
+        var steps = new QueueStepRunner(node.Broker, node.Get<Leadership>(), admission: null!, proposer, publisher: null!);
         var http = new DefaultHttpContext { Request = { RouteValues = { ["group"] = "early" }, Body = new MemoryStream("{}"u8.ToArray()) } };
 
         var rejected = await Assert.ThrowsAsync<ProblemException>(
-            () => new QueuesEndpoint(node.Broker, node.Get<Leadership>(), proposer, gate, topics, null!).HandleDeclareAsync(http));
+            () => new QueuesEndpoint(node.Broker, node.Get<Leadership>(), steps, gate, topics, null!).HandleDeclareAsync(http));
 
         Assert.Contains("not all nodes are upgraded yet", rejected.Message, StringComparison.Ordinal);
         Assert.Equal((0, 0), (node.Broker.PartitionCount, node.Broker.Groups.Count));

@@ -1,8 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Node.Broker.Model;
 
-namespace Wiber.Node.Api.Topics;
+namespace Wiber.Node.Broker.Model;
 
 /// <summary>How topics begin, as far as nobody says it.</summary>
 internal static class TopicDefaults
