@@ -36,8 +36,8 @@ public sealed partial class LayerTests
         "", "Model", "Indexes",
         "StateStore", "StateStore.Checksums", "StateStore.Tries", "StateStore.Legacy", "StateStore.Sqlite",
         "Commands",
-        "Queues.State", "Groups.State", "Topics",
-        "Reading", "Queues", "Groups", "Schedules", "Owners", "Transactions", "Archiving", "Retention", "Retention.Legacy",
+        "Queues.State.Legacy", "Queues.State", "Groups.State", "Topics",
+        "Reading", "Queues", "Queues.Legacy", "Groups", "Schedules", "Owners", "Transactions", "Archiving", "Retention", "Retention.Legacy",
         "StateMachine",
     ];
 

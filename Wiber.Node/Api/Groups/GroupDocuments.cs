@@ -72,7 +72,8 @@ internal static class GroupDocuments
         {
             Waiting = jobs.Waiting,
             Running = jobs.Running,
-            Retrying = jobs.Retrying,
+            Retrying = (int)Math.Min(jobs.Retrying, int.MaxValue),
+            Postponed = jobs.Postponed,
             Dead = jobs.Dead,
             Policy = policy,
             Full = jobs.IsFull,

@@ -153,7 +153,14 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
                 .Where(each => wanted.Partition is null || each.Partition == wanted.Partition)
                 .Select(each => new PartitionOffset(new TopicPartition(topic.Number, each.Partition), FindOffset(wanted, topic.Name, each))),
         ];
-        GroupOutcome outcome = (await proposer.ProposeAsync(new ResetOffsets(group, offsets), context.Request)).Group!;
+        var reset = new ResetOffsets(group, offsets) { SkipsJobs = wanted.To == "latest" && broker.Supports(ClusterFeature.JobRows) };
+        GroupOutcome outcome;
+        do
+        {
+            outcome = (await proposer.ProposeAsync(reset, context.Request)).Group!;
+        }
+        while (outcome.Status == GroupStatus.ResetIncomplete);
+
         if (outcome.Status != GroupStatus.Reset)
         {
             Problem problem = GroupProblems.Of(outcome.Status, group);

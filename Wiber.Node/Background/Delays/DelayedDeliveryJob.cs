@@ -2,6 +2,7 @@ using Wiber.Client.Api;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Background.Legacy;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
@@ -13,7 +14,7 @@ namespace Wiber.Node.Background.Delays;
 /// <summary>
 /// On the leader, delivers messages when their time has come. A message is first stored in its topic and then removed from those that
 /// wait. Whoever leads next begins with those that are left: what was stored already is a duplicate then.
-/// It also publishes the occurrences of schedules.
+/// It also publishes the occurrences of schedules, and ends the delays of jobs.
 /// </summary>
 internal sealed class DelayedDeliveryJob(
     MessageBroker broker,
@@ -37,6 +38,7 @@ internal sealed class DelayedDeliveryJob(
     private readonly DelayRenewal _renewal = new(broker);
     private readonly ScheduleRewind _rewind = new(broker, delays, logger);
     private readonly DueSchedules _recurring = new(broker, disk, mustWait ?? (_ => false), logger);
+    private (string Queue, long DueUs)[] _delayedJobs = [];
     private ElapsedTime _elapsed;
     private Term _ledTerm;
     private LogIndex _inDoubtThrough;
@@ -50,7 +52,9 @@ internal sealed class DelayedDeliveryJob(
     /// <summary>When there is work next. Removing orphans frees space, so it continues while a disk is full.</summary>
     private long NextDueUs => _schedule.HasOrphans && !disk.IsDepleted
         ? 0
-        : Math.Min((disk.HasReserve ? _schedule.NextDueUs : null) ?? long.MaxValue, _recurring.NextDueUs ?? long.MaxValue);
+        : Math.Min(
+            Math.Min((disk.HasReserve ? _schedule.NextDueUs : null) ?? long.MaxValue, _recurring.NextDueUs ?? long.MaxValue),
+            _delayedJobs is [var first, ..] ? first.DueUs : long.MaxValue);
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
@@ -61,9 +65,11 @@ internal sealed class DelayedDeliveryJob(
         bool isReady;
         try
         {
+            _delayedJobs = status().Role == Role.Leader && broker.Supports(ClusterFeature.JobRows) ? broker.Groups.ListNextDelays() : [];
+
             // Checked first, so that the schedule includes every entry that the check waits for.
             isReady = status().Role == Role.Leader
-                && (broker.FindTopic(PlannedDelivery.WaitingTopic) is not null || _recurring.NextDueUs is not null)
+                && (broker.FindTopic(PlannedDelivery.WaitingTopic) is not null || _recurring.NextDueUs is not null || _delayedJobs.Length > 0)
                 && IsReady();
 
             // This can take long after a restart, so it runs outside the hold.
@@ -124,7 +130,19 @@ internal sealed class DelayedDeliveryJob(
     {
         IEnumerable<ProposalBatch> deliveries =
             _schedule.NextDueUs is not null && disk.HasReserve ? _renewal.Run(nowMs).Concat(Deliver()) : [];
-        return deliveries.Concat(disk.HasReserve ? _rewind.Run(_ledTerm) : []).Concat(_recurring.Run(delays.Now)).Concat(DropOrphans());
+        return deliveries.Concat(disk.HasReserve ? _rewind.Run(_ledTerm) : []).Concat(_recurring.Run(delays.Now)).Concat(DropOrphans())
+            .Concat(WakeJobs());
+    }
+
+    private IEnumerable<ProposalBatch> WakeJobs()
+    {
+        long nowUs = delays.Now.Us;
+        if (_delayedJobs is [var first, ..] && first.DueUs <= nowUs)
+        {
+            yield return ProposalBatch.Of(
+                _delayedJobs.TakeWhile(each => each.DueUs <= nowUs).Select(each => new MaintainQueue(each.Queue) { CalendarUs = nowUs }));
+            _delayedJobs = broker.Groups.ListNextDelays();
+        }
     }
 
     private IEnumerable<ProposalBatch> DropOrphans()

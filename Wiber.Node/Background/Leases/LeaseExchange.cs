@@ -1,3 +1,4 @@
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Background.Queues;
 using Wiber.Node.Broker;
@@ -54,7 +55,7 @@ internal sealed class LeaseExchange
         _failing = failing;
         _topics = outlook.Member.Topics;
         _caller = caller;
-        _poll = command with { Results = [], Failures = [] };
+        _poll = command with { Results = [], Failures = [], UsesPolicy = false };
         Result = new LeaseResult { Lease = (long)command.After.Value, IsPaused = outlook.IsPaused, IsLimited = outlook.IsLimited };
 
         // The response to a failure must not be delayed, and a member that waits must not outlast its session.
@@ -197,7 +198,7 @@ internal sealed class LeaseExchange
             (JobId id, int attemptsMax) = command.Failures[i];
             JobState? state = outcome.Failed[i];
             FailedMessage failed = Describe(failures[i].Topic, id, failures[i].Reason, state?.Attempts ?? attemptsMax);
-            if (state is { Phase: JobPhase.Exhausted } && state.Value.Holder == _poll.Member && attemptsMax > 0)
+            if (state is { Phase: JobPhase.Exhausted } && state.Value.Holder == _poll.Member && (attemptsMax > 0 || state.Value.Details.IsFinal))
             {
                 exhausted.Add(failed);
             }
@@ -240,7 +241,7 @@ internal sealed class LeaseExchange
             {
                 removed.Add(ToResult(job.Id, letter: default));
             }
-            else if (job.Attempts >= attemptsMax && !job.MustRun)
+            else if ((job.IsFinal || job.Attempts >= attemptsMax) && !job.MustRun)
             {
                 exhausted.Add(Describe(topic, job.Id, string.IsNullOrEmpty(job.Error) ? null : job.Error, job.Attempts));
             }
@@ -271,7 +272,7 @@ internal sealed class LeaseExchange
     private IEnumerable<LeaseStep> Finish(List<JobResult> results, List<FailedMessage> exhausted, LogIndex lease)
     {
         foreach (DeadLetterWrite[] chunk in exhausted
-            .Select(failed => new DeadLetterWrite(_broker, failed, _caller.FindDeadTopic(failed.Attempt.Topic)!))
+            .Select(failed => new DeadLetterWrite(_broker, failed, _caller.FindDeadTopic(failed.Attempt.Topic) ?? failed.Attempt.Topic + DeadLetter.TopicSuffix))
             .Chunk(ConcurrentLettersMax))
         {
             yield return new LeaseStep.Write([new QueueStep.Fork(chunk.Select(write => write.Run()))]);

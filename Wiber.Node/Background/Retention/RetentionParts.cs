@@ -72,6 +72,7 @@ internal sealed record RetentionParts(
         Ages,
         new PacedJob(new TopicRetentionJob(this), () => Broker.PartitionCount),
         new FinishedRetentionJob(this),
+        new PacedJob(new QueueUpkeepJob(this), () => Broker.Groups.Count),
         new ExpiryReportJob(Broker.Groups.Overtaken, Logger),
         new PacedJob(new CompactionJob(this), () => Broker.PartitionCount),
         new PacedJob(new GroupExpiryJob(this), () => Broker.Groups.Count),

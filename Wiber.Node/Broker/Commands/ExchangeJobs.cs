@@ -13,6 +13,7 @@ namespace Wiber.Node.Broker.Commands;
 /// i32 count; per failure: i32 topic, i32 partition, i64 offset, i32 attempts max
 /// u8 has scan; the scan
 /// only with details: per result: i64 delay ms, u8 has letter, its position, text error; per failure: text error; the scan's
+/// only if it uses the policy: u8 1
 /// </code>
 /// </summary>
 /// <param name="Group">The queue's name.</param>
@@ -32,6 +33,9 @@ internal sealed record ExchangeJobs(string Group, string Member, LogIndex Joined
 
     public RetryBackoff Backoff { get; init; }
 
+    /// <summary>Whether the queue's policy, if it has one, decides the attempts and the backoff of the failures.</summary>
+    public bool UsesPolicy { get; init; }
+
     public IReadOnlyList<JobResult> Results { get; init; } = [];
 
     public IReadOnlyList<FailedAttempt> Failures { get; init; } = [];
@@ -40,7 +44,7 @@ internal sealed record ExchangeJobs(string Group, string Member, LogIndex Joined
 
     /// <summary>Whether the command requires <see cref="ClusterFeature.JobControl"/>.</summary>
     public bool HasDetails =>
-        Results.Any(result => result.HasDetails) || Failures.Any(failure => failure.Error.Length > 0) || Scan?.HasDetails == true;
+        Results.Any(result => result.HasDetails) || Failures.Any(failure => failure.Error.Length > 0) || Scan?.HasDetails == true || UsesPolicy;
 
     public override bool IsValid =>
         base.IsValid
@@ -54,7 +58,7 @@ internal sealed record ExchangeJobs(string Group, string Member, LogIndex Joined
 
     public override CommandInfo Info => new(
         BrokerCommandType.ExchangeJobs,
-        HasDetails ? ClusterFeature.JobControl : ClusterFeature.GroupModes,
+        UsesPolicy ? ClusterFeature.JobRows : HasDetails ? ClusterFeature.JobControl : ClusterFeature.GroupModes,
         ClientAction.Consume,
         RunsOnFullDisk: false);
 
@@ -86,8 +90,9 @@ internal sealed record ExchangeJobs(string Group, string Member, LogIndex Joined
             scan = scan?.ReadDetails(ref reader);
         }
 
-        command = command with { Results = results, Failures = failures, Scan = scan };
-        return command.HasDetails == hasDetails ? command : null;
+        bool hasFlag = !reader.IsWhole;
+        command = command with { Results = results, Failures = failures, Scan = scan, UsesPolicy = hasFlag && reader.ReadFlag() };
+        return command.HasDetails == hasDetails && command.UsesPolicy == hasFlag ? command : null;
     }
 
     private protected override void WriteRest(ref FieldWriter writer)
@@ -150,6 +155,10 @@ internal sealed record ExchangeJobs(string Group, string Member, LogIndex Joined
         }
 
         Scan?.WriteDetails(ref writer);
+        if (UsesPolicy)
+        {
+            writer.Write((byte)1);
+        }
     }
 }
 

@@ -106,8 +106,14 @@ internal sealed record CommitOffsets(
 /// <param name="Offsets">Where to go on.</param>
 internal sealed record ResetOffsets(string Group, IReadOnlyList<PartitionOffset> Offsets) : OffsetsCommand(Group, Offsets)
 {
-    public override CommandInfo Info =>
-        new(BrokerCommandType.ResetOffsets, ClusterFeature.Baseline, ClientAction.ManageGroup, RunsOnFullDisk: true);
+    /// <summary>Whether a queue skips its unfinished jobs before the offsets, instead of keeping them.</summary>
+    public bool SkipsJobs { get; init; }
+
+    public override CommandInfo Info => new(
+        SkipsJobs ? BrokerCommandType.SkipJobs : BrokerCommandType.ResetOffsets,
+        SkipsJobs ? ClusterFeature.JobRows : ClusterFeature.Baseline,
+        ClientAction.ManageGroup,
+        RunsOnFullDisk: true);
 
     public static ResetOffsets Read(ref FieldReader reader)
     {

@@ -3,13 +3,14 @@ using Wiber.Node.Broker.Model;
 namespace Wiber.Node.Broker.Commands;
 
 /// <summary>
-/// Cancels jobs, ends their backoff, or notes that they were sent back. A job in another state is left as it is, so the command
+/// Cancels jobs, retries them, or notes that they were sent back. A job in another state is left as it is, so the command
 /// is idempotent.
 /// <code>
 /// text group
 /// i32 count; per cancelled job: i32 topic, i32 partition, i64 offset
 /// i32 count; per retried job: the same
 /// i32 count; per job that was sent back: the same, i64 offset of the copy
+/// only if it is not empty: text by
 /// </code>
 /// </summary>
 internal sealed record SteerJobs(string Group) : GroupCommand(Group)
@@ -20,18 +21,23 @@ internal sealed record SteerJobs(string Group) : GroupCommand(Group)
 
     public IReadOnlyList<SentBackJob> SentBack { get; init; } = [];
 
+    /// <inheritdoc cref="JobNote.ChangedBy"/>
+    public string By { get; init; } = "";
+
     public int JobCount => Cancelled.Count + Retried.Count + SentBack.Count;
 
-    public override bool IsValid => base.IsValid && JobCount <= QueueLimits.ResultsPerCommand && SentBack.All(job => job.IsValid);
+    public override bool IsValid => base.IsValid && JobCount <= QueueLimits.ResultsPerCommand && SentBack.All(job => job.IsValid)
+        && FieldWriter.IsText(By, GroupLimits.ClientBytesMax);
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.SteerJobs, ClusterFeature.JobControl, ClientAction.Consume, RunsOnFullDisk: false);
+        new(BrokerCommandType.SteerJobs, By.Length > 0 ? ClusterFeature.JobRows : ClusterFeature.JobControl, ClientAction.Consume, RunsOnFullDisk: false);
 
     public static SteerJobs Read(ref FieldReader reader) => new(reader.ReadText())
     {
         Cancelled = ReadIds(ref reader),
         Retried = ReadIds(ref reader),
         SentBack = SentBackJob.ReadAll(ref reader),
+        By = reader.RemainingBytes > sizeof(ushort) ? reader.ReadText() : "",
     };
 
     private protected override void WriteRest(ref FieldWriter writer)
@@ -39,6 +45,10 @@ internal sealed record SteerJobs(string Group) : GroupCommand(Group)
         WriteIds(ref writer, Cancelled);
         WriteIds(ref writer, Retried);
         SentBackJob.WriteAll(ref writer, SentBack);
+        if (By.Length > 0)
+        {
+            writer.Write(By);
+        }
     }
 
     private static JobId[] ReadIds(ref FieldReader reader)

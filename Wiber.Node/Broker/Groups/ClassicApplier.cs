@@ -118,7 +118,8 @@ internal sealed class ClassicApplier(GroupStep step)
         GroupEdit edit = step.Edit(group);
         foreach (TopicPartition partition in command.Partitions)
         {
-            if (step.Topics.FindName(partition.Topic) is { } topic && IsSubscribed(group, topic))
+            if ((step.Topics.FindName(partition.Topic) is { } topic && IsSubscribed(group, topic))
+                || (group.MustStayQueue && step.Table.Supports(ClusterFeature.JobRows)))
             {
                 refused.Add(new RefusedPartition(partition, GroupStatus.GroupActive));
             }

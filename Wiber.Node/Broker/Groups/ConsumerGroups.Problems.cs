@@ -24,13 +24,11 @@ internal sealed partial class ConsumerGroups
 
     private QueueFailures DescribeFailures(string name, JobQueue queue)
     {
-        FailedJobs Describe(int count, JobId? latest) =>
-            latest is { } id ? new FailedJobs(count, _topics.FindName(id.Partition.Topic), queue.FindRow(id)?.Note) : default;
+        FailedJobs Describe(long count, JobSpan? latest) =>
+            latest is { } job ? new FailedJobs((int)Math.Min(count, int.MaxValue), _topics.FindName(job.Id.Partition.Topic), job.State.Note) : default;
 
         return new QueueFailures(
-            name,
-            Describe(queue.Ended.CountRecords(JobPhase.Dead), queue.Ended.FindLatest(JobPhase.Dead)),
-            Describe(queue.Failing.Count, queue.Failing.Latest));
+            name, Describe(queue.KnownDeadCount, queue.FindLastFailure(isDead: true)), Describe(queue.FailingCount, queue.FindLastFailure(isDead: false)));
     }
 }
 

@@ -102,7 +102,15 @@ internal sealed partial class ConsumerGroups
         group.FindOffset(new TopicPartition(partition.Topic, partition.Partition)) ?? default;
 
     private static long FindFinished(PartitionState partition, ConsumerGroup[] readers) =>
-        readers.Length == 0 || CountUnclaimed(partition, readers) > 0 ? 0 : readers.Min(group => OffsetOf(group, partition).Offset);
+        readers.Length == 0 || CountUnclaimed(partition, readers) > 0 ? 0 : readers.Min(group => FindFinished(partition, group));
+
+    /// <summary>The dead and the recently ended jobs of a declared queue are before its committed offset.</summary>
+    private static long FindFinished(PartitionState partition, ConsumerGroup group)
+    {
+        var first = new JobId(new TopicPartition(partition.Topic, partition.Partition), partition.Bounds.FirstOffset);
+        long committed = OffsetOf(group, partition).Offset;
+        return group.Queue is { Rows.Count: > 0 } queue ? Math.Min(committed, queue.ListKept(first).Select(job => job.Id.Offset).FirstOrDefault(committed)) : committed;
+    }
 
     private static long CountHeld(PartitionState partition, ConsumerGroup group) =>
         Math.Max(0, partition.StableOffset - Math.Max(partition.Bounds.FirstOffset, OffsetOf(group, partition).Offset));
@@ -157,7 +165,9 @@ internal sealed partial class ConsumerGroups
             edit ??= step.Edit(group);
             if (group.Queue is not null && hasOffset)
             {
-                new JobLedger(step, edit).Expire(id, firstOffset);
+                JobLedger ledger = JobLedgers.Open(step, edit);
+                ledger.Expire(id, firstOffset);
+                ledger.Complete();
             }
             else
             {

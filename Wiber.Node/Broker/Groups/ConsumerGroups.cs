@@ -2,6 +2,7 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Clock;
@@ -24,8 +25,8 @@ internal sealed partial class ConsumerGroups
     private readonly Lock _gate = new();
     private readonly ProgressWaiters<(string Group, string Member)> _waiters = new();
     private readonly ProgressWaiters<string> _queueWaiters = new();
-    private GroupTable _table = new();
-    private ITopicPartitions _topics = new TopicPartitions(new TopicTable(0));
+    private GroupTable _table = new(new JobRowTable(_ => null), JobBounds.Default);
+    private ITopicPartitions _topics = new TopicPartitions(new TopicTable(0), state: null);
 
     /// <summary>The members of the last <see cref="ReportSilence"/>. It is not a part of the replicated state.</summary>
     public IReadOnlyList<(LogIndex JoinedAt, long SilentMs)> Silence { get; set; } = [];
@@ -307,9 +308,9 @@ internal sealed partial class ConsumerGroups
     }
 
     /// <summary>Replaces all groups, and the topics they see. Those who wait look again.</summary>
-    public void Restore(ITopicPartitions topics, GroupRows rows)
+    public void Restore(ITopicPartitions topics, GroupRows rows, Func<JobRowKey, JobRowEntry?>? seekJobRow = null)
     {
-        var table = GroupTable.Restore(rows);
+        var table = GroupTable.Restore(rows, new JobRowTable(seekJobRow ?? (_ => null)), Bounds);
         lock (_gate)
         {
             _table = table;
@@ -329,6 +330,7 @@ internal sealed partial class ConsumerGroups
             step = new GroupStep(_table, _topics, at, changes, timestampUs);
             change(new GroupApplier(step));
             _table.EndEdits();
+            changes.JobRowCount = _table.JobRows.ChangeCount;
         }
 
         var digest = default(GroupDigest);
@@ -373,24 +375,3 @@ internal sealed partial class ConsumerGroups
 /// <param name="IsTaken">See <see cref="ConsumerGroup.ExcludesKafka"/>.</param>
 /// <param name="UsesConsumerProtocol">See <see cref="ConsumerGroup.UsesConsumerProtocol"/>.</param>
 internal sealed record ClassicView(long Generation, ClassicGroup State, bool IsTaken, bool UsesConsumerProtocol);
-
-/// <summary>What consumer groups know of the broker's topics.</summary>
-internal sealed class TopicPartitions(TopicTable topics) : ITopicPartitions
-{
-    public TopicShape? FindTopic(string name) =>
-        topics.Find(name) is { } topic ? new TopicShape(topic.Number, topic.Partitions.Count) : null;
-
-    public string? FindName(int topic) => topics.Find(topic)?.Name;
-
-    public PartitionBounds? FindBounds(TopicPartition partition) =>
-        topics.Find(partition.Topic)?.FindPartition(partition.Partition)?.Bounds;
-
-    public LogIndex? FindCreation(TopicPartition partition) =>
-        topics.Find(partition.Topic)?.FindPartition(partition.Partition)?.CreatedAt;
-
-    public long CountAborted(TopicPartition partition, long from, long to) =>
-        topics.Find(partition.Topic)?.FindPartition(partition.Partition)?.CountAborted(from, to) ?? 0;
-
-    public long CountRetained(TopicPartition partition, long from, long to) =>
-        topics.Find(partition.Topic)?.FindPartition(partition.Partition)?.CountRetained(from, to) ?? 0;
-}

@@ -27,7 +27,7 @@ internal sealed class MembershipApplier(GroupStep step)
         GroupEdit edit = Open(group, command.IsQueue);
         if (command.IsQueue)
         {
-            QueueApplier.ReleaseAll(step, edit, command.Member, hasCrashed: true);
+            QueueApplier.ReleaseAll(JobLedgers.Open(step, edit), command.Member, hasCrashed: true);
             new OffsetApplier(step).StartQueue(edit, subscription, command.StartsAtLatest);
         }
 
@@ -81,7 +81,7 @@ internal sealed class MembershipApplier(GroupStep step)
             return refusal;
         }
 
-        QueueApplier.ReleaseAll(step, edit, command.Member, hasCrashed: command.Reason == LeaveReason.Expired);
+        QueueApplier.ReleaseAll(JobLedgers.Open(step, edit), command.Member, hasCrashed: command.Reason == LeaveReason.Expired);
         edit.Group.Queue?.LastLeave = (step.At.Value, command.Reason);
         if (edit.Group is { HasKafkaMembers: true, Members.Count: 1 })
         {

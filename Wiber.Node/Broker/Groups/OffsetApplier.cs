@@ -1,6 +1,7 @@
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
 
 namespace Wiber.Node.Broker.Groups;
 
@@ -105,6 +106,11 @@ internal sealed class OffsetApplier(GroupStep step)
         }
 
         step.AddIfNew(edit.Group);
+        if (edit.Group.Queue is not null && step.Table.Supports(ClusterFeature.JobRows))
+        {
+            return ResetQueue(edit, command);
+        }
+
         foreach (PartitionOffset offset in command.Offsets)
         {
             edit.SetOffset(offset.Partition, new CommittedOffset(offset.Offset, offset.Metadata), isReset: true);
@@ -181,6 +187,21 @@ internal sealed class OffsetApplier(GroupStep step)
     /// <summary>Bytes of metadata that come with offsets; what they take the place of is not counted against them.</summary>
     private static long CountMetadata(ResetOffsets command) =>
         command.Offsets.Sum(offset => (long)new CommittedOffset(offset.Offset, offset.Metadata).MetadataBytes);
+
+    private GroupOutcome ResetQueue(GroupEdit edit, ResetOffsets command)
+    {
+        var jobs = new JobTransitions(step, edit) { Totals = new OutcomeTotals(0, edit.Group.Totals.Cancelled, 0, 0) };
+        int budget = step.Table.Bounds.RowsPerEntry;
+        foreach (PartitionOffset offset in command.Offsets)
+        {
+            CommittedOffset known = edit.Group.FindOffset(offset.Partition) ?? new CommittedOffset(offset.Offset, "");
+            edit.SetOffset(offset.Partition, known with { StartOffset = 0 }, isReset: true, keepsRows: true);
+            budget = jobs.Reset(offset.Partition, offset.Offset, command.SkipsJobs, budget);
+        }
+
+        jobs.Complete();
+        return GroupStep.Done(edit, budget > 0 ? GroupStatus.Reset : GroupStatus.ResetIncomplete);
+    }
 
     private GroupStatus? FindProblem(PartitionOffset offset, long? offsetMax = null) =>
         step.Topics.FindBounds(offset.Partition) is not { } bounds ? GroupStatus.UnknownPartition

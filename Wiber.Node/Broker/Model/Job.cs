@@ -4,7 +4,7 @@ using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Model;
 
-/// <summary>An unfinished message that a queue has scanned. <see cref="Queues.State.JobQueue"/> maintains the links.</summary>
+/// <summary>An unfinished job in memory. <see cref="Queues.State.JobQueue"/> maintains the links.</summary>
 internal sealed class Job
 {
     public Job(JobId id, JobState state)
@@ -90,7 +90,7 @@ internal readonly record struct JobState(long Sequence, long Key, int Kibibytes)
     /// <summary>When the job last failed, or null if that is not known.</summary>
     public long? FailedUs => Phase == JobPhase.Dead ? TimeUs : Details.FailedUs > 0 ? Details.FailedUs : null;
 
-    /// <summary>Whether it is a record of <see cref="Queues.State.EndedJobs"/>.</summary>
+    /// <summary>Whether the job has ended.</summary>
     public bool IsRecord => Phase >= JobPhase.Dead;
 }
 
@@ -120,6 +120,15 @@ internal enum JobPhase : byte
     /// <summary>It was cancelled while leased. It blocks its key until its holder has stopped it.</summary>
     Cancelling = 7,
 
+    /// <summary>It was started with a delay. Its time is calendar time, and it joins the line of its key when it is due.</summary>
+    Delayed = 8,
+
+    /// <summary>It has a row, because an earlier job with its key is unfinished.</summary>
+    Blocked = 9,
+
+    /// <summary>It waits past the scan offset, and has a row only for its note.</summary>
+    Unscanned = 10,
+
     Dead = 16,
 
     /// <summary>It was dead, and continues as a copy.</summary>
@@ -134,12 +143,18 @@ internal enum JobPhase : byte
 
     /// <summary>Not a job: the outcomes from its offset to <see cref="JobNote.End"/> were not recorded, or were dropped.</summary>
     Horizon = 21,
+
+    /// <summary>It succeeded, and has a row because it was retried by hand or is older than the retention.</summary>
+    Done = 22,
+
+    /// <summary>A reset skipped it. It counts as cancelled, but runs if another reset rewinds the queue.</summary>
+    Skipped = 23,
 }
 
 /// <summary>The limits of queues. All are replicated: they must be the same on every node.</summary>
 internal static class QueueLimits
 {
-    /// <summary>Unfinished jobs that one queue tracks. At the limit it scans no further.</summary>
+    /// <summary>The jobs that one queue holds in memory. At the limit it scans no further.</summary>
     public const int JobsPerQueue = 100_000;
 
     /// <summary>Unfinished jobs that all queues together track.</summary>
@@ -158,7 +173,7 @@ internal static class QueueLimits
     /// <summary>Jobs whose results one command reports.</summary>
     public const int ResultsPerCommand = 10_000;
 
-    /// <summary>Records that a queue keeps of dead, of cancelled and of expired jobs.</summary>
+    /// <summary>Before cluster version 8, the records that a queue keeps of dead, of cancelled and of expired jobs.</summary>
     public const int RecordsPerOutcome = 10_000;
 
     public const int ErrorChars = JobError.CharsMax;

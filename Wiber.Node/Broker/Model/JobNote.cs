@@ -24,7 +24,7 @@ internal sealed record JobNote
     /// <summary>The reason why its dead letter was rejected, or empty.</summary>
     public string LetterError { get; init; } = "";
 
-    /// <summary>In <see cref="Queues.State.EndedJobs"/>, the offset after the last one that the record covers.</summary>
+    /// <summary>For an outcome that keeps no message, the offset after the last one that it covers; otherwise 0.</summary>
     public long End { get; init; }
 
     /// <summary>The letter of a dead job, or the copy of a job that was sent back.</summary>
@@ -38,6 +38,18 @@ internal sealed record JobNote
 
     /// <summary>Whether the job was retried by hand, so that it runs even if it has no attempts left.</summary>
     public bool MustRun { get; init; }
+
+    /// <summary>Whether the job has failed for good, so that a lease only stores its letter. Requires <see cref="ClusterFeature.JobRows"/>.</summary>
+    public bool IsFinal { get; init; }
+
+    /// <summary>Who last cancelled or retried the job by hand, or empty. Requires <see cref="ClusterFeature.JobRows"/>.</summary>
+    public string ChangedBy { get; init; } = "";
+
+    /// <summary>The timestamp of that change, or 0.</summary>
+    public long ChangedUs { get; init; }
+
+    /// <summary>The record of the last attempt, which retention keeps for this job. Requires <see cref="ClusterFeature.JobRows"/>.</summary>
+    public JobId? Record { get; init; }
 
     /// <summary>The error for users, or empty. It includes a crash that did not count as an attempt.</summary>
     public string LastError
@@ -91,13 +103,27 @@ internal sealed record JobNote
             note = note with { Client = reader.ReadText(), FailedUs = reader.ReadInt64(), MustRun = reader.ReadFlag() };
         }
 
+        if (!reader.IsWhole)
+        {
+            note = note with
+            {
+                IsFinal = reader.ReadFlag(),
+                ChangedBy = reader.ReadText(),
+                ChangedUs = reader.ReadInt64(),
+                Record = JobId.ReadOptional(ref reader),
+            };
+        }
+
         Invariant.Require(reader.IsWhole);
         return note;
     }
 
     public byte[] Encode() => FieldWriter.Encode(Write);
 
-    private void Write(ref FieldWriter writer)
+    /// <summary>A note with only the last change by hand, which outlasts the attempts.</summary>
+    public JobNote KeepChange() => ChangedUs == 0 ? None : new JobNote { ChangedBy = ChangedBy, ChangedUs = ChangedUs };
+
+    public void Write(ref FieldWriter writer)
     {
         writer.Write(Crashes);
         writer.Write(Worker);
@@ -107,11 +133,20 @@ internal sealed record JobNote
         JobId.WriteOptional(ref writer, Link);
 
         // Without these fields, the bytes equal those of older nodes, as the state digest requires.
-        if (Client.Length > 0 || FailedUs != 0 || MustRun)
+        bool hasRowFields = IsFinal || ChangedUs != 0 || Record is not null;
+        if (Client.Length > 0 || FailedUs != 0 || MustRun || hasRowFields)
         {
             writer.Write(Client);
             writer.Write(FailedUs);
             writer.Write((byte)(MustRun ? 1 : 0));
+        }
+
+        if (hasRowFields)
+        {
+            writer.Write((byte)(IsFinal ? 1 : 0));
+            writer.Write(ChangedBy);
+            writer.Write(ChangedUs);
+            JobId.WriteOptional(ref writer, Record);
         }
     }
 }

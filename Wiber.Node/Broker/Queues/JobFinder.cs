@@ -7,6 +7,8 @@ namespace Wiber.Node.Broker.Queues;
 /// <summary>Looks up the jobs of a queue for users. The queue must not change meanwhile.</summary>
 internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
 {
+    public IEnumerable<GroupMember> Members => group.Members.Values;
+
     /// <summary>The numbers of the topics that the queue reads, in ascending order.</summary>
     public int[] ListTopics() => [.. group.Offsets.Keys.Select(partition => partition.Topic).Distinct().Order()];
 
@@ -14,101 +16,76 @@ internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
     public FoundJob Find(JobId id)
     {
         JobState? state;
-        while ((state = queue.Find(id)?.State ?? queue.Ended.Find(id)) is { Phase: JobPhase.SentBack, Details.Link: { } copy })
+        while ((state = queue.FindSpan(id)?.State) is { Phase: JobPhase.SentBack, Details.Link: { } copy })
         {
             id = copy;
         }
 
         JobStatus status = state is { } known ? StatusOf(known.Phase)
             : id.Offset >= FindScanOffset(id.Partition) ? JobStatus.Waiting
-            : id.Offset >= queue.Ended.FindHorizon(id.Partition) ? JobStatus.Done
+            : id.Offset >= queue.FindHorizon(id.Partition) ? JobStatus.Done
             : JobStatus.Unknown;
         return new FoundJob(id, status, state);
     }
-
-    public IEnumerable<GroupMember> Members => group.Members.Values;
 
     public GroupMember? FindMember(string name) => group.FindMember(name);
 
     public long FindScanOffset(TopicPartition partition) => group.FindOffset(partition)?.NextToScan ?? 0;
 
-    /// <summary>Skips the record that covers a job, so that a million cancelled jobs are not read one by one.</summary>
-    public long SkipEnded(JobId id) => queue.Ended.Find(id)?.Details.End ?? id.Offset;
+    /// <summary>Skips the outcome that covers a job, so that a million expired jobs are not read one by one.</summary>
+    public long SkipEnded(JobId id) => queue.FindSpan(id) is { State: { IsRecord: true, Phase: not JobPhase.Done } } span ? span.End : id.Offset;
 
-    /// <summary>The next unfinished jobs of a partition before its scan offset.</summary>
-    public JobId[] ListTracked(JobId from, int count)
-    {
-        var ids = new List<JobId>();
-        LinkedList<Job>? jobs = queue.FindInPartition(from.Partition);
-        LinkedListNode<Job>? node = jobs?.Last!.Value.Id.Offset >= from.Offset ? queue.Find(from)?.InPartition ?? jobs.First : null;
-        for (; node is not null && ids.Count < count; node = node.Next)
-        {
-            if (node.Value.Id.Offset >= from.Offset)
-            {
-                ids.Add(node.Value.Id);
-            }
-        }
-
-        return [.. ids];
-    }
+    /// <summary>The next unfinished jobs of a partition that the queue has read or given a row.</summary>
+    public JobId[] ListUnfinished(JobId from, bool isWaitingOnly, int count) =>
+        [.. queue.List(from, isWaitingOnly ? [JobList.Waiting] : JobRows.Unfinished).Take(count).Select(job => job.Id)];
 
     /// <summary>The next jobs before an offset that have a dead letter or a copy.</summary>
     public JobId[] ListLinked(JobId from, long to, int count) =>
     [
-        .. queue.Ended.FindStarts(from.Partition, from.Offset, to).Where(id => queue.Ended.Records[id].Details.Link is not null).Take(count),
+        .. queue.List(from, [JobList.Dead, JobList.Cancelled, JobList.Finished, JobList.Outcomes]).TakeWhile(job => job.Id.Offset < to)
+            .Where(job => job.State.Details.Link is not null).Take(count).Select(job => job.Id),
     ];
 
-    /// <summary>The jobs before an offset that have failed since a time, in order. It visits only tracked and recorded jobs.</summary>
-    public JobId[] ListFailed(JobId from, long to, long sinceUs) =>
-    [
-        .. (queue.FindInPartition(from.Partition) ?? []).Select(job => job.Id).TakeWhile(id => id.Offset < to)
-            .Concat(queue.Ended.FindStarts(from.Partition, from.Offset, to))
-            .Where(id => id.Offset >= from.Offset && queue.FindRow(id)?.FailedUs >= sinceUs)
-            .Order(JobId.Order),
-    ];
+    /// <summary>The next jobs before an offset that can have failed. It visits only those in memory and those with a row.</summary>
+    public JobId[] ListKnown(JobId from, long to, int count) =>
+        [.. queue.List(from, JobRows.All).Where(job => job.Id.Offset >= from.Offset).TakeWhile(job => job.Id.Offset < to).Take(count).Select(job => job.Id)];
 
-    /// <summary>The next jobs of a topic in a state other than waiting and done. It does not visit the waiting jobs.</summary>
-    public JobId[] ListInState(JobId from, int partitionCount, JobStatus status, int count)
+    /// <summary>The next jobs of a topic in a state other than waiting and done.</summary>
+    public JobId[] ListInState(JobId from, int partitionCount, JobStatus status, int count) =>
+        [.. ListInState(from, partitionCount, status).Take(count)];
+
+    public static JobStatus StatusOf(JobPhase phase) => phase switch
     {
-        if (status is JobStatus.Dead or JobStatus.Cancelled or JobStatus.Expired)
-        {
-            return [.. ListEnded(from, partitionCount, status).Take(count)];
-        }
-
-        IEnumerable<Job> jobs = status is JobStatus.Running or JobStatus.Cancelling
-            ? queue.Held.Where(job => job.Id.Partition.Topic == from.Partition.Topic)
-            : queue.FindAvailable(from.Partition.Topic)?.Retrying ?? [];
-        return
-        [
-            .. jobs.Where(job => StatusOf(job.State.Phase) == status && JobId.Order.Compare(job.Id, from) >= 0)
-                .Select(job => job.Id).Order(JobId.Order).Take(count),
-        ];
-    }
-
-    private static JobStatus StatusOf(JobPhase phase) => phase switch
-    {
-        JobPhase.Waiting => JobStatus.Waiting,
+        JobPhase.Waiting or JobPhase.Blocked or JobPhase.Unscanned => JobStatus.Waiting,
         JobPhase.Retrying => JobStatus.Retrying,
-        JobPhase.Postponed => JobStatus.Postponed,
+        JobPhase.Postponed or JobPhase.Delayed => JobStatus.Postponed,
         JobPhase.Leased or JobPhase.Alone or JobPhase.Started or JobPhase.Exhausted => JobStatus.Running,
         JobPhase.Cancelling => JobStatus.Cancelling,
+        JobPhase.Done => JobStatus.Done,
         JobPhase.Dead => JobStatus.Dead,
-        JobPhase.Cancelled or JobPhase.CancelledAhead => JobStatus.Cancelled,
+        JobPhase.Cancelled or JobPhase.CancelledAhead or JobPhase.Skipped => JobStatus.Cancelled,
         JobPhase.Expired => JobStatus.Expired,
         _ => JobStatus.Unknown,
     };
 
-    private IEnumerable<JobId> ListEnded(JobId from, int partitionCount, JobStatus status)
+    private IEnumerable<JobId> ListInState(JobId from, int partitionCount, JobStatus status)
     {
+        JobList[] lists = status switch
+        {
+            JobStatus.Retrying => [JobList.Retrying],
+            JobStatus.Postponed => [JobList.Postponed, JobList.Delayed],
+            JobStatus.Dead => [JobList.Dead],
+            JobStatus.Cancelled => [JobList.Cancelled, JobList.Outcomes],
+            JobStatus.Expired => [JobList.Outcomes],
+            _ => [],
+        };
         for (; from.Partition.Partition < partitionCount; from = from.StartOfNextPartition())
         {
-            foreach (JobId start in queue.Ended.FindStarts(from.Partition, (queue.Ended.FindStart(from) ?? from).Offset, long.MaxValue))
+            foreach (JobSpan span in queue.List(from, lists).Where(span => StatusOf(span.State.Phase) == status))
             {
-                JobState state = queue.Ended.Records[start];
-                long end = StatusOf(state.Phase) == status ? state.Details.End : 0;
-                for (long offset = Math.Max(start.Offset, from.Offset); offset < end; offset++)
+                for (long offset = Math.Max(span.Id.Offset, from.Offset); offset < span.End; offset++)
                 {
-                    yield return start with { Offset = offset };
+                    yield return span.Id with { Offset = offset };
                 }
             }
         }
@@ -118,5 +95,5 @@ internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
 /// <summary>A job as the queue knows it.</summary>
 /// <param name="Id">Its current position.</param>
 /// <param name="Status">Its state as shown to users.</param>
-/// <param name="State">Null if it is neither tracked nor recorded.</param>
+/// <param name="State">Null if it is neither in memory nor has a row.</param>
 internal readonly record struct FoundJob(JobId Id, JobStatus Status, JobState? State);

@@ -7,42 +7,41 @@ using Wiber.Node.Clock;
 namespace Wiber.Node.Broker.Queues;
 
 /// <summary>Applies <see cref="ExchangeJobs"/>: first the results, then the scan, then the lease.</summary>
-internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queue, ExchangeJobs command)
+internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger ledger, ExchangeJobs command)
 {
-    /// <summary>
-    /// The low bits of <see cref="JobState.Sequence"/> number the jobs of one scan; the others are its entry's index.
-    /// </summary>
-    private const int ScanBits = 12;
-
-    private readonly JobLedger _ledger = new(step, edit);
+    private readonly JobQueue _queue = ledger.Queue;
     private readonly List<JobId> _rejected = [];
 
-    public static GroupOutcome Exchange(GroupStep step, ExchangeJobs command)
+    /// <summary>The policy as of this entry, unless the worker has settings of its own.</summary>
+    private StoredPolicy? Policy => command.UsesPolicy ? _queue.Policy : null;
+
+    public static GroupOutcome Exchange(GroupStep step, ExchangeJobs command, Func<GroupStep, GroupEdit, JobLedger> openLedger)
     {
         if (!step.TryFindMember(command, command.Member, command.JoinedAt, out GroupEdit? edit, out GroupOutcome? refusal))
         {
             return refusal;
         }
 
-        if (edit.Group.Queue is not { } queue)
+        if (edit.Group.Queue is null)
         {
             return GroupStep.Refuse(command, GroupStatus.NotQueue);
         }
 
-        QueueOutcome outcome = new QueueApplier(step, edit, queue, command).Apply();
+        QueueOutcome outcome = new QueueApplier(step, edit, openLedger(step, edit), command).Apply();
         return GroupStep.Done(edit, GroupStatus.Exchanged) with { Queue = outcome };
     }
 
     /// <summary>Returns the jobs of a member whose session has ended to the queue.</summary>
-    public static void ReleaseAll(GroupStep step, GroupEdit edit, string member, bool hasCrashed)
+    public static void ReleaseAll(JobLedger ledger, string member, bool hasCrashed)
     {
+        (GroupStep step, GroupEdit edit) = (ledger.Step, ledger.Edit);
+
         // The order within a lease is not stored, and the log hash depends on the order of changes.
         if (edit.Group.Queue?.FindHeld(member)?.OrderBy(job => job.State.Sequence).ToArray() is not { } jobs)
         {
             return;
         }
 
-        var ledger = new JobLedger(step, edit);
         foreach (Job job in jobs)
         {
             JobState state = hasCrashed
@@ -92,11 +91,15 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
         JobState?[] failed = [.. command.Failures.Select(Fail)];
         bool isScanned = command.Scan is { } scan && TryAdd(scan);
         List<Job> leased = command.Max > 0 ? Lease() : [];
-        _ledger.Complete();
+        ledger.Complete();
         return new QueueOutcome(
             [
                 .. leased.OrderBy(job => job.State.Sequence)
-                    .Select(job => new LeasedJob(job.Id, job.State.Attempts, job.State.Note?.Error) { MustRun = job.State.Details.MustRun }),
+                    .Select(job => new LeasedJob(job.Id, job.State.Attempts, job.State.Note?.Error)
+                    {
+                        MustRun = job.State.Details.MustRun,
+                        IsFinal = job.State.Details.IsFinal,
+                    }),
             ],
             leased.Count > 0 ? leased[0].State.Lease : command.After)
         {
@@ -112,12 +115,12 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
 
     private void Report(JobId id, JobResult result)
     {
-        Job? job = queue.Find(id);
+        Job? job = _queue.Find(id);
         if (job is null || !IsHeld(job))
         {
             // A repeated release finds its job elsewhere, and a repeated acknowledgement finds none.
-            bool isUnfinished = job is not null || id.Offset >= edit.Group.FindOffset(id.Partition)?.NextToScan;
-            if (isUnfinished && result.Kind is JobResultKind.Acknowledged or JobResultKind.Started)
+            if (result.Kind is JobResultKind.Acknowledged or JobResultKind.Started
+                && (FindUnfinished(id) is not null || id.Offset >= edit.Group.FindOffset(id.Partition)?.NextToScan))
             {
                 _rejected.Add(id);
             }
@@ -128,13 +131,13 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
         switch (result.Kind)
         {
             case JobResultKind.Acknowledged:
-                _ledger.Acknowledge(job);
+                ledger.Acknowledge(job);
                 break;
             case JobResultKind.DeadLettered:
-                _ledger.End(job, JobPhase.Dead, result.Letter);
+                ledger.End(job, JobPhase.Dead, result.Letter);
                 break;
             case JobResultKind.Removed:
-                _ledger.End(job, _ledger.FindRemoval(id) ?? JobPhase.Expired);
+                ledger.End(job, ledger.FindRemoval(id) ?? JobPhase.Expired);
                 break;
             case JobResultKind.Released:
                 Return(job, job.State, JobPhase.Waiting, delayMs: 0);
@@ -143,7 +146,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
                 Return(job, WithoutCrashes(job.State), JobPhase.Postponed, result.DelayMs);
                 break;
             case JobResultKind.LetterRejected:
-                _ledger.CountFailure();
+                ledger.CountFailure();
                 JobState rejected = job.State with { Note = job.State.Details with { LetterError = Fit(result.Error) } };
                 Return(job, WithoutCrashes(rejected), JobPhase.Retrying, result.DelayMs);
                 break;
@@ -155,10 +158,10 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
 
     private JobState? Fail(FailedAttempt failure)
     {
-        Job? job = queue.Find(failure.Job);
+        Job? job = _queue.Find(failure.Job);
         if (job is null || !IsHeld(job) || job.State.Phase == JobPhase.Exhausted)
         {
-            return job?.State;
+            return FindUnfinished(failure.Job);
         }
 
         int attempts = Math.Min(job.State.Attempts, int.MaxValue - 2) + 1;
@@ -166,20 +169,24 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
         {
             Attempts = attempts,
             IsSuspect = false,
-            Note = _ledger.HasJobControl ? Attribute(new JobNote { Error = Fit(failure.Error) }, step, edit, command.Member) : null,
+            Note = ledger.HasJobControl ? Attribute(job.State.Details.KeepChange() with { Error = Fit(failure.Error) }, step, edit, command.Member) : null,
         };
-        _ledger.CountFailure();
-        if (failure.AttemptsMax > 0 && attempts >= failure.AttemptsMax && counted.Phase != JobPhase.Cancelling)
+        ledger.CountFailure();
+        int attemptsMax = Policy?.Attempts ?? failure.AttemptsMax;
+        if (attemptsMax > 0 && attempts >= attemptsMax && counted.Phase != JobPhase.Cancelling)
         {
-            edit.UpdateJob(job, counted with { Phase = JobPhase.Exhausted });
+            JobNote? note = step.Table.Supports(ClusterFeature.JobRows) ? counted.Details with { IsFinal = true } : counted.Note;
+            edit.UpdateJob(job, counted with { Phase = JobPhase.Exhausted, Note = note });
         }
         else
         {
-            Return(job, counted, JobPhase.Retrying, AddJitter(command.Backoff.AfterMs(attempts), job.Id));
+            Return(job, counted, JobPhase.Retrying, AddJitter((Policy?.Backoff ?? command.Backoff).AfterMs(attempts), job.Id));
         }
 
-        return queue.Find(failure.Job)?.State;
+        return FindUnfinished(failure.Job);
     }
+
+    private JobState? FindUnfinished(JobId id) => _queue.FindSpan(id) is { State: { IsRecord: false } state } ? state : null;
 
     /// <summary>Adds up to a fifth, so that jobs that failed together do not all retry at the same moment.</summary>
     private int AddJitter(int backoffMs, JobId id) =>
@@ -189,10 +196,10 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
         state with { IsSuspect = false, Note = state.Note is { } note ? note with { Crashes = 0 } : null };
 
     private void Return(Job job, JobState state, JobPhase phase, long delayMs) =>
-        _ledger.Return(job, state with { Phase = phase, TimeUs = step.TimestampUs + (delayMs * 1_000) });
+        ledger.Return(job, state with { Phase = phase, TimeUs = step.TimestampUs + (delayMs * 1_000) });
 
     private string Fit(string error) =>
-        queue.ErrorChars < QueueLimits.ErrorCharsPerQueue ? error : JobNote.Shorten(error, QueueLimits.ShortErrorChars);
+        _queue.ErrorChars < QueueLimits.ErrorCharsPerQueue ? error : JobNote.Shorten(error, QueueLimits.ShortErrorChars);
 
     private bool TryAdd(JobScan scan)
     {
@@ -200,76 +207,26 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
             edit.Group.FindOffset(new TopicPartition(scan.Topic, range.Partition))?.NextToScan == range.From
             && range.To <= step.Topics.FindBounds(new TopicPartition(scan.Topic, range.Partition))?.EndOffset;
 
-        if (scan.JobCount > step.Table.FindJobCapacity(queue) || !scan.Ranges.All(IsNext))
+        if (scan.JobCount > step.Table.FindJobCapacity(_queue) || !scan.Ranges.All(IsNext))
         {
             return false;
         }
 
-        CancelRepeatedCopies(scan);
-        long sequence = (long)step.At.Value << ScanBits;
-        foreach (JobRun run in scan.Runs)
-        {
-            var partition = new TopicPartition(scan.Topic, run.Partition);
-            bool hasCancelled = queue.Ended.CountAhead(partition) > 0;
-            for (int i = 0; i < run.Count; i++)
-            {
-                var id = new JobId(partition, run.Offset + i);
-                if (!hasCancelled || queue.Ended.Find(id) is null)
-                {
-                    edit.AddJob(id, new JobState(sequence++, run.Key, run.Kibibytes));
-                }
-            }
-        }
-
-        foreach (ScannedRange gap in scan.Gaps)
-        {
-            _ledger.EndUnread(new TopicPartition(scan.Topic, gap.Partition), gap.From, gap.To, JobPhase.Cancelled);
-        }
-
-        foreach (ScannedRange range in scan.Ranges)
-        {
-            _ledger.ScanTo(new TopicPartition(scan.Topic, range.Partition), range.To);
-        }
-
-        int unrecorded = scan.SentBackCount - scan.SentBack.Count(_ledger.TrySendBack);
-        if (unrecorded > 0)
-        {
-            edit.SetDeadCount(Math.Max(0, queue.DeadCount - unrecorded));
-        }
-
+        ledger.Add(scan);
         return true;
-    }
-
-    /// <summary>
-    /// A letter that is sent back again is not deduplicated once its first copy is deleted. The new copy runs only if the first
-    /// was cancelled, has expired or is forgotten.
-    /// </summary>
-    private void CancelRepeatedCopies(JobScan scan)
-    {
-        foreach (SentBackJob job in scan.SentBack)
-        {
-            JobId copy = job.Original with { Offset = job.CopyOffset };
-            if (queue.Ended.Find(job.Original) is { Phase: JobPhase.SentBack, Details.Link: { } first }
-                && first.Offset < copy.Offset
-                && new JobFinder(edit.Group, queue).Find(first).Status is <= JobStatus.Dead and not JobStatus.Cancelling
-                && copy.Offset >= edit.Group.FindOffset(copy.Partition)?.NextToScan
-                && copy.Offset < step.Topics.FindBounds(copy.Partition)?.EndOffset
-                && queue.Ended.Find(copy) is null)
-            {
-                _ledger.CancelAhead(copy);
-            }
-        }
     }
 
     private List<Job> Lease()
     {
-        var member = new QueueMember(step.Table, queue, edit.Group.FindMember(command.Member)!, step.Topics, new Timestamp(step.TimestampUs));
+        GroupMember found = edit.Group.FindMember(command.Member)!;
+        var member = new QueueMember(step.Table, _queue, found, step.Topics, new Timestamp(step.TimestampUs));
         List<Job> jobs = member.FindUnreceived(command.After);
         if (jobs.Count > 0 || edit.Group.IsPaused)
         {
             return jobs;
         }
 
+        ledger.LoadDue(found, Math.Min(command.Max, _queue.FreeSlots));
         List<AvailableJobs> topics = member.FindAvailable();
         LeaseMode mode = member.FindMode(topics, command.IsolatesSuspects);
         if (mode is LeaseMode.Suspect or LeaseMode.Isolated)
@@ -291,7 +248,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
     private void LeaseFrom(QueueMember member, AvailableJobs topic, List<Job> jobs)
     {
         long kibibytes = 0;
-        int max = Math.Min(command.Max, queue.FreeSlots);
+        int max = Math.Min(command.Max, _queue.FreeSlots);
 
         // Retries that are due share the workers equally with other jobs, so that neither kind can starve the other.
         for (int taken = 0;
@@ -302,8 +259,8 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
             if (job.Id.Offset < step.Topics.FindBounds(job.Id.Partition)?.FirstOffset)
             {
                 // Retention has removed its message. The topic's index is discarded when it becomes empty, even for a moment.
-                _ledger.End(job, JobPhase.Expired);
-                topic = queue.FindAvailable(job.Id.Partition.Topic) ?? topic;
+                ledger.End(job, JobPhase.Expired);
+                topic = _queue.FindAvailable(job.Id.Partition.Topic) ?? topic;
                 continue;
             }
 

@@ -38,6 +38,21 @@ internal readonly struct QueueMember(GroupTable table, JobQueue queue, GroupMemb
         return found;
     }
 
+    /// <summary>The rows of each subscribed topic that has a job which waits for a time or a worker.</summary>
+    public List<JobRows> FindRows()
+    {
+        var found = new List<JobRows>();
+        foreach (string name in queue.CountRows(JobList.ByDueTime) > 0 ? member.Topics : [])
+        {
+            if (topics.FindTopic(name) is { } topic && queue.FindRows(topic.Topic) is { } rows)
+            {
+                found.Add(rows);
+            }
+        }
+
+        return found;
+    }
+
     /// <summary>The jobs of the member's last lease if it has not received that lease; otherwise none.</summary>
     public List<Job> FindUnreceived(LogIndex after)
     {

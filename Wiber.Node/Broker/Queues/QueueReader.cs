@@ -9,22 +9,27 @@ namespace Wiber.Node.Broker.Queues;
 /// <summary>Describes a queue to users and to its leader. The table must not change meanwhile.</summary>
 internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, ConsumerGroup group, JobQueue queue)
 {
-    /// <summary>The number of unfinished jobs that are running or whose messages are retained.</summary>
+    /// <summary>The number of unfinished jobs that are running or whose messages are retained, other than the delayed ones.</summary>
     public long CountUnfinished(TopicPartition partition, long firstOffset, long endOffset)
     {
         long next = Math.Max(group.FindOffset(partition)?.NextToScan ?? 0, firstOffset);
-        long unscanned = endOffset - next - topics.CountAborted(partition, next, endOffset);
+        long front = Math.Max(next, topics.FindFront(partition));
+        long unscanned = topics.CountRetained(partition, next, front) + endOffset - front - topics.CountAborted(partition, front, endOffset);
+        long parked = queue.FindRows(partition.Topic) is { } rows
+            ? JobRows.Unfinished.Where(list => list != JobList.Delayed).Sum(list => rows.Count(list, partition.Partition))
+            : 0;
         LinkedList<Job>? jobs = queue.FindInPartition(partition);
         int removed = jobs?.TakeWhile(job => job.Id.Offset < firstOffset).Count(job => job.State.Holder is null) ?? 0;
-        return Math.Max(0, unscanned - queue.Ended.CountAhead(partition)) + (jobs?.Count ?? 0) - removed;
+        return Math.Max(0, unscanned - queue.CountAhead(partition)) + (jobs?.Count ?? 0) - removed + parked;
     }
 
     public QueueCounts Count(long unfinished)
     {
-        (int running, int retrying) = (queue.RunningCount, queue.RetryingCount);
-        return new QueueCounts(
-            Math.Max(0, unfinished - running - retrying), running, retrying, queue.DeadCount, table.FindJobCapacity(queue) == 0)
+        (int running, long retrying) = (queue.RunningCount, queue.RetryingCount);
+        long waiting = Math.Max(0, unfinished - running - retrying) + queue.CountRows(JobList.Delayed);
+        return new QueueCounts(waiting, running, retrying, queue.DeadCount + queue.CountRows(JobList.Dead), table.FindJobCapacity(queue) == 0)
         {
+            Postponed = queue.PostponedCount,
             OldestLeaseUs = queue.OldestLeaseUs,
             Totals = group.Totals,
             MaxRunning = queue.MaxRunning,
@@ -50,7 +55,8 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
 
         List<AvailableJobs> available = member.FindAvailable();
         LeaseMode mode = member.FindMode(available, command.IsolatesSuspects);
-        Timestamp? due = available.Min(topic => topic.Retrying.Min?.State.TimeUs) is { } us ? new Timestamp(us) : null;
+        long? rowUs = table.FindLoadCapacity(queue) > 0 ? member.FindRows().Min(rows => rows.FindFirst(JobList.ByDueTime)?.Order) : null;
+        Timestamp? due = available.Select(topic => topic.Retrying.Min?.State.TimeUs).Append(rowUs).Min() is { } us ? new Timestamp(us) : null;
         int suspects = command.IsolatesSuspects ? 0 : available.Sum(topic => topic.Suspects.Count + topic.Isolated.Count);
         return outlook with
         {
@@ -94,8 +100,11 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
 }
 
 /// <summary>The jobs of a queue by state, as shown to users.</summary>
-internal sealed record QueueCounts(long Waiting, int Running, int Retrying, long Dead, bool IsFull)
+internal sealed record QueueCounts(long Waiting, int Running, long Retrying, long Dead, bool IsFull)
 {
+    /// <summary>The postponed and delayed jobs, which are a part of <see cref="Waiting"/>.</summary>
+    public long Postponed { get; init; }
+
     /// <inheritdoc cref="JobQueue.OldestLeaseUs"/>
     public long? OldestLeaseUs { get; init; }
 

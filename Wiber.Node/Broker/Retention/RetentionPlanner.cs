@@ -33,12 +33,17 @@ internal sealed class RetentionPlanner(TopicTable topics)
     /// <summary>
     /// The command for what may go, or null if nothing may. Delayed messages stay, because they were not delivered yet.
     /// </summary>
+    /// <param name="groups">The queues, whose jobs keep records.</param>
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
     /// <param name="keys">Refines the result for compacted topics.</param>
     /// <remarks>What is over <see cref="BrokerLimits.PartitionsPerTrim"/> is found the next time.</remarks>
-    public TrimPartitions? Plan(Func<long, Timestamp> findExpired, KeyExpiry keys) => TrimTo(topics.ToArray()
+    public TrimPartitions? Plan(ConsumerGroups groups, Func<long, Timestamp> findExpired, KeyExpiry keys) => TrimTo(topics.ToArray()
         .Where(ExpiresUnfinished)
-        .SelectMany(topic => topic.Partitions.Select(partition => (partition, FindRetained(partition, topic.Config, findExpired, keys)))));
+        .SelectMany(topic => topic.Partitions.Select(partition => (partition, first: FindRetained(partition, topic.Config, findExpired, keys))))
+        .Where(each => each.first <= each.partition.Bounds.FirstOffset
+            || groups.FindKeptRecords(each.partition) is not var (kept, front)
+            || kept > each.partition.Bounds.FirstOffset
+            || (each.first > front && each.partition.HasKeyIndex)));
 
     /// <summary>The partitions of topics with <see cref="TopicConfig.DeletesFinished"/> that can be trimmed, and how far.</summary>
     /// <remarks>The default age applies to topics without retention limits; 0 keeps no finished messages.</remarks>
@@ -47,6 +52,7 @@ internal sealed class RetentionPlanner(TopicTable topics)
         TopicState[] selected = Array.FindAll(
             topics.ToArray(), topic => topic.Config.DeletesFinished && topic.Partitions.Any(each => each.Bounds.FirstOffset < each.StableOffset));
         Dictionary<int, long[]> finished = groups.FindFinished(selected);
+        Dictionary<int, long[]> scanned = groups.FindScanned(selected);
         HashSet<string> declared = [.. groups.ListDeclared().Select(each => each.Topic)];
         return
         [
@@ -57,8 +63,9 @@ internal sealed class RetentionPlanner(TopicTable topics)
                    ? FindRetained(partition, config, findExpired, keys, isQueue: declared.Contains(topic.Name))
                    : long.MaxValue
                let first = Math.Min(Math.Min(finished[topic.Number][partition.Partition], retained), partition.StableOffset)
-               where first > partition.Bounds.FirstOffset
-               select new PartitionBeginning(topic.Number, partition.Partition, first),
+               let front = Math.Min(scanned[topic.Number].ElementAtOrDefault(partition.Partition), retained)
+               where first > partition.Bounds.FirstOffset || partition.CanAdvanceFront(front)
+               select new PartitionBeginning(topic.Number, partition.Partition, Math.Max(first, front)),
         ];
     }
 

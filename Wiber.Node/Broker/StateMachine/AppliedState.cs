@@ -49,7 +49,7 @@ internal sealed class AppliedState : IPartitionContext
         Schedules = new ScheduleTable(stored.Schedules);
         Keys = new KeyIndex(store, Changes.Compaction.Keys);
         Groups = groups;
-        groups.Restore(new TopicPartitions(Topics), stored.Groups);
+        groups.Restore(new TopicPartitions(Topics, this), stored.Groups, store.SeekJobRow);
         groups.SetVersion(_clusterVersion);
         Owners = new OwnerTable(Topics, stored.Owners);
         groups.OnRemoved(group => Owners.Forget(OwnedResource.Groups, group));
@@ -212,7 +212,7 @@ internal sealed class AppliedState : IPartitionContext
             Groups.Freeze(Changes.Groups), Batches, _buffers);
         Batches.Clear();
         delta = delta with { Tokens = _tokens == _frozenTokens ? null : _tokens, Schedules = Schedules.Freeze() };
-        delta = delta with { Owners = Owners.Freeze() };
+        delta = delta with { Owners = Owners.Freeze(), JobRows = Groups.FreezeRows() };
         _frozenTokens = _tokens;
         _writing = Changes;
         Changes = new BrokerChanges();
@@ -230,6 +230,7 @@ internal sealed class AppliedState : IPartitionContext
         _writing = null;
         Ids.Written();
         Keys.Written();
+        Groups.RowsWritten();
     }
 }
 

@@ -5,6 +5,7 @@ using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
@@ -191,7 +192,32 @@ internal sealed partial class BatchApplier(AppliedState state)
             }
         }
 
+        if ((summary.Fields & MessageFields.Headers) != 0 && batch.Numbers is null && state.Has(ClusterFeature.JobRows)
+            && state.Groups.HasQueues && JobArrival.MayBeIn(step.Entry.Body.Span))
+        {
+            NoteArrivals(step, batch, skipped, baseOffset);
+        }
+
         return ApplyOutcome.Stored(step.Entry, partition, batch.Count, baseOffset, storedCount, messages);
+    }
+
+    private void NoteArrivals(ApplyStep step, MessageBatchReader batch, SkippedPositions? skipped, long offset)
+    {
+        var arrivals = new List<JobArrival>();
+        var partition = new TopicPartition(step.Topic.Number, step.Partition.Partition);
+        while (batch.MoveNext())
+        {
+            int bytes = batch.CurrentRange.GetOffsetAndLength(step.Entry.Body.Length).Length;
+            if (skipped?.Contains(batch.Position) != true && JobArrival.Read(batch.Current, step.Topic.Name, new JobId(partition, offset++), bytes) is { } arrival)
+            {
+                arrivals.Add(arrival);
+            }
+        }
+
+        if (arrivals.Count > 0)
+        {
+            state.Groups.NoteStored(step.Topic.Number, arrivals, step.Entry, state.Changes.Groups);
+        }
     }
 
     /// <summary>A known id takes precedence, because a retry would otherwise conflict with its own first attempt.</summary>

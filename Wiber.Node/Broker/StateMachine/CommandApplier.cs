@@ -122,7 +122,9 @@ internal sealed class CommandApplier(AppliedState state)
 
     private ApplyOutcome Apply(LogEntry entry, RaiseVersion raise)
     {
+        bool hadRows = state.Has(ClusterFeature.JobRows);
         state.Raise(raise, entry);
+        ulong digest = !hadRows && state.Has(ClusterFeature.JobRows) ? state.Groups.AdoptRows(entry, state.Changes.Groups) : 0;
         ClusterHistory history = state.Horizon.History;
         bool isRestore = state.Horizon.RaisedAt == entry.Index && history.RestoredTo > LogIndex.Zero;
         if (isRestore)
@@ -131,7 +133,7 @@ internal sealed class CommandApplier(AppliedState state)
         }
 
         return ApplyOutcome.OfCommand(
-            entry, ApplyStatus.VersionRaised, "", groupDigest: isRestore ? RemoveRestoredMembers(history.RestoredTo, entry) : 0);
+            entry, ApplyStatus.VersionRaised, "", groupDigest: digest ^ (isRestore ? RemoveRestoredMembers(history.RestoredTo, entry) : 0));
     }
 
     /// <summary>

@@ -14,7 +14,8 @@ internal static class GroupHash
     public static DigestHash Of(ConsumerGroup group, DigestSlice slice)
     {
         DigestHash name = DigestHash.Of().Add(group.Name);
-        return !slice.Contains(name.Value) ? name : (group.Queue?.Policy is { } policy ? name.AddBytes(policy.Encode()) : name)
+        DigestHash rows = group.Queue?.Rows.Values.Aggregate(name, (hash, each) => hash.Add(each.Hash)) ?? name;
+        return !slice.Contains(name.Value) ? name : (group.Queue?.Policy is { } policy ? rows.AddBytes(policy.Encode()) : rows)
             .Add(group.Generation, group.IsPaused ? 1 : 0, group.Queue?.DeadCount ?? -1)
             .Add(group.Totals.Done, group.Totals.Cancelled, group.Totals.Expired, group.Totals.FailureStreak, group.Mode.MaxRunning)
             .AddBytes(group.Classic is { } classic ? ClassicGroupCodec.Encode(classic) : [])

@@ -46,7 +46,7 @@ internal sealed partial class MessageBroker
             if (addressee is null || addressee == group)
             {
                 sentBackCount += addressee is null ? 0 : 1;
-                AddToRuns(runs, new JobRun(stored.Partition, stored.Offset, 1, HashKey(message), (stored.Bytes + 1023) / 1024));
+                AddToRuns(runs, new JobRun(stored.Partition, stored.Offset, 1, JobArrival.HashKey(message), JobArrival.ToKibibytes(stored.Bytes)));
             }
 
             if (addressee == group
@@ -127,23 +127,6 @@ internal sealed partial class MessageBroker
         {
             runs.Add(job);
         }
-    }
-
-    /// <summary>FNV-1a, but never 0. The hashes are stored, so the function must not change.</summary>
-    private static long HashKey(in MessageView message)
-    {
-        if (!message.Has(MessageFields.Key))
-        {
-            return 0;
-        }
-
-        ulong hash = 0xcbf29ce484222325;
-        foreach (byte each in message.Key)
-        {
-            hash = unchecked((hash ^ each) * 0x100000001b3);
-        }
-
-        return hash == 0 ? 1 : unchecked((long)hash);
     }
 
     private static List<ScannedRange> FindGaps(ScannedRange[] ranges, IReadOnlyList<StoredMessage> messages)

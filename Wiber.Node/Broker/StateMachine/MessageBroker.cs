@@ -42,8 +42,9 @@ internal sealed partial class MessageBroker
 
     /// <summary>Starts from what the store has; entries after <see cref="Applied"/> must be applied next.</summary>
     /// <exception cref="BrokerStoreException">The store cannot be read.</exception>
-    public MessageBroker(IBrokerStore store, ILogReader log)
+    public MessageBroker(IBrokerStore store, ILogReader log, JobBounds? jobBounds = null)
     {
+        Groups = new ConsumerGroups { Bounds = jobBounds ?? JobBounds.Default };
         _store = store;
         _log = log;
         _reader = new MessageLogReader(log, store, () => AppliedIndex, FindUnavailable);
@@ -88,7 +89,7 @@ internal sealed partial class MessageBroker
     public ReadCounters ReadCounters { get; } = new();
 
     /// <summary>The consumer groups, as of the last entry applied.</summary>
-    public ConsumerGroups Groups { get; } = new();
+    public ConsumerGroups Groups { get; }
 
     /// <summary>The transactional ids, as of the last entry applied.</summary>
     public TransactionTable Transactions => _state.Transactions;
@@ -216,7 +217,7 @@ internal sealed partial class MessageBroker
     /// may go.
     /// </summary>
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
-    public TrimPartitions? PlanRetention(Func<long, Timestamp> findExpired) => new RetentionPlanner(_state.Topics).Plan(findExpired, _keyExpiry);
+    public TrimPartitions? PlanRetention(Func<long, Timestamp> findExpired) => new RetentionPlanner(_state.Topics).Plan(Groups, findExpired, _keyExpiry);
 
     /// <summary>The messages that the limits of the whole log remove, as a command; null if there are none.</summary>
     /// <param name="limits">The limits.</param>
@@ -262,10 +263,13 @@ internal sealed partial class MessageBroker
             }
 
             before = [.. _state.Topics.ToArray()];
-            _store.Install(header, snapshot);
-            _isChanging = true;
-            Restore(_store.Load());
-            _isChanging = false;
+            Groups.ReplaceStore(() =>
+            {
+                _store.Install(header, snapshot);
+                _isChanging = true;
+                Restore(_store.Load());
+                _isChanging = false;
+            });
             Invariant.Require(Applied == header.Applied);
             _filteredWaiters.WakeAll(_ => true);
         }

@@ -40,6 +40,7 @@ internal sealed class TrimApplier(AppliedState state)
                 .Where(topic => topic.Config.DeletesFinished ? !trim.IsForLimits : !trim.KeepsUnfinished),
         ];
         Dictionary<int, long[]>? finished = trim.KeepsUnfinished ? state.Groups.FindFinished(topics) : null;
+        Dictionary<int, long[]>? scanned = trim.KeepsUnfinished ? state.Groups.FindScanned(topics) : null;
         foreach (TopicState topic in topics)
         {
             (PartitionState Partition, long FirstOffset)[] cuts =
@@ -48,8 +49,9 @@ internal sealed class TrimApplier(AppliedState state)
                    where each.Partition < topic.Partitions.Count
                    let partition = topic.Partitions[each.Partition]
                    let first = Math.Min(each.FirstOffset, finished?[topic.Number][each.Partition] ?? partition.StableOffset)
-                   where first > partition.Bounds.FirstOffset
-                   select (partition, first),
+                   let kept = trim.IsForLimits ? state.Groups.FindKeptRecords(partition)?.First : null
+                   where Math.Min(first, kept ?? first) > partition.Bounds.FirstOffset
+                   select (partition, Math.Min(first, kept ?? first)),
             ];
             if (finished is null && state.Has(ClusterFeature.GroupRetention))
             {
@@ -57,9 +59,27 @@ internal sealed class TrimApplier(AppliedState state)
             }
 
             removedCount += cuts.Sum(cut => Count(cut.Partition.TrimTo(cut.FirstOffset, state.Changes)));
+            foreach (PartitionBeginning each in beginnings[topic.Number].Where(each => each.Partition < topic.Partitions.Count))
+            {
+                PartitionState partition = topic.Partitions[each.Partition];
+                Thin(partition, Math.Min(each.FirstOffset, scanned?[topic.Number][each.Partition] ?? partition.StableOffset), trim);
+            }
         }
 
         return ApplyOutcome.OfCommand(entry, ApplyStatus.Trimmed, "", removedCount: removedCount, groupDigest: groupDigest);
+    }
+
+    /// <summary>Continues a trim past the messages and records that jobs keep.</summary>
+    private void Thin(PartitionState partition, long to, TrimPartitions trim)
+    {
+        if (trim.KeepsUnfinished && partition.CanAdvanceFront(to))
+        {
+            partition.AdvanceFront(state.Groups.ListKeptJobs(partition, to), state);
+        }
+        else if (trim.IsForLimits && state.Groups.FindKeptRecords(partition) is var (_, front) && front < to && partition.HasKeyIndex)
+        {
+            partition.Thin(state.Groups.AdvanceRecordFront(partition, front, to), state.Changes);
+        }
     }
 
     private long Count(RemovedMessages removed)

@@ -35,6 +35,10 @@ internal interface IBrokerStore : IDisposable
     /// <exception cref="BrokerStoreException">It cannot be read.</exception>
     public KeyPlace? FindKey(KeyHash key);
 
+    /// <summary>The first written entry at or after a key in its scope, or null. For one thread at a time, even during a write.</summary>
+    /// <exception cref="BrokerStoreException">It cannot be read.</exception>
+    public JobRowEntry? SeekJobRow(JobRowKey from);
+
     /// <summary>
     /// What is written of a partition's block that is not full, or was not when it was written. Called by the applying thread
     /// only, also while another one writes: then it may be what was there before.
@@ -219,6 +223,8 @@ internal sealed record BrokerDelta(
 
     /// <summary>All API tokens; null if they have not changed.</summary>
     public TokenState? Tokens { get; init; }
+
+    public JobRowDelta JobRows { get; init; } = JobRowDelta.Empty;
 
     public IReadOnlyList<ScheduleRow> Schedules { get; init; } = [];
 

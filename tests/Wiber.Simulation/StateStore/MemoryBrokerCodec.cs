@@ -32,6 +32,7 @@ internal static class MemoryBrokerCodec
         writer.WriteRows(contents.OpenBlocks.Values);
         MemoryCompactionCodec.Write(writer, contents);
         writer.WriteRow(contents.Groups.ToRows());
+        writer.WriteRows(contents.JobRows);
         return stream.ToArray();
     }
 
@@ -82,6 +83,7 @@ internal static class MemoryBrokerCodec
         ReadTable(reader, contents.OpenBlocks, row => (row.Topic, row.Partition));
         MemoryCompactionCodec.Read(reader, contents);
         contents.Groups.Put(reader.ReadRow<GroupRows>());
+        contents.JobRows.UnionWith(reader.ReadRows<JobRowEntry>());
         return contents;
     }
 

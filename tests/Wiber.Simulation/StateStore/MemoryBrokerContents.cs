@@ -44,6 +44,8 @@ internal sealed class MemoryBrokerContents
 
     public Dictionary<KeyHash, KeyPlace> Keys { get; } = [];
 
+    public SortedSet<JobRowEntry> JobRows { get; } = new(Comparer<JobRowEntry>.Create(static (x, y) => JobRowKey.Compare(x.Key, y.Key)));
+
     public LogIndex ReclaimRequestedAt { get; set; }
 
     public SortedDictionary<string, StoredSchedule> Schedules { get; } = new(StringComparer.Ordinal);
@@ -53,6 +55,16 @@ internal sealed class MemoryBrokerContents
     public Dictionary<OwnerKey, OwnerRow> Owners { get; } = [];
 
     public Dictionary<TransactionRowKey, TransactionRow> Transactions { get; } = [];
+
+    public static void ApplyJobRows(JobRowDelta delta, SortedSet<JobRowEntry> rows)
+    {
+        rows.ExceptWith(delta.Entries);
+        rows.UnionWith(delta.Entries.Where(entry => entry.Value is not null));
+        foreach (long owner in delta.DroppedOwners)
+        {
+            rows.RemoveWhere(entry => entry.Key.Owner == owner);
+        }
+    }
 
     public void Apply(BrokerDelta delta)
     {
@@ -112,6 +124,7 @@ internal sealed class MemoryBrokerContents
 
         ApplyProducers(delta);
         Groups.Apply(delta.Groups);
+        ApplyJobRows(delta.JobRows, JobRows);
         ApplyFilters(delta);
         ApplyCompaction(delta.Compaction);
         ReclaimRequestedAt = delta.ReclaimRequestedAt;

@@ -16,6 +16,9 @@ internal sealed class MemoryBrokerStore : IBrokerStore
     private readonly List<BrokerDelta> _unflushed = [];
     private MemoryBrokerContents _flushed = new();
 
+    /// <summary>The written job rows, flushed or not; null until the next search.</summary>
+    private SortedSet<JobRowEntry>? _jobRows;
+
     /// <summary>As long as this is set, there is no room to write anything.</summary>
     public bool IsFull { get; set; }
 
@@ -40,6 +43,7 @@ internal sealed class MemoryBrokerStore : IBrokerStore
         lock (_gate)
         {
             _unflushed.Clear();
+            _jobRows = null;
         }
     }
 
@@ -93,6 +97,20 @@ internal sealed class MemoryBrokerStore : IBrokerStore
             .Where(batch => batch.Sequence <= through).OrderBy(batch => batch.Sequence),
     ];
 
+    public JobRowEntry? SeekJobRow(JobRowKey from)
+    {
+        lock (_gate)
+        {
+            if (_jobRows is null)
+            {
+                _jobRows = new SortedSet<JobRowEntry>(_flushed.JobRows, _flushed.JobRows.Comparer);
+                _unflushed.ForEach(delta => MemoryBrokerContents.ApplyJobRows(delta.JobRows, _jobRows));
+            }
+
+            return _jobRows.GetViewBetween(new(from, null), new(from.Last, null)).Min is { Value: not null } found ? found : null;
+        }
+    }
+
     public OpenBlockRow? FindOpenBlock(int topic, int partition)
     {
         lock (_gate)
@@ -139,6 +157,8 @@ internal sealed class MemoryBrokerStore : IBrokerStore
         {
             ThrowIfFull();
 
+            _jobRows = delta.JobRows.Entries.Count > 0 ? null : _jobRows;
+
             // The broker reuses the arrays of these rows.
             _unflushed.Add(delta with
             {
@@ -172,7 +192,7 @@ internal sealed class MemoryBrokerStore : IBrokerStore
         lock (_gate)
         {
             ThrowIfFull();
-            _flushed = contents;
+            (_flushed, _jobRows) = (contents, null);
             _unflushed.Clear();
         }
     }

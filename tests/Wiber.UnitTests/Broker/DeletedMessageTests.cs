@@ -245,6 +245,8 @@ public sealed class DeletedMessageTests
 
         public KeyPlace? FindKey(KeyHash key) => inner.FindKey(key);
 
+        public JobRowEntry? SeekJobRow(JobRowKey from) => inner.SeekJobRow(from);
+
         public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place) =>
             inner.TryFindMessageId(topic, id, out place);
 

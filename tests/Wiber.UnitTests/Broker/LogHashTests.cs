@@ -131,6 +131,8 @@ public sealed class LogHashTests
 
         public KeyPlace? FindKey(KeyHash key) => inner.FindKey(key);
 
+        public JobRowEntry? SeekJobRow(JobRowKey from) => inner.SeekJobRow(from);
+
         public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place)
         {
             place = default;

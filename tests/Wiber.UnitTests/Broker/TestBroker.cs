@@ -36,6 +36,8 @@ internal static class TestBroker
 
         public KeyPlace? FindKey(KeyHash key) => store.FindKey(key);
 
+        public JobRowEntry? SeekJobRow(JobRowKey from) => store.SeekJobRow(from);
+
         public IReadOnlyList<ProducedBatch> FindBatches(ProducerKey producer, ulong through) => store.FindBatches(producer, through);
 
         public OpenBlockRow? FindOpenBlock(int topic, int partition) => store.FindOpenBlock(topic, partition);

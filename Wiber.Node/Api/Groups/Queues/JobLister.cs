@@ -118,7 +118,7 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
             long? FindOffset(long? us) => us is null ? null : broker.FindOffsetByTime(topic, first.Partition.Partition, us.Value);
 
             (long start, long end) = (FindOffset(query.SinceUs) ?? bounds.FirstOffset, FindOffset(query.UntilUs) ?? long.MaxValue);
-            return reader.Read(queue => queue.ListFailed(first, start, query.SinceUs ?? 0))
+            return ListInChunks(first, JobReader.ReadCount, (queue, next) => queue.ListKnown(next, start, JobReader.ReadCount))
                 .Concat(ListInLog(topic, first with { Offset = Math.Max(first.Offset, start) }).TakeWhile(id => id.Offset < end));
         }
 
@@ -130,7 +130,8 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
         }
 
         long scanOffset = reader.Read(queue => queue.FindScanOffset(first.Partition));
-        return ListInChunks(first, count, (queue, next) => queue.ListTracked(next, count)).TakeWhile(id => id.Offset < scanOffset)
+        return ListInChunks(first, count, (queue, next) => queue.ListUnfinished(next, query.Status == JobStatus.Waiting, count))
+            .TakeWhile(id => id.Offset < scanOffset)
             .Concat(ListInLog(topic, first with { Offset = Math.Max(first.Offset, scanOffset) }).TakeWhile(id => id.Offset < bounds.EndOffset))
             .Concat(ListBlocked(first, bounds));
     }

@@ -15,11 +15,12 @@ namespace Wiber.Node.Api.Groups.Queues;
 internal sealed class JobRequest
 {
     private readonly LeaseRequest _wanted;
+    private readonly bool _hasPolicy;
 
     /// <exception cref="ProblemException">A field is out of range.</exception>
     public JobRequest(string group, string member, LeaseRequest wanted, StoredPolicy? policy = null)
     {
-        _wanted = wanted;
+        (_wanted, _hasPolicy) = (wanted, policy is not null);
         GroupProblems.RequireRange(wanted.JoinedAt, "joinedAt", 1, long.MaxValue);
         GroupProblems.RequireRange(wanted.After, "after", 0, long.MaxValue);
         GroupProblems.RequireRange(wanted.Max, "max", 0, QueueLimits.JobsPerLease);
@@ -118,6 +119,8 @@ internal sealed class JobRequest
                 .. Resolve(_wanted.Released, JobResultKind.Released),
             ],
             Failures = attempts,
+            UsesPolicy = attempts.Count > 0 && _hasPolicy && _wanted is { Attempts: null, PauseMs: null, PauseMsMax: null }
+                && broker.Supports(ClusterFeature.JobRows),
         };
     }
 

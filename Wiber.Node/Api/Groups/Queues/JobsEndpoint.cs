@@ -10,10 +10,9 @@ using Wiber.Node.Api.Topics;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Commands;
-using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.StateMachine;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
@@ -24,8 +23,8 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// <c>.../retry</c> return the state of given jobs, the last two after changing it on the leader. Reads are linearizable.
 /// </summary>
 internal sealed class JobsEndpoint(
-    MessageBroker broker, Leadership leadership, LogProposer proposer, NodeLimits limits, ClockSynchronizer clocks,
-    ProgressTable progressTable, ReadGate gate, DeadJobSender sender, TopicChanges topicChanges)
+    MessageBroker broker, Leadership leadership, NodeLimits limits, ClockSynchronizer clocks,
+    ProgressTable progressTable, ReadGate gate, JobSteering steering, TopicChanges topicChanges)
 {
     private const int LimitDefault = 100;
 
@@ -42,36 +41,16 @@ internal sealed class JobsEndpoint(
 
     public Task HandleStatusAsync(HttpContext context) => HandleAsync(context, cancels: false, change: null);
 
-    public Task HandleCancelAsync(HttpContext context) => HandleAsync(context, cancels: true, (reader, jobs) =>
-        SteerAsync(context.Request, new SteerJobs(reader.Queue)
-        {
-            // In order, consecutive jobs share one record.
-            Cancelled =
-                [.. jobs.Where(job => job.Status is < JobStatus.Done or JobStatus.Dead).Select(job => job.Id).Order(JobId.Order)],
-        }));
+    public Task HandleCancelAsync(HttpContext context) =>
+        HandleAsync(context, cancels: true, (queue, jobs) => steering.CancelAsync(context.Request, queue, jobs));
 
-    public Task HandleRetryAsync(HttpContext context) => HandleAsync(context, cancels: false, async (reader, jobs) =>
-    {
-        var command = new SteerJobs(reader.Queue);
-        await SteerAsync(context.Request, command with
-        {
-            Retried =
-            [
-                .. jobs.Where(job => job is { Status: JobStatus.Retrying or JobStatus.Postponed } or { Status: JobStatus.Waiting, State.Attempts: > 0 })
-                    .Select(job => job.Id),
-            ],
-        });
-        await sender.SendBackAsync(
-            context.Request,
-            reader.Queue,
-            jobs.Where(job => job.Status == JobStatus.Dead),
-            sent => SteerAsync(context.Request, command with { SentBack = sent }));
-    });
+    public Task HandleRetryAsync(HttpContext context) =>
+        HandleAsync(context, cancels: false, (queue, jobs) => steering.RetryAsync(context.Request, queue, jobs));
 
     private static Task WriteAsync(HttpContext context, JobPage page) =>
         context.Response.WriteAsJsonAsync(page, WiberJsonContext.Default.JobPage, cancellationToken: context.RequestAborted);
 
-    private async Task HandleAsync(HttpContext context, bool cancels, Func<JobReader, FoundJob[], Task>? change)
+    private async Task HandleAsync(HttpContext context, bool cancels, Func<string, FoundJob[], Task<JobSpan[]>>? change)
     {
         JobSelection wanted = await SmallBody.ReadAsync(
             context.Request, GroupsJsonContext.Default.JobSelection, GroupProblems.Invalid, SmallBody.LargeBytesMax);
@@ -99,7 +78,7 @@ internal sealed class JobsEndpoint(
 
     /// <summary>Returns the state of each job after the change.</summary>
     private async Task<IEnumerable<QueueJob>> ApplyAsync(
-        HttpContext context, JobReader reader, IEnumerable<JobRange> ranges, Func<JobReader, FoundJob[], Task>? change)
+        HttpContext context, JobReader reader, IEnumerable<JobRange> ranges, Func<string, FoundJob[], Task<JobSpan[]>>? change)
     {
         var partitions = new GroupPartitions(broker, Caller.Of(context.Request));
         int[] topics = reader.Read(queue => queue.ListTopics());
@@ -114,14 +93,15 @@ internal sealed class JobsEndpoint(
                from i in Enumerable.Range(0, range.Count ?? 1)
                select (range.Topic, new JobId(partition, range.Offset + i)),
         ];
-        if (change is not null)
-        {
-            await change(reader, [.. jobs.Select(job => reader.Find(job.Topic, job.Id)).DistinctBy(job => job.Id)]);
-        }
+        JobSpan[] changed = change is null ? [] : await change(reader.Queue, [.. jobs.Select(job => reader.Find(job.Topic, job.Id)).DistinctBy(job => job.Id)]);
+
+        // A retried job can be dead again by now, which a client could not tell from a retry without effect.
+        var states = changed.ToDictionary(job => job.Id, job => new FoundJob(job.Id, JobFinder.StatusOf(job.State.Phase), job.State));
+        FoundJob Find(string topic, JobId id) => reader.Find(topic, id) is var now && states.TryGetValue(now.Id, out FoundJob then) ? then : now;
 
         // Reading in offset order takes the fewest reads.
         var described = jobs.Distinct().OrderBy(job => job.Id, JobId.Order)
-            .ToDictionary(job => job, job => reader.Describe(job.Topic, reader.Find(job.Topic, job.Id)));
+            .ToDictionary(job => job, job => reader.Describe(job.Topic, Find(job.Topic, job.Id)));
         return jobs.Select(job => described[job]);
     }
 
@@ -151,14 +131,6 @@ internal sealed class JobsEndpoint(
                 $"queue \"{queue}\" does not read topic \"{range.Topic}\"; check the names, or start a worker for that topic")
             : null;
         return problem is null ? partition : throw new ProblemException(problem);
-    }
-
-    private async Task SteerAsync(HttpRequest request, SteerJobs command)
-    {
-        if (command.JobCount > 0 && (await proposer.ProposeAsync(command, request)).Group is { Status: not GroupStatus.Steered } failed)
-        {
-            throw new ProblemException(GroupProblems.Of(failed.Status, command.Group));
-        }
     }
 }
 

@@ -44,14 +44,13 @@ internal sealed class ConsumerGroup(string name)
     /// Whether a queue has a job that keeps failing, or a dead job. A dead job without a record can be neither retried nor cancelled,
     /// so it does not count.
     /// </summary>
-    public bool IsFailing => Queue is { } queue && queue.Failing.Count + queue.Ended.CountRecords(JobPhase.Dead) > 0;
+    public bool IsFailing => Queue is { } queue && queue.FailingCount + queue.KnownDeadCount > 0;
 
     /// <summary>Whether a member keeps failing at the next message of one of its partitions.</summary>
     public bool IsStuck => _ownerships.Keys.Any(partition => FindOffset(partition) is { IsStuck: true });
 
     /// <summary>Whether other consumers would discard its policy, or run jobs that have ended by resuming from the committed offsets.</summary>
-    public bool MustStayQueue =>
-        Queue is { } queue && (queue.Policy is not null || queue.Count + queue.Ended.CountRecords(JobPhase.CancelledAhead) > 0);
+    public bool MustStayQueue => Queue is { Policy: not null } or { HasJobs: true };
 
     /// <summary>
     /// Whether classic Kafka clients cannot join. They assign partitions themselves, so they would ignore a pause.
@@ -86,6 +85,11 @@ internal sealed class ConsumerGroup(string name)
     public bool IsVoid => !IsActive && _offsets.Count == 0 && !IsPaused && Queue is not { MaxRunning: > 0 };
 
     public bool IsSubscribed(string topic) => _subscriberCounts.ContainsKey(topic) || Queue?.Policy?.Topic == topic;
+
+    /// <summary>Whether the group has yet to finish a message, or keeps it for a job.</summary>
+    public bool Needs(JobId id) => Queue?.FindSpan(id) is { State: var state }
+        ? !state.IsRecord || (Queue.Policy is not null && state.Details.End == 0)
+        : id.Offset >= (FindOffset(id.Partition)?.NextToScan ?? 0);
 
     public GroupMember? FindMember(string member) => _members.GetValueOrDefault(member);
 

@@ -1,5 +1,6 @@
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues.State;
+using Wiber.Node.Broker.Queues.State.Legacy;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
@@ -55,6 +56,7 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
     public void SetQueue(bool isQueue)
     {
         RemoveRecords(Group.Queue?.Ended.Records.Keys.Order(JobId.Order));
+        Array.ForEach([.. Group.Queue?.Rows.Keys.AsEnumerable() ?? []], DropRows);
         SetTotals(default);
         Group.Queue = isQueue ? new JobQueue() : null;
         NoteMode();
@@ -120,6 +122,29 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
         _digest.Add(state?.Details.End ?? -1);
     }
 
+    public void RemoveRecords(IEnumerable<JobId>? starts)
+    {
+        foreach (JobId start in starts?.ToArray() ?? [])
+        {
+            SetRecord(start, null);
+        }
+    }
+
+    /// <summary>The queue's rows in a topic, which are created if they are missing.</summary>
+    public JobRows OpenRows(int topic) => Group.Queue!.FindRows(topic) ?? (Group.Queue.Rows[topic] = Group.Table!.JobRows.Create(Group.Name, topic));
+
+    public void AddRow(JobSpan row)
+    {
+        OpenRows(row.Id.Partition.Topic).Add(row);
+        _digest.Add((row.End << 8) | (byte)row.State.Phase);
+    }
+
+    public void RemoveRow(JobSpan row)
+    {
+        OpenRows(row.Id.Partition.Topic).Remove(row);
+        _digest.Add(row.End);
+    }
+
     public void AddJob(JobId id, JobState state)
     {
         Group.Queue!.Add(id, state);
@@ -146,8 +171,14 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
     /// Sets or removes an offset. Without a scan offset, a queue forgets its jobs in the partition and scans it again.
     /// Except in a reset, the partition keeps its <see cref="CommittedOffset.StartOffset"/>.
     /// </summary>
-    public void SetOffset(TopicPartition partition, CommittedOffset? committed, bool isReset = false)
+    /// <remarks>Unless the caller keeps the rows in step, a queue also forgets its rows in the topic if the offset moves.</remarks>
+    public void SetOffset(TopicPartition partition, CommittedOffset? committed, bool isReset = false, bool keepsRows = false)
     {
+        if (!keepsRows && Group.FindOffset(partition) is { NextToScan: var scanned } && scanned != committed?.NextToScan)
+        {
+            DropRows(partition.Topic);
+        }
+
         if (!isReset && committed is { } next && Group.FindOffset(partition) is { Offset: > 0 } before)
         {
             committed = next with { StartOffset = Math.Min(before.StartOffset, next.Offset) };
@@ -260,11 +291,11 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
         }
     }
 
-    private void RemoveRecords(IEnumerable<JobId>? starts)
+    private void DropRows(int topic)
     {
-        foreach (JobId start in starts?.ToArray() ?? [])
+        if (Group.Queue?.Rows.Remove(topic, out JobRows? rows) == true)
         {
-            SetRecord(start, null);
+            Group.Table!.JobRows.Drop(rows);
         }
     }
 
@@ -293,7 +324,10 @@ internal sealed class GroupChanges
     private readonly HashSet<(string Group, TopicPartition Partition)> _offsets = [];
 
     /// <summary>Rows that wait to be written.</summary>
-    public int Count => _groups.Count + _members.Count + _ownerships.Count + _offsets.Count + Jobs.Count;
+    public int Count => _groups.Count + _members.Count + _ownerships.Count + _offsets.Count + Jobs.Count + JobRowCount;
+
+    /// <inheritdoc cref="JobRowTable.ChangeCount"/>
+    public int JobRowCount { get; set; }
 
     public JobChanges Jobs { get; } = new();
 

@@ -26,6 +26,9 @@ internal sealed record GroupOutcome(GroupStatus Status, string Group)
     /// <summary>The outcome of <see cref="Commands.ExchangeJobs"/>, unless the command was rejected.</summary>
     public QueueOutcome? Queue { get; init; }
 
+    /// <summary>The jobs that <see cref="Commands.SteerJobs"/> has changed, as they were afterward.</summary>
+    public IReadOnlyList<JobSpan> Steered { get; init; } = [];
+
     /// <summary>A number made from the answer and from everything that changed.</summary>
     public ulong Digest { get; init; }
 
@@ -85,6 +88,9 @@ internal enum GroupStatus
 
     /// <summary><c>SteerJobs</c>, <c>DeclareQueue</c> or <c>LimitQueue</c> was applied.</summary>
     Steered = 9,
+
+    /// <summary>The reset of a queue has changed as many rows as one entry may. Repeat it.</summary>
+    ResetIncomplete = 10,
 
     /// <summary>There is no such group.</summary>
     UnknownGroup = 20,
@@ -151,7 +157,7 @@ internal enum GroupStatus
     /// <summary>The group belongs to Kafka clients.</summary>
     NotPausable = 38,
 
-    /// <summary>The queue has too many records of <see cref="JobPhase.CancelledAhead"/>.</summary>
+    /// <summary>Before cluster version 8, the queue has too many records of <see cref="JobPhase.CancelledAhead"/>.</summary>
     TooManyCancelled = 39,
 
     /// <summary>A KIP-848 consumer tried to join with the instance id of a member that has not closed.</summary>

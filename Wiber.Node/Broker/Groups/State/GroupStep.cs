@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups.State;
@@ -139,6 +140,17 @@ internal interface ITopicPartitions
 
     /// <summary>The number of messages that exist from one offset up to, but not including, another.</summary>
     public long CountRetained(TopicPartition partition, long from, long to) => to - from;
+
+    /// <summary>The offset before which retention has left only the messages that jobs need.</summary>
+    public long FindFront(TopicPartition partition) => FindBounds(partition)?.FirstOffset ?? 0;
+
+    /// <summary>The latest message of a key in the first partition of a compacted topic, or null. For the applying thread.</summary>
+    public JobId? FindLatest(string topic, string key) => null;
+
+    /// <summary>Removes a message, if it exists. For the applying thread.</summary>
+    public void Remove(JobId message)
+    {
+    }
 }
 
 /// <summary>What groups need to know of a topic.</summary>

@@ -11,7 +11,7 @@ namespace Wiber.Node.Broker.Groups.State;
 /// The groups by name, with running totals and indexes, so that no command visits the idle ones. A group in the table may change
 /// only between <see cref="BeginEdit"/> and <see cref="EndEdits"/>.
 /// </summary>
-internal sealed class GroupTable
+internal sealed class GroupTable(JobRowTable jobRows, JobBounds bounds)
 {
     /// <summary>Scans take a part of the groups at a time. A digest has at most this many shards.</summary>
     public const int Buckets = 32;
@@ -46,6 +46,10 @@ internal sealed class GroupTable
 
     public int CountMax => Supports(ClusterFeature.ManyGroups) ? GroupLimits.GroupsMax : GroupLimits.LegacyGroupsMax;
 
+    public JobRowTable JobRows => jobRows;
+
+    public JobBounds Bounds => bounds;
+
     public int ClusterVersion { get; set; }
 
     public bool IsFull => _groups.Count >= CountMax;
@@ -77,8 +81,11 @@ internal sealed class GroupTable
     public int FindJobCapacity(JobQueue queue)
     {
         int shared = QueueLimits.JobsMax - Totals.Jobs;
-        return Math.Clamp(Math.Max(shared, QueueLimits.JobsPerQueueMin - queue.Count), 0, QueueLimits.JobsPerQueue - queue.Count);
+        return Math.Clamp(Math.Max(shared, QueueLimits.JobsPerQueueMin - queue.Count), 0, Math.Max(0, bounds.WorkingSet - queue.Count));
     }
+
+    /// <summary>The number of due jobs that a queue can bring into memory. Some always fit, so that new jobs cannot starve retries.</summary>
+    public int FindLoadCapacity(JobQueue queue) => bounds.WorkingSet + bounds.RowsPerEntry - queue.Count;
 
     /// <summary>Why nothing can be done for a member; nothing if it can.</summary>
     /// <param name="group">The group's name.</param>
@@ -162,9 +169,9 @@ internal sealed class GroupTable
     }
 
     /// <summary>Puts a stored state back in place.</summary>
-    public static GroupTable Restore(GroupRows rows)
+    public static GroupTable Restore(GroupRows rows, JobRowTable jobRows, JobBounds bounds)
     {
-        var table = new GroupTable();
+        var table = new GroupTable(jobRows, bounds);
         foreach (GroupRow row in rows.Groups)
         {
             table.Add(new ConsumerGroup(row.Group)
@@ -201,6 +208,11 @@ internal sealed class GroupTable
             JobQueue? queue = table.Get(jobs.Key).Queue;
             Invariant.Require(queue is not null);
             queue.Restore(jobs.Select(row => (row.Id, row.State)));
+        }
+
+        foreach (JobRows each in jobRows.Load())
+        {
+            table.Get(each.Group).Queue!.Rows.Add(each.Topic, each);
         }
 
         table.EndEdits();

@@ -1,8 +1,9 @@
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues.State.Legacy;
 
 namespace Wiber.Node.Broker.Queues.State;
 
-/// <summary>Indexes the unfinished jobs of a queue that keep failing, so that a status request scans no jobs.</summary>
+/// <summary>Indexes the jobs in memory that keep failing, so that a status request scans no jobs.</summary>
 internal sealed class FailingJobs
 {
     /// <summary>Failed attempts or crashes. Fewer are the transient errors that retries are for.</summary>
@@ -25,7 +26,7 @@ internal sealed class FailingJobs
     }
 
     /// <summary>A job whose dead letter is rejected has no further attempts, but cannot end.</summary>
-    private static bool KeepsFailing(in JobState state) =>
+    public static bool KeepsFailing(in JobState state) =>
         state.Note is { LetterError.Length: > 0 }
         || ((state.Attempts >= FailuresMin || state.Note is { Crashes: >= FailuresMin })
             && state.Phase is not (JobPhase.Exhausted or JobPhase.Postponed or JobPhase.Cancelling));

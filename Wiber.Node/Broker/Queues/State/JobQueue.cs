@@ -1,14 +1,16 @@
 using System.Runtime.InteropServices;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues.State.Legacy;
 
 namespace Wiber.Node.Broker.Queues.State;
 
 /// <summary>
-/// The unfinished jobs of a queue before its scan offsets, indexed by partition, key, holder and availability. Every index
-/// follows from the jobs' states, so only those are stored. Changed through <see cref="Groups.State.GroupEdit"/>.
+/// The jobs of a queue that run or can run, indexed by partition, key, holder and availability. Every index follows from the jobs'
+/// states, so only those are stored. The other jobs are in <see cref="Rows"/>, or before cluster version 8 here too. Changed
+/// through <see cref="Groups.State.GroupEdit"/>.
 /// </summary>
-internal sealed class JobQueue
+internal sealed partial class JobQueue
 {
     private readonly Dictionary<JobId, Job> _jobs = [];
     private readonly Dictionary<TopicPartition, LinkedList<Job>> _byPartition = [];
@@ -45,7 +47,7 @@ internal sealed class JobQueue
     /// <summary>The number of further jobs that <see cref="MaxRunning"/> allows.</summary>
     public int FreeSlots => MaxRunning == 0 ? int.MaxValue : Math.Max(0, MaxRunning - RunningCount);
 
-    /// <summary>The total length of the unfinished jobs' errors.</summary>
+    /// <summary>The total length of the errors in memory.</summary>
     public long ErrorChars { get; private set; }
 
     public int RunningCount => _byHolder.Values.Sum(held => held.Count);
@@ -53,9 +55,12 @@ internal sealed class JobQueue
     /// <summary>When the job that has been held longest was leased, or null if no job is held.</summary>
     public long? OldestLeaseUs => _byHolder.Values.Min(held => (long?)held.First!.Value.State.TimeUs);
 
-    public int RetryingCount => _byTopic.Values.Sum(topic => topic.Retrying.Count) - _postponedCount;
+    public long RetryingCount => _byTopic.Values.Sum(topic => topic.Retrying.Count) - _postponedCount + CountRows(JobList.Retrying);
 
-    /// <summary>Jobs that were dead-lettered since the last reset, minus those that were sent back.</summary>
+    /// <summary>Includes the delayed jobs.</summary>
+    public long PostponedCount => _postponedCount + CountRows(JobList.Postponed) + CountRows(JobList.Delayed);
+
+    /// <summary>The dead jobs without a row: before cluster version 8 all, and from then on those that were forgotten earlier.</summary>
     public long DeadCount { get; set; }
 
     /// <summary>The index of the last entry that changed the queue. It only wakes long polls, and is not stored.</summary>
@@ -74,7 +79,7 @@ internal sealed class JobQueue
 
     public AvailableJobs? FindAvailable(int topic) => _byTopic.GetValueOrDefault(topic);
 
-    /// <summary>Adds a job whose sequence is higher than those of all others.</summary>
+    /// <summary>Adds a job at the end of its key's line.</summary>
     public void Add(JobId id, JobState state) => Index(Link(id, state));
 
     /// <summary>Adds the stored jobs to an empty queue.</summary>
@@ -162,7 +167,15 @@ internal sealed class JobQueue
         Tally(id, state, 1);
         var job = new Job(id, state);
         _jobs.Add(id, job);
-        GetOrAdd(_byPartition, id.Partition).AddLast(job.InPartition);
+        if (Seek(id) is { } next)
+        {
+            next.List!.AddBefore(next, job.InPartition);
+        }
+        else
+        {
+            GetOrAdd(_byPartition, id.Partition).AddLast(job.InPartition);
+        }
+
         if (state.Key != 0)
         {
             ref Job? last = ref CollectionsMarshal.GetValueRefOrAddDefault(_lastOfKey, KeyOf(job), out _);

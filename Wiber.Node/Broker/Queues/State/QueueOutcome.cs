@@ -30,4 +30,7 @@ internal readonly record struct LeasedJob(JobId Id, int Attempts, string? Error)
 {
     /// <inheritdoc cref="JobNote.MustRun"/>
     public bool MustRun { get; init; }
+
+    /// <inheritdoc cref="JobNote.IsFinal"/>
+    public bool IsFinal { get; init; }
 }

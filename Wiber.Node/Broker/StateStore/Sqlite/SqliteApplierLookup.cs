@@ -7,7 +7,7 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
 /// <summary>
-/// Looks up message ids, keys, batches and open blocks for the applier, on its own connection. A read transaction stays open from one write
+/// Looks up message ids, keys, job rows, batches and open blocks for the applier, on its own connection. A read transaction stays open from one write
 /// to the next, which saves the file locks of every lookup. It ends with each write, so that the write-ahead log can be reused.
 /// </summary>
 internal sealed class SqliteApplierLookup(SqliteConnection connection) : IDisposable
@@ -15,6 +15,7 @@ internal sealed class SqliteApplierLookup(SqliteConnection connection) : IDispos
     private readonly Lock _gate = new();
     private readonly SqliteIdReader _ids = new(connection);
     private readonly TrieReader _keys = new(connection, TrieTables.Keys);
+    private readonly SqliteStatement _jobRow = new(connection, SqliteJobRows.Seek);
     private readonly SqliteStatement _openBlock = new(connection, SqliteOpenBlock.Select);
     private readonly SqliteStatement _batches = new(
         connection,
@@ -69,6 +70,15 @@ internal sealed class SqliteApplierLookup(SqliteConnection connection) : IDispos
         }
     }
 
+    public JobRowEntry? SeekJobRow(JobRowKey from)
+    {
+        lock (_gate)
+        {
+            _snapshot ??= connection.BeginTransaction(deferred: true);
+            return SqliteJobRows.Find(_jobRow, from);
+        }
+    }
+
     public OpenBlockRow? FindOpenBlock(int topic, int partition)
     {
         lock (_gate)
@@ -106,6 +116,6 @@ internal sealed class SqliteApplierLookup(SqliteConnection connection) : IDispos
     public void Dispose()
     {
         Refresh();
-        Array.ForEach<IDisposable>([_ids, _keys, _openBlock, _batches, connection], each => each.Dispose());
+        Array.ForEach<IDisposable>([_ids, _keys, _jobRow, _openBlock, _batches, connection], each => each.Dispose());
     }
 }

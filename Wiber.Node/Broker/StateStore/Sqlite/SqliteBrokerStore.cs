@@ -112,6 +112,8 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     public IReadOnlyList<ProducedBatch> FindBatches(ProducerKey producer, ulong through) =>
         Guard(() => Session.FindBatches(producer, through));
 
+    public JobRowEntry? SeekJobRow(JobRowKey from) => Guard(() => Session.SeekJobRow(from));
+
     public OpenBlockRow? FindOpenBlock(int topic, int partition) => Guard(() => Session.FindOpenBlock(topic, partition));
 
     public void ExcludeBlocks(int topic, int partition, long firstBlock, BlockProbe probe, Span<bool> excluded)

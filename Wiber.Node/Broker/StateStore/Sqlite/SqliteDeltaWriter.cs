@@ -33,6 +33,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
     private readonly SqliteRecordProducerWriter _recordProducers;
     private readonly SqliteTransactions _transactions;
     private readonly SqliteGroupWriter _groups;
+    private readonly SqliteJobRows _jobRows;
     private readonly SqliteBlockWriter _blocks;
     private readonly SqliteCompactionWriter _compaction;
     private readonly SqliteTopicOptions _options;
@@ -69,6 +70,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _recordProducers = new SqliteRecordProducerWriter(connection);
         _transactions = new SqliteTransactions(connection);
         _groups = new SqliteGroupWriter(connection);
+        _jobRows = new SqliteJobRows(connection);
         _blocks = new SqliteBlockWriter(connection);
         _compaction = new SqliteCompactionWriter(connection);
         _options = new SqliteTopicOptions(connection);
@@ -84,7 +86,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
     public IReadOnlyList<BucketSummary> WrittenIds => _ids.Trie.Written;
 
     /// <summary>Whether rows of removed messages or deleted topics may be left. Each transaction deletes some.</summary>
-    public bool IsSweeping => _ids.IsSweeping || _keys.Trie.IsSweeping || _topicSweep.IsSweeping;
+    public bool IsSweeping => _ids.IsSweeping || _keys.Trie.IsSweeping || _topicSweep.IsSweeping || _jobRows.IsSweeping;
 
     /// <param name="delta">The change; null to continue the sweeps only.</param>
     public void Write(BrokerDelta? delta)
@@ -97,6 +99,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
                 _ids.Sweep();
                 _keys.Trie.Sweep();
                 _topicSweep.Step(hasDeletions: false, newRows: 0);
+                _jobRows.Write(JobRowDelta.Empty);
             }
             else
             {
@@ -137,6 +140,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _recordProducers.Dispose();
         _transactions.Dispose();
         _groups.Dispose();
+        _jobRows.Dispose();
         _blocks.Dispose();
         _compaction.Dispose();
         _options.Dispose();
@@ -190,6 +194,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _transactions.Write(delta.Transactions);
         SqliteOwners.Write(_connection, delta.Owners);
         _groups.Write(delta.Groups);
+        _jobRows.Write(delta.JobRows);
         _blocks.Write(delta);
         _compaction.Write(delta);
         _options.Write(delta);

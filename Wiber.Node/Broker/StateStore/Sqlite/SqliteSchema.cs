@@ -106,6 +106,7 @@ internal static class SqliteSchema
         connection.Execute(SqliteIds.Tables);
         connection.Execute(SqliteTopicOptions.Tables);
         connection.Execute(SqliteQueues.Tables);
+        connection.Execute(SqliteJobRows.Tables);
         connection.Execute(SqliteGroupTables.StartTable);
         SqliteKeyWriter.Migrate(connection);
     }

@@ -155,6 +155,8 @@ internal sealed class SqliteSession : IDisposable
 
     public IReadOnlyList<ProducedBatch> FindBatches(ProducerKey producer, ulong through) => _lookup.FindBatches(producer, through);
 
+    public JobRowEntry? SeekJobRow(JobRowKey from) => _lookup.SeekJobRow(from);
+
     public OpenBlockRow? FindOpenBlock(int topic, int partition) => _lookup.FindOpenBlock(topic, partition);
 
     public void ExcludeBlocks(int topic, int partition, long firstBlock, BlockProbe probe, Span<bool> excluded) =>

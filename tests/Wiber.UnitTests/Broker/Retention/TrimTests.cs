@@ -382,6 +382,8 @@ public sealed class TrimTests
 
         public KeyPlace? FindKey(KeyHash key) => inner.FindKey(key);
 
+        public JobRowEntry? SeekJobRow(JobRowKey from) => inner.SeekJobRow(from);
+
         public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place) =>
             inner.TryFindMessageId(topic, id, out place);
 

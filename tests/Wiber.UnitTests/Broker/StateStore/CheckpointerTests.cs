@@ -192,6 +192,8 @@ public sealed class CheckpointerTests
 
         public KeyPlace? FindKey(KeyHash key) => null;
 
+        public JobRowEntry? SeekJobRow(JobRowKey from) => null;
+
         public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place)
         {
             lock (_gate)

@@ -1,9 +1,10 @@
 using Wiber.Node.Broker.Model;
 
-namespace Wiber.Node.Broker.Queues.State;
+namespace Wiber.Node.Broker.Queues.State.Legacy;
 
 /// <summary>
-/// The records of a queue's jobs that ended without success. A record covers consecutive offsets, and overlaps neither another
+/// Before <see cref="ClusterFeature.JobRows"/>, the records of a queue's jobs that ended without success.
+/// A record covers consecutive offsets, and overlaps neither another
 /// record nor an unfinished job. Successful jobs need none: they are the other offsets from a partition's horizon to its scan
 /// offset. Changed through <see cref="Groups.State.GroupEdit"/>.
 /// </summary>

@@ -1,0 +1,36 @@
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.StateMachine;
+
+namespace Wiber.Node.Background.Retention;
+
+/// <summary>On the leader, ends and removes the rows of jobs that retention has passed.</summary>
+internal sealed class QueueUpkeepJob(RetentionParts parts) : IJob
+{
+    /// <summary>Leaves the lane to the other jobs in time.</summary>
+    private const int EntriesPerQueueMax = 20;
+
+    /// <summary>As after a trim, a removed message's id is forgotten, so an ended job waits for the retries of producers.</summary>
+    private const long AgeMsMin = 5_000;
+
+    public string Name => "queue_upkeep";
+
+    public IEnumerable<ProposalBatch> Run(long nowMs)
+    {
+        MessageBroker broker = parts.Broker;
+        foreach ((string queue, int[] topics) in parts.IsLeader && broker.Supports(ClusterFeature.JobRows) ? broker.Groups.ListWithRows() : [])
+        {
+            long retentionMs = broker.Groups.FindPolicy(queue) is { } policy ? broker.FindConfig(policy.Topic)?.RetentionMs ?? 0 : 0;
+            var command = new MaintainQueue(queue) { ExpiredUs = Math.Max(1, parts.Ages.FindExpired(Math.Max(AgeMsMin, retentionMs)).Us) };
+            for (int left = EntriesPerQueueMax; left > 0 && topics.All(parts.IsTopicConfirmed) && broker.Groups.HasUpkeep(command); left--)
+            {
+                var batch = ProposalBatch.Of(command);
+                yield return batch;
+                if (!batch.IsApplied)
+                {
+                    yield break;
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,81 @@
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues.State;
+
+namespace Wiber.Node.Broker.Queues;
+
+// What time and retention do to rows, and the rows of an upgraded queue.
+internal sealed partial class JobTransitions
+{
+    private const long RecheckUs = TimeSpan.MicrosecondsPerHour;
+
+    public void Maintain(MaintainQueue command)
+    {
+        var upkeep = new QueueUpkeep(Step.Topics, Bounds, Edit.Group);
+        foreach ((Chore chore, JobId id) in upkeep.List(command).Take(Bounds.RowsPerEntry))
+        {
+            JobSpan job = Queue.FindSpan(id)!.Value;
+            switch (chore)
+            {
+                case Chore.Wake:
+                    Wake(job, job.State.Note);
+                    break;
+                case Chore.Expire or Chore.Cancel:
+                    End(job, chore == Chore.Expire ? JobPhase.Expired : JobPhase.Cancelled);
+                    break;
+                case Chore.FreeMessage:
+                    FreeMessage(job);
+                    break;
+                case Chore.Forget:
+                    // Without its row, any other job would count as done.
+                    RaiseHorizon(id.Partition, job.State.Phase == JobPhase.Done ? 0 : job.End);
+                    RemoveRow(job);
+                    break;
+            }
+        }
+    }
+
+    /// <summary>Gives rows to the jobs that an older cluster version kept in memory.</summary>
+    public void Adopt(IReadOnlyList<JobSpan> records, IReadOnlyDictionary<TopicPartition, long> horizons)
+    {
+        foreach ((TopicPartition partition, long horizon) in horizons.OrderBy(each => each.Key))
+        {
+            SetHorizon(partition, horizon);
+        }
+
+        foreach ((JobId id, JobState state) in records)
+        {
+            JobState row = state.Phase switch
+            {
+                JobPhase.Dead or JobPhase.SentBack => state with { Note = state.Details with { End = 0 } },
+                JobPhase.CancelledAhead => state with { Phase = JobPhase.Cancelled },
+                _ => state,
+            };
+            AddRow(new JobSpan(id, WithRecord(id, row, isInMemory: false)));
+        }
+
+        // From the end of each key's line, so that no job is the first of its key for a moment.
+        foreach (Job job in Queue.All.OrderByDescending(job => job.State.Sequence).ToArray())
+        {
+            if (job.PreviousOfKey is not null || job.State.Phase is JobPhase.Retrying or JobPhase.Postponed)
+            {
+                JobState state = job.PreviousOfKey is null ? job.State : job.State with { Phase = JobPhase.Blocked };
+                Edit.RemoveJob(job);
+                AddRow(new JobSpan(job.Id, WithRecord(job.Id, state, isInMemory: false)));
+            }
+        }
+    }
+
+    /// <summary>A job that was sent back keeps its message, which has its id, until its copy has ended.</summary>
+    private void FreeMessage(JobSpan job)
+    {
+        if (job.State.Phase == JobPhase.SentBack && new JobFinder(Edit.Group, Queue).Find(job.Id).Status is < JobStatus.Done or JobStatus.Dead)
+        {
+            Move(job, job.State with { TimeUs = Step.TimestampUs + RecheckUs });
+            return;
+        }
+
+        Move(job, job.State with { Note = job.State.Details with { End = job.End } });
+        RemoveMessageIfFree(job.Id);
+    }
+}
