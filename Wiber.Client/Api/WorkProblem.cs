@@ -6,6 +6,7 @@ namespace Wiber.Client.Api;
 public sealed record WorkProblem
 {
     internal const string DeadJobs = "dead_jobs";
+    internal const string UnclearLetters = "unclear_letters";
     internal const string FailingJobs = "failing_jobs";
     internal const string FailingWorker = "failing_worker";
     internal const string StalledGroup = "stalled_group";
@@ -16,15 +17,15 @@ public sealed record WorkProblem
     internal const int StalledMinutes = 5;
 
     /// <summary>
-    /// Gets the kind: <c>dead_jobs</c>, <c>failing_jobs</c>, <c>failing_worker</c>, <c>stalled_group</c>, <c>expiring_work</c> or
-    /// <c>expiring_token</c>. A newer node can report other kinds.
+    /// Gets the kind: <c>dead_jobs</c>, <c>failing_jobs</c>, <c>failing_worker</c>, <c>stalled_group</c>, <c>expiring_work</c>,
+    /// <c>expiring_token</c> or <c>unclear_letters</c>. A newer node can report other kinds.
     /// </summary>
     public required string Kind { get; init; }
 
     /// <summary>Gets the name of the queue, group or token.</summary>
     public required string Name { get; init; }
 
-    /// <summary>Gets the number of dead or failing jobs, of expiring messages, or of a worker's failed attempts.</summary>
+    /// <summary>Gets the number of dead or failing jobs, of letters or expiring messages, or of a worker's failed attempts.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long Count { get; init; }
 
@@ -35,6 +36,10 @@ public sealed record WorkProblem
     /// <summary>Gets the display name of the failing worker, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Worker { get; init; }
+
+    /// <summary>Gets the topic of the unclear letters, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Topic { get; init; }
 
     /// <summary>Gets the time at which the token expires, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -18,6 +18,13 @@ internal static class WorkFindings
             problem,
             problem.Count == 1 ? "1 job is dead" : $"{problem.Count} jobs are dead",
             $"See `{list}`. Fix the cause and run `{retry}`, or give up with `{cancel}`."),
+        WorkProblem.UnclearLetters => Warn(
+            "Dead letters",
+            problem,
+            $"{problem.Count} of the letters in {problem.Topic} have no job, because release 0.6.0 or older did not keep whether they "
+                + "were dead or cancelled",
+            $"See `wiber dead list {problem.Topic}`. Run `wiber dead send-back {problem.Topic} OFFSET` for those that should run, "
+                + "and delete the others with Remove-WiberMessage."),
         WorkProblem.FailingJobs => Warn(
             "Queue",
             problem,

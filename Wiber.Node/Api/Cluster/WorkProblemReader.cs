@@ -22,6 +22,12 @@ internal sealed class WorkProblemReader(
         [
             queues.Where(each => each.Dead.Count > 0).Select(each => Describe(WorkProblem.DeadJobs, each.Queue, each.Dead)),
             queues.Where(each => each.Failing.Count > 0).Select(each => Describe(WorkProblem.FailingJobs, each.Queue, each.Failing)),
+            from queue in broker.Groups.ListOldLetters()
+            from letters in queue.Letters
+            where letters.UnclearCount > 0 && MaySee(queue.Queue)
+            let topic = broker.FindTopicName(letters.End.Partition.Topic)
+            where topic is not null && caller.May(ClientAction.DescribeTopic, topic)
+            select new WorkProblem { Kind = WorkProblem.UnclearLetters, Name = queue.Queue, Count = letters.UnclearCount, Topic = topic },
             failingWorkers.List().Where(worker => MaySee(worker.Queue)).Select(worker => new WorkProblem
             {
                 Kind = WorkProblem.FailingWorker,

@@ -78,6 +78,7 @@ internal sealed record RetentionParts(
         new PacedJob(new GroupExpiryJob(this), () => Broker.Groups.Count),
         new ProducerExpiryJob(this),
         new TrimLogJob(this),
+        new PacedJob(new ForgottenDeadJobs(Broker, () => IsLeader), () => Broker.Groups.Count),
         new PacedJob(new LogRetentionJob(this), () => Broker.PartitionCount),
         new ReclaimJob(this),
         new SegmentRemovalJob(this),

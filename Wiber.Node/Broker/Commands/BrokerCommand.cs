@@ -117,6 +117,7 @@ internal abstract record BrokerCommand
         BrokerCommandType.SteerJobs => SteerJobs.Read(ref reader),
         BrokerCommandType.DeclareQueue => DeclareQueue.Read(ref reader),
         BrokerCommandType.MaintainQueue => MaintainQueue.Read(ref reader),
+        BrokerCommandType.RestoreDeadJobs => RestoreDeadJobs.Read(ref reader),
         BrokerCommandType.LimitQueue => LimitQueue.Read(ref reader),
         BrokerCommandType.PauseGroup => PauseGroup.Read(ref reader),
         >= BrokerCommandType.InitTransactions and <= BrokerCommandType.AbortTransaction =>
@@ -178,6 +179,7 @@ internal enum BrokerCommandType : byte
     DeclareQueue = 38,
     MaintainQueue = 45,
     SkipJobs = 46,
+    RestoreDeadJobs = 47,
     PutToken = 60,
     RevokeToken = 61,
     RotateToken = 37,

@@ -22,6 +22,11 @@ internal sealed partial class ConsumerGroups
         ? (leave.Index, leave.Index > 0 ? leave.Reason == LeaveReason.Left : group.Totals.Done > 0)
         : default);
 
+    /// <summary>The queues with letters from before cluster version 8, by name, each with the number of dead jobs that it forgot.</summary>
+    public (string Queue, long ForgottenCount, OldLetters[] Letters)[] ListOldLetters() => Read(_ => _table.Queues
+        .Select(each => (each.Name, each.Queue!.DeadCount, Letters: each.Queue.ListOldLetters().ToArray()))
+        .Where(each => each.Letters.Length > 0).OrderBy(each => each.Name, StringComparer.Ordinal).ToArray());
+
     private QueueFailures DescribeFailures(string name, JobQueue queue)
     {
         FailedJobs Describe(long count, JobSpan? latest) =>

@@ -50,14 +50,15 @@ internal sealed class SteeringApplier(GroupStep step)
         return outcome;
     }
 
-    public GroupOutcome Maintain(MaintainQueue command)
+    /// <summary>Applies a command of the leader's background work.</summary>
+    public GroupOutcome Change(GroupCommand command, Action<JobTransitions> change)
     {
         if (step.Table.Find(command.Group) is not { Queue: not null } group)
         {
             return GroupStep.Refuse(command, GroupStatus.UnknownGroup);
         }
 
-        Change(group, jobs => jobs.Maintain(command));
+        Change(group, change);
         return new GroupOutcome(GroupStatus.Steered, group.Name);
     }
 

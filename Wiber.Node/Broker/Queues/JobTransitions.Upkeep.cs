@@ -4,7 +4,7 @@ using Wiber.Node.Broker.Queues.State;
 
 namespace Wiber.Node.Broker.Queues;
 
-// What time and retention do to rows, and the rows of an upgraded queue.
+// What time and retention do to rows.
 internal sealed partial class JobTransitions
 {
     private const long RecheckUs = TimeSpan.MicrosecondsPerHour;
@@ -31,37 +31,6 @@ internal sealed partial class JobTransitions
                     RaiseHorizon(id.Partition, job.State.Phase == JobPhase.Done ? 0 : job.End);
                     RemoveRow(job);
                     break;
-            }
-        }
-    }
-
-    /// <summary>Gives rows to the jobs that an older cluster version kept in memory.</summary>
-    public void Adopt(IReadOnlyList<JobSpan> records, IReadOnlyDictionary<TopicPartition, long> horizons)
-    {
-        foreach ((TopicPartition partition, long horizon) in horizons.OrderBy(each => each.Key))
-        {
-            SetHorizon(partition, horizon);
-        }
-
-        foreach ((JobId id, JobState state) in records)
-        {
-            JobState row = state.Phase switch
-            {
-                JobPhase.Dead or JobPhase.SentBack => state with { Note = state.Details with { End = 0 } },
-                JobPhase.CancelledAhead => state with { Phase = JobPhase.Cancelled },
-                _ => state,
-            };
-            AddRow(new JobSpan(id, WithRecord(id, row, isInMemory: false)));
-        }
-
-        // From the end of each key's line, so that no job is the first of its key for a moment.
-        foreach (Job job in Queue.All.OrderByDescending(job => job.State.Sequence).ToArray())
-        {
-            if (job.PreviousOfKey is not null || job.State.Phase is JobPhase.Retrying or JobPhase.Postponed)
-            {
-                JobState state = job.PreviousOfKey is null ? job.State : job.State with { Phase = JobPhase.Blocked };
-                Edit.RemoveJob(job);
-                AddRow(new JobSpan(job.Id, WithRecord(job.Id, state, isInMemory: false)));
             }
         }
     }

@@ -70,6 +70,10 @@ internal static class SampleCommands
         new SteerJobs("jobs") { Cancelled = [new(Partition, 3)], Retried = [new(Partition, 4)], SentBack = [new(new(Partition, 5), 9)] },
         new DeclareQueue("jobs", StoredPolicy.CreateDefault("jobs"), QueueStart.Latest),
         new LimitQueue("jobs", 4),
+        new MaintainQueue("jobs") { CalendarUs = 5, ExpiredUs = 3 },
+        new SteerJobs("jobs") { Retried = [new(new(1, 0), 7)], By = "ana" },
+        new ResetOffsets("jobs", [new PartitionOffset(new(1, 0), 7)]) { SkipsJobs = true },
+        new RestoreDeadJobs("jobs", 1, new(new(2, 0), 9)) { Jobs = [new(new(new(1, 0), 7), 8, 3, 5, "failed")] },
         new PutToken(
             new TokenEntry("shop", ApiRole.Read, new byte[ApiToken.HashBytes])
             {

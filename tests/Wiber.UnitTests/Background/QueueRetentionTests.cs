@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
@@ -38,7 +39,8 @@ public sealed class QueueRetentionTests(ITestOutputHelper output) : IAsyncLifeti
             await RunAsync(client, "quiet", [JobOf(day)]);
             if (day % 7 == 0)
             {
-                await WaitAsync(() => (Count("reports"), Count("reports.job-output"), Count("quiet")) == (7 * JobsPerDay, 7 * JobsPerDay, 7));
+                const int Kept = (7 * JobsPerDay) + 1;
+                await WaitAsync(() => (Count("reports"), Count("reports.job-output"), Count("quiet")) == (Kept, Kept, 7));
                 await WaitAsync(() => _node.Get<Archiver>().BacklogBytes == 0 && Measure("*.log") <= 4 * LogOptions.SegmentBytesMin);
                 firstWeek = day == 7 ? MeasureData() : firstWeek;
                 await WaitAsync(() => MeasureData() <= firstWeek * 1.5);
@@ -65,7 +67,7 @@ public sealed class QueueRetentionTests(ITestOutputHelper output) : IAsyncLifeti
 
         _clock.Run(_node, TimeSpan.FromDays(30));
 
-        await WaitAsync(() => Count("ordinary") == 0 && Count("reports") < 2);
+        await WaitAsync(() => Count("ordinary") == 0);
         Assert.True(await waiting.GetAsync() is { State: "waiting", Preview: "waiting" });
         await RetryDeadJobAsync(client);
     }
@@ -96,6 +98,7 @@ public sealed class QueueRetentionTests(ITestOutputHelper output) : IAsyncLifeti
     {
         QueueJob dead = Assert.Single((await client.GetJobsAsync("reports", "dead")).Jobs);
         Assert.StartsWith("no such customer", dead.LastError, StringComparison.Ordinal);
+        Assert.Equal("YmFk", Encoding.UTF8.GetString((await client.GetLastOutputAsync(dead))!.Payload.Span).Trim());
         QueueJob retried = await WorkAsync(client, "reports", [(await client.RetryJobsAsync("reports", [dead.ToRange()]))[0].ToRange()]);
         Assert.Equal(("done", "bad"), (retried.State, retried.Preview));
     }

@@ -20,6 +20,7 @@ public sealed class CommandInfoTests
         [17, 18, 19, 26, 27, 33, 34, 62, 63, 64, 70, 71, 72],
         [35, 36, 37, 73],
         [28, 38],
+        [45, 46, 47],
     ];
 
     [Fact]
@@ -60,7 +61,10 @@ public sealed class CommandInfoTests
 
     [Fact]
     public void Only_background_jobs_propose_the_internal_commands() => Assert.Equal(
-        ["ExpireGroup", "ExpireProducers", "IndexKeys", "RaiseVersion", "ReportSilence", "SkipOccurrence", "TrimLog"],
+        [
+            "ExpireGroup", "ExpireProducers", "IndexKeys", "MaintainQueue", "RaiseVersion", "ReportSilence", "RestoreDeadJobs",
+            "SkipOccurrence", "TrimLog",
+        ],
         SampleCommands.All.Where(each => each.Info.Right == ClientAction.None).Select(each => each.GetType().Name).Order());
 
     [Fact]

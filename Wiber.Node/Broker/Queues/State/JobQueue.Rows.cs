@@ -15,7 +15,8 @@ internal sealed partial class JobQueue
 
     /// <summary>Whether resuming from the committed offsets would run a job that has ended, or ignore what an unfinished one waits for.</summary>
     public bool HasJobs =>
-        Count + Ended.CountRecords(JobPhase.CancelledAhead) + JobRows.Unfinished.Sum(CountRows) > 0 || Rows.Values.Any(rows => rows.HasAhead);
+        Count + Ended.CountRecords(JobPhase.CancelledAhead) + JobRows.Unfinished.Sum(CountRows) > 0
+        || Rows.Values.Any(rows => rows.ListScopes(JobMark.Ahead).Any());
 
     public JobRows? FindRows(int topic) => Rows.GetValueOrDefault(topic);
 
@@ -53,6 +54,11 @@ internal sealed partial class JobQueue
 
     /// <summary>The jobs of a partition from an offset on whose messages must stay, in order.</summary>
     public IEnumerable<JobSpan> ListKept(JobId from) => List(from, Policy is null || Rows.Count == 0 ? JobRows.Unfinished : JobRows.OfOneJob);
+
+    public IEnumerable<OldLetters> ListOldLetters() =>
+        from rows in Rows.Values
+        from scope in rows.ListScopes(JobMark.OldLetters)
+        select new OldLetters(rows.Topic, new JobId(JobRows.PartitionOf(scope), rows[JobMark.OldLetters, scope]), rows[JobMark.UnclearLetters, scope]);
 
     /// <summary>The retrying and postponed jobs of a topic.</summary>
     public IEnumerable<JobId> ListInBackoff(int topic) =>
@@ -108,3 +114,9 @@ internal sealed partial class JobQueue
         return null;
     }
 }
+
+/// <summary>See <see cref="JobMark.OldLetters"/>.</summary>
+/// <param name="Topic">The number of the jobs' topic.</param>
+/// <param name="End">The position after the last such letter.</param>
+/// <param name="UnclearCount">See <see cref="JobMark.UnclearLetters"/>; 0 until the leader has searched them.</param>
+internal readonly record struct OldLetters(int Topic, JobId End, long UnclearCount);

@@ -35,8 +35,6 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
     public DigestHash Hash =>
         DigestHash.Of(owner, topic, _checksum).Add(DigestHash.Sum(_numbers, each => DigestHash.Of(each.Key.Index, each.Key.Scope, each.Value)));
 
-    public bool HasAhead => _numbers.Keys.Any(key => key.Index == (int)JobMark.Ahead);
-
     public long this[JobMark mark, long scope]
     {
         get => _numbers.GetValueOrDefault(((int)mark, scope));
@@ -80,6 +78,9 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
     /// <summary>The scopes in which a list has entries, in ascending order.</summary>
     public long[] ListScopes(JobList list) =>
         Count(list) == 0 ? [] : [.. _numbers.Keys.Where(key => key.Index == (int)list).Select(key => key.Scope).Order()];
+
+    /// <summary>The scopes in which a mark is not 0, in ascending order.</summary>
+    public IEnumerable<long> ListScopes(JobMark mark) => _numbers.Keys.Where(key => key.Index == (int)mark).Select(key => key.Scope).Order();
 
     public IEnumerable<TopicPartition> ListPartitions(JobList list) => ListScopes(list).Select(scope => new TopicPartition(topic, (int)scope));
 

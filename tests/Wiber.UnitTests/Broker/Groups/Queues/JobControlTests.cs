@@ -115,8 +115,9 @@ public sealed class JobControlTests
     }
 
     [Fact]
-    public void The_state_is_bounded_and_a_forgotten_dead_job_is_not_reported_as_done()
+    public void Before_job_rows_the_state_is_bounded_and_a_forgotten_dead_job_is_not_reported_as_done()
     {
+        _queue.Groups.Groups.SetVersion(ClusterVersion.JobRecords);
         for (int offset = 0; offset < 24_000; offset += 1_000)
         {
             _queue.Publish("a", key: 0, count: 1_000);
