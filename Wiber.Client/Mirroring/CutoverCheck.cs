@@ -11,7 +11,7 @@ public sealed record CutoverReport
     /// <summary>Gets a value indicating whether the source can be switched off.</summary>
     public bool Ready => Reasons.Count == 0;
 
-    /// <summary>Gets the reasons why switching the source off now would lose messages or stop consumers.</summary>
+    /// <summary>Gets the reasons why switching the source off now would lose messages or the state of jobs, or stop consumers.</summary>
     public required IReadOnlyList<string> Reasons { get; init; }
 
     /// <summary>Gets the differences that keeping the source running would not resolve.</summary>
@@ -190,6 +190,11 @@ public sealed class CutoverCheck
                 .ConfigureAwait(false);
             all.Add((group, onTarget));
             groups.WarnOfState(group, onTarget);
+            if (await groups.DescribeLossesAsync(group, cancellationToken).ConfigureAwait(false) is { } losses)
+            {
+                _reasons.Add(losses);
+            }
+
             HashSet<(string, int)> known =
                 [.. (onTarget?.Partitions ?? []).Where(each => each.Offset >= 0).Select(each => (each.Topic, each.Partition))];
             if (group.Members.Count > 0)

@@ -58,15 +58,11 @@ internal sealed class GroupMirror(MirrorContext context)
         {
             context.Warn($"queue {group.Group} has a policy on the source but not on the target; declare it there after the cutover");
         }
-
-        if (group.Jobs is { } jobs
-            && (jobs.Running + jobs.Retrying > 0 || group.Partitions.Any(each => each.Lag < each.EndOffset - each.Offset)))
-        {
-            context.Warn(
-                $"queue {group.Group} resumes on the target at its oldest unfinished job: later jobs that have finished run "
-                + "again, and attempt counts restart; to avoid this, let the queue drain first");
-        }
     }
+
+    /// <inheritdoc cref="QueueLosses.DescribeAsync"/>
+    public Task<string?> DescribeLossesAsync(GroupDescription group, CancellationToken cancellationToken) =>
+        _calls.RunAsync(() => QueueLosses.DescribeAsync(context.Source.Client, group, cancellationToken), cancellationToken);
 
     /// <summary>
     /// Translates and commits the offsets of all groups without consumers on the target, and returns those groups.
@@ -80,6 +76,11 @@ internal sealed class GroupMirror(MirrorContext context)
         {
             GroupDescription? onTarget = await FindAsync(context.Target, group.Group, cancellationToken).ConfigureAwait(false);
             WarnOfState(group, onTarget);
+            if (await DescribeLossesAsync(group, cancellationToken).ConfigureAwait(false) is { } losses)
+            {
+                context.Warn(losses);
+            }
+
             if (onTarget is { Members.Count: > 0 })
             {
                 WarnOfConsumers(group.Group);

@@ -253,9 +253,8 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
             Assert.All(
                 ["not copied from offset 1", "delayed messages", "has no offset", "still has consumers", "still receiving"],
                 text => Assert.Contains(early.Reasons, each => each.Contains(text, StringComparison.Ordinal)));
-            Assert.All(
-                ["is paused", "oldest unfinished job"],
-                text => Assert.Contains(early.Warnings, each => each.Contains(text, StringComparison.Ordinal)));
+            Assert.Contains(early.Reasons, each => each.Contains("running or retrying jobs", StringComparison.Ordinal));
+            Assert.Contains(early.Warnings, each => each.Contains("is paused", StringComparison.Ordinal));
         }
 
         ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(), topic);

@@ -1,0 +1,64 @@
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Mirroring;
+using static Wiber.KafkaTests.MirrorClusters;
+
+namespace Wiber.KafkaTests;
+
+/// <summary>Goal: the cutover check fails while a queue has jobs whose state its offsets cannot carry.</summary>
+[Collection(nameof(MirrorClusters))]
+public sealed class MirrorQueueTests(MirrorClusters clusters)
+{
+    private WiberClient A => clusters.A;
+
+    [Theory]
+    [InlineData("dead", "dead jobs")]
+    [InlineData("retrying", "retrying jobs")]
+    [InlineData("postponed", "postponed or delayed jobs")]
+    [InlineData("done", "done or cancelled jobs")]
+    [InlineData("cancelled", "done or cancelled jobs")]
+    [InlineData("waiting", null)]
+    public async Task A_job_that_the_target_would_forget_or_run_wrongly_prevents_the_cutover(string state, string? reason)
+    {
+        string queue = await clusters.CreateTopicAsync("first", "second");
+        await A.CreateQueueAsync(queue, new QueuePolicy { PauseMs = 3_600_000 }, runExisting: true);
+        await SetSecondJobAsync(queue, state);
+
+        ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(), queue);
+        await mirror.CopyGroupsAsync();
+        CutoverReport report = await CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [queue]);
+
+        Assert.Equal(reason is null, report.Ready);
+        if (reason is not null)
+        {
+            string found = Assert.Single(report.Reasons);
+            Assert.Contains(reason, found, StringComparison.Ordinal);
+            Assert.Contains("backup and restore", found, StringComparison.Ordinal);
+            Assert.Contains(found, mirror.Warnings);
+        }
+    }
+
+    private async Task SetSecondJobAsync(string queue, string state)
+    {
+        var join = new GroupJoin { Topics = [queue], Queue = true, SessionTimeoutMs = 300_000 };
+        var poll = new LeaseRequest { JoinedAt = (await A.JoinGroupAsync(queue, "m", join)).JoinedAt, After = 0 };
+        LeaseResponse lease = await A.LeaseAsync(queue, "m", poll with { Max = 2 }, TimeSpan.FromSeconds(60));
+        var second = new JobRange { Topic = queue, Partition = 0, Offset = 1 };
+        JobFailure[] failed = [new() { Topic = queue, Partition = 0, Offset = 1, Reason = "no" }];
+        poll = poll with { After = lease.Lease };
+        await A.LeaseAsync(queue, "m", state switch
+        {
+            "dead" => poll with { Failed = failed, Attempts = 1 },
+            "retrying" => poll with { Failed = failed },
+            "postponed" => poll with { Released = [second with { DelayMs = 3_600_000 }] },
+            "done" => poll with { Acknowledged = [second] },
+            _ => poll with { Released = [second] },
+        });
+        await A.LeaveGroupAsync(queue, "m", poll.JoinedAt);
+        if (state == "cancelled")
+        {
+            await A.CancelJobsAsync(queue, [second]);
+        }
+    }
+}
