@@ -73,9 +73,12 @@ public sealed class TokenRights : IEquatable<TokenRights>
     }
 
     /// <summary>Determines whether an operation is allowed on a resource.</summary>
-    /// <remarks>The rules for a topic also apply to the topic that contains the output of its jobs.</remarks>
+    /// <remarks>
+    /// The topic that contains the output of jobs has the rights of the jobs' topic. Beyond these, only a rule with its full name
+    /// allows an operation, because the prefix <c>reports.</c> must not open the output of <c>reports</c>.
+    /// </remarks>
     public bool Allows(AccessOperation operation, ResourceKind kind, string name) => FindJobTopic(kind, name) is { } jobs
-        ? (RulesOf(kind).Allows(operation, name) || RulesOf(kind).Allows(operation, jobs)) && !Denies(operation, kind, name)
+        ? (RulesOf(kind).Allows(operation, jobs) || RulesOf(kind).AllowsByName(BitsOf(operation), name)) && !Denies(operation, kind, name)
         : RulesOf(kind).Allows(operation, name);
 
     /// <summary>Determines whether an operation is allowed on every resource of a kind, or on the cluster.</summary>
@@ -103,9 +106,7 @@ public sealed class TokenRights : IEquatable<TokenRights>
     public override string ToString() => string.Join(' ', Rules);
 
     private static string? FindJobTopic(ResourceKind kind, string? name) =>
-        kind == ResourceKind.Topic && name?.EndsWith(JobOutput.TopicSuffix, StringComparison.Ordinal) == true
-            ? name[..^JobOutput.TopicSuffix.Length]
-            : null;
+        kind == ResourceKind.Topic && name is not null ? JobOutput.FindJobTopic(name) : null;
 
     private static IEnumerable<string> WithDeadLetters(string pattern)
     {
@@ -184,6 +185,9 @@ public sealed class TokenRights : IEquatable<TokenRights>
 
             return isAllowed;
         }
+
+        public bool AllowsByName(int bits, string name) =>
+            (_allows.Where(each => each.Rule.Name == name).Aggregate(0, (found, each) => found | each.Bits) & bits) == bits;
 
         public bool Denies(int bits, string name) => Match(_denies, bits, name) != 0;
 

@@ -121,7 +121,7 @@ public sealed class ReceiveWiberJobCommand : JobCommand
 
         if (output.Truncated)
         {
-            Fail(Incomplete, $"the output of job {job} is truncated; a worker stores up to {JobOutput.BytesMax / 1024} KiB");
+            Fail(Incomplete, $"the output of job {job} is truncated; {JobOutput.Limits}");
         }
 
         if (job.State != WiberJobState.Done)

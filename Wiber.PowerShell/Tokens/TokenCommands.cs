@@ -39,7 +39,7 @@ public abstract class TokenCommand : ClusterCommand
 /// Creates an admin token and uses it in this session.
 /// </example>
 /// <example>
-/// <code>$shop = New-WiberToken shop -Role Write -Topic 'shop.*' -Group 'shop-*' -ExpiresIn 90d</code>
+/// <code>$shop = New-WiberToken shop -Role Write -Topic 'shop.*' -Group 'shop.*' -ExpiresIn 90d</code>
 /// Creates a token for one team. Pass $shop.Token to the -Token parameter of other cmdlets.
 /// </example>
 [Cmdlet(VerbsCommon.New, "WiberToken", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
@@ -51,7 +51,7 @@ public sealed class NewWiberTokenCommand : TokenCommand
     [ArgumentCompleter(typeof(NoCompleter))]
     public string Name { get; set; } = "";
 
-    /// <summary>Specifies the role: Monitor (no messages), Read, Write (publish, and consume in groups) or Admin.</summary>
+    /// <summary>Specifies the role: Monitor (no messages), Read, Write (publish, consume, declare queues) or Admin.</summary>
     [Parameter(Mandatory = true, Position = 1, ValueFromPipelineByPropertyName = true)]
     public ApiRole Role { get; set; }
 

@@ -43,7 +43,7 @@ internal static class JobOutputPrinter
 
         if (output.Truncated)
         {
-            context.Error.WriteLine($"wiber: the output of job {JobControl.PositionOf(job)} is truncated");
+            context.Error.WriteLine($"wiber: the output of job {JobControl.PositionOf(job)} is truncated; {JobOutput.Limits}");
         }
 
         if (job.State != "done")

@@ -44,12 +44,12 @@ internal static class TokenVerb
 
             Examples:
               export WIBER_TOKEN=$(wiber token create me --role admin)
-              wiber token create shop --role write --topic 'shop.*' --group 'shop-*' --expires-in 90d
+              wiber token create shop --role write --topic 'shop.*' --group 'shop.*' --expires-in 90d
             """);
         Argument<string> name = NameArgument("The token name, which identifies it in the token list and in logs.");
         var role = new Option<ApiRole>("--role")
         {
-            Description = "The role: monitor (no messages), read, write (publish, and consume in groups) or admin (everything).",
+            Description = "The role: monitor (no messages), read, write (publish, consume, declare queues) or admin (everything).",
             HelpName = "monitor|read|write|admin",
             Required = true,
         };

@@ -12,6 +12,7 @@ public sealed class JobOutput
     internal const int BytesMax = 512 * 1024;
     internal const string TopicSuffix = ".job-output";
     internal const string TruncatedHeader = "wiber-output-truncated";
+    internal const string Limits = "a job stores up to 512 KiB, and no output that exceeds the quota of stored bytes";
 
     /// <summary>The text, followed by the serialized objects. A NUL character precedes each object.</summary>
     internal const string PowerShellType = "application/vnd.wiber.powershell";
@@ -29,7 +30,7 @@ public sealed class JobOutput
     /// <summary>Gets the content type, or null.</summary>
     public string? ContentType { get; init; }
 
-    /// <summary>Gets a value indicating whether the worker discarded the end of the output.</summary>
+    /// <summary>Gets a value indicating whether the worker discarded the end of the output, or the node all of it at a quota.</summary>
     public bool Truncated { get; init; }
 
     /// <summary>Gets the attempt that produced the output, or null if its worker did not record it.</summary>
@@ -45,6 +46,10 @@ public sealed class JobOutput
         !IsText ? Convert.ToBase64String(Payload.Span)
         : HasObjects && Payload.Span.IndexOf((byte)0) is >= 0 and var end ? Encoding.UTF8.GetString(Payload.Span[..end])
         : Encoding.UTF8.GetString(Payload.Span);
+
+    /// <summary>The topic whose jobs store their output in a topic, or null.</summary>
+    internal static string? FindJobTopic(string topic) =>
+        topic.EndsWith(TopicSuffix, StringComparison.Ordinal) ? topic[..^TopicSuffix.Length] : null;
 
     /// <summary>Why the jobs of a topic cannot store output, or null.</summary>
     internal static string? FindTopicProblem(string topic) =>

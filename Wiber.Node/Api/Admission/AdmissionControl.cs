@@ -57,7 +57,8 @@ internal sealed class AdmissionControl(
     public Problem? Admit(in Operation operation)
     {
         Problem? problem = Authorize(operation) ?? ValidateName(operation);
-        if (problem is null && operation.Caller.Grant is { } grant && RoleOf(operation.Action) == ApiRole.Admin)
+        if (problem is null && operation.Caller.Grant is { } grant
+            && (RoleOf(operation.Action) == ApiRole.Admin || operation.Action == ClientAction.ManageQueue))
         {
             Audit.Action(Describe(operation), grant.Name, isRead: operation.Caller.Request?.Method is "GET" or "HEAD");
         }

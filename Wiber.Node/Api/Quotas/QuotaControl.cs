@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
@@ -63,7 +64,7 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
     public BatchCharge Admit(in Caller caller, Grant grant, in BatchDestination destination, in EncodedBatch batch)
     {
         string topic = destination.DelayedFor ?? destination.Topic;
-        ClaimResource? claim = FindClaim(grant, OwnedResource.Topics, topic);
+        ClaimResource? claim = FindPublishClaim(grant, topic);
         if (caller.MayUseReserve)
         {
             // A consumer that cannot dead-letter a message would stop, and could never work off its backlog.
@@ -82,7 +83,8 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
         }
 
         string owner = PayerOf(grant, topic, claim);
-        bool isExempt = topic == ReplyAddress.RepliesTopic || (destination.RequiresKeys && IsDeletion(owner, messages));
+        bool isExempt = caller.StoresRecords || topic == ReplyAddress.RepliesTopic
+            || (destination.RequiresKeys && IsDeletion(owner, messages));
         Require(grant, owner, OwnedResource.StoredBytes, isExempt ? 0 : batch.Proposal.Record.Length);
         if (destination.Topic == PlannedDelivery.WaitingTopic)
         {
@@ -95,6 +97,13 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
 
         return new BatchCharge(meter, producer, claim);
     }
+
+    /// <summary>The stored bytes of the owner that would pay for a token's batch, or null if that owner has no quota.</summary>
+    public (long Used, long Max)? FindStoredBytes(Grant grant, string topic) =>
+        PayerOf(grant, topic, FindPublishClaim(grant, topic)) is var owner
+        && broker.Owners.FindQuota(owner, OwnedResource.StoredBytes) is { } max
+            ? (Usage.Measure(owner, OwnedResource.StoredBytes), max)
+            : null;
 
     /// <summary>Whether the owner of a topic has used up its stored bytes, so that schedules must wait.</summary>
     public bool IsFull(string topic) =>
@@ -217,6 +226,14 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
             return _reserved.GetValueOrDefault((OwnedResource.Groups, group))?.Claim;
         }
     }
+
+    /// <summary>The records of jobs pass to the owner of the jobs' topic, so that a worker's own token does not evade that quota.</summary>
+    private ClaimResource? FindPublishClaim(Grant grant, string topic) =>
+        JobOutput.FindJobTopic(topic) is { } jobs
+        && broker.Owners.Find(OwnedResource.Topics, jobs) is { Value: not (long)ClaimKind.Provisional, Owner: { } owner }
+        && ClaimResource.Replaces(broker.Owners.Find(OwnedResource.Topics, topic), owner, ClaimKind.FirstUse)
+            ? new ClaimResource(owner, OwnedResource.Topics, topic, ClaimKind.FirstUse)
+            : FindClaim(grant, OwnedResource.Topics, topic);
 
     /// <summary>A transactional id follows its current producer, so that a revocation aborts only the token's own transactions.</summary>
     private ClaimResource? FindClaim(Grant grant, string id, ProducerEpoch sent) =>

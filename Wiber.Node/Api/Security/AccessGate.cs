@@ -144,14 +144,25 @@ internal static class AccessProblems
         }
 
         ResourceKind kind = ActionRules.KindOf(action);
-        string target = kind == ResourceKind.Cluster ? "the cluster"
-            : resource is not { Length: <= AccessRule.NameCharsMax } ? $"this {AccessRule.NameOf(kind)}"
-            : kind == ResourceKind.Topic && Authorization.NeedsEveryTopic(action, resource)
-                ? $"all topics, which \"{resource}\" requires"
-            : $"{AccessRule.NameOf(kind)} \"{resource}\"";
+        if (action == ClientAction.AutoCreateTopic && autoCreate
+            && (resource is null || !grant.Rights.Denies(AccessOperation.Create, kind, resource)))
+        {
+            action = ClientAction.Publish;
+        }
+
+        // Kafka's name of a right can mislead: "delete" on a group also covers pausing and resetting it.
+        AccessOperation operation = ActionRules.OperationOf(action)!.Value;
+        bool isDenied = resource is not null && grant.Rights.Denies(operation, kind, resource);
+        string right = $"the right \"{AccessRule.NameOf(operation)}\"";
+        string missing = !isDenied && ActionRules.RoleOf(action, autoCreate) == ApiRole.Admin && grant.Role != ApiRole.Admin
+            ? $"the admin role (as an ACL, {right})"
+            : right;
+        string cause = isDenied ? ", because a rule denies it"
+            : action == ClientAction.AutoCreateTopic && !autoCreate ? ", which it needs because auto_create is off"
+            : "";
         return Forbidden(
-            $"token \"{grant.Name}\" lacks the right \"{AccessRule.NameOf(ActionRules.OperationOf(action)!.Value)}\" "
-            + $"on {target}; an admin can see its rules with `wiber token list`");
+            $"token \"{grant.Name}\" lacks {missing} on {DescribeTarget(action, resource)}{cause}; "
+            + "an admin can see its rules with `wiber token list`");
     }
 
     public static Problem NodeFull() => Problem.Overloaded() with
@@ -163,6 +174,15 @@ internal static class AccessProblems
     public static Problem NoRule() => Forbidden("this request is denied because the node has no access rule for it");
 
     public static Problem Forbidden(string detail) => new(StatusCodes.Status403Forbidden, ProblemCode.Forbidden, detail);
+
+    private static string DescribeTarget(ClientAction action, string? resource) => ActionRules.KindOf(action) switch
+    {
+        ResourceKind.Cluster => "the cluster",
+        var kind when resource is not { Length: <= AccessRule.NameCharsMax } => $"this {AccessRule.NameOf(kind)}",
+        ResourceKind.Topic when Authorization.NeedsEveryTopic(action, resource) => $"all topics, which \"{resource}\" requires",
+        ResourceKind.Topic when JobOutput.FindJobTopic(resource) is { } jobs => $"topic \"{jobs}\", whose job output is in \"{resource}\"",
+        var kind => $"{AccessRule.NameOf(kind)} \"{resource}\"",
+    };
 }
 
 /// <summary>

@@ -42,6 +42,9 @@ internal abstract record QueueStep
     public sealed record OpenTopic(string Name, WriteKind Kind) : Store(Kind)
     {
         public TopicDescription? Topic { get; set; }
+
+        /// <summary>The stored bytes of the topic's owner, or null if it has no quota.</summary>
+        public (long Used, long Max)? Quota { get; set; }
     }
 
     /// <summary>Stores a batch on the disks of a majority.</summary>

@@ -13,6 +13,10 @@ namespace Wiber.Node.Background.Queues;
 /// The steps that store the output of jobs, within a lease request, in a topic beside the jobs' own. That topic is compacted, so a
 /// later attempt replaces the record.
 /// </summary>
+/// <remarks>
+/// A quota never rejects a record, because its job has already run. Output that does not fit is omitted, and the record is marked as
+/// truncated. A part of it could be unreadable, as PowerShell's compressed objects are. Even empty records end at twice the quota.
+/// </remarks>
 internal static class RecordWrite
 {
     /// <summary>Skips a job that the member does not hold, so a late request cannot replace another attempt's record.</summary>
@@ -45,10 +49,17 @@ internal static class RecordWrite
             yield return new QueueStep.Reject($"the output topic \"{topic}\" is not compacted; run: wiber topics alter {topic} --compact");
         }
 
+        (long used, long max) = open.Quota ?? (0, long.MaxValue);
+        if (used / 2 >= max)
+        {
+            yield break;
+        }
+
         var publish = new QueueStep.Publish(open.Topic, partition: 0, WriteKind.Record);
         foreach ((string key, JobOutput output) in records)
         {
-            if (publish.Add(ToMessage(key, output)) is { } problem)
+            bool fits = output.Payload.IsEmpty || used + publish.Batch.BodyBytes + output.Payload.Length <= max;
+            if (publish.Add(ToMessage(key, fits ? output : OmitPayload(output))) is { } problem)
             {
                 yield return new QueueStep.Reject($"cannot store the output of a job: {problem}");
             }
@@ -56,6 +67,9 @@ internal static class RecordWrite
 
         yield return publish;
     }
+
+    private static JobOutput OmitPayload(JobOutput output) =>
+        new() { Job = output.Job, Payload = default, Truncated = true, Attempt = output.Attempt };
 
     private static MessageContent ToMessage(string key, JobOutput output)
     {

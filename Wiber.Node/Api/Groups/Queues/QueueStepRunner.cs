@@ -15,6 +15,7 @@ internal sealed class QueueStepRunner(
     /// <exception cref="ProblemException">A step was rejected, or its outcome is unknown.</exception>
     public async Task RunAsync(IEnumerable<QueueStep> steps, HttpRequest request)
     {
+        Caller caller = Caller.Of(request) with { CreatesQueueTopics = true };
         foreach (QueueStep step in steps)
         {
             switch (step)
@@ -25,10 +26,10 @@ internal sealed class QueueStepRunner(
                     await Task.WhenAll(fork.Sequences.Select(sequence => RunAsync(sequence, request)));
                     break;
                 case QueueStep.Validate validate:
-                    proposer.Validate(validate.Command, Caller.Of(request));
+                    proposer.Validate(validate.Command, caller);
                     break;
                 case QueueStep.Propose propose:
-                    propose.Outcome = await proposer.ProposeAsync(propose.Command, request);
+                    propose.Outcome = await proposer.ProposeAsync(propose.Command, caller);
                     break;
                 case QueueStep.Store store:
                     await StoreAsync(store, request);
@@ -56,6 +57,7 @@ internal sealed class QueueStepRunner(
                 case QueueStep.OpenTopic open:
                     await CheckAsync(open.Name, step.Kind, request);
                     open.Topic = await publisher.FindTopicAsync(open.Name, CallerOf(request, step.Kind, open.Name), partitions: 1);
+                    open.Quota = Caller.Of(request).Grant is { } grant ? admission.Quotas.FindStoredBytes(grant, open.Name) : null;
                     break;
                 case QueueStep.Publish publish:
                     publish.Stored = await PublishAsync(publish, request);
@@ -96,10 +98,11 @@ internal sealed class QueueStepRunner(
     {
         WriteKind.Letter => Caller.Of(request) with { MayUseReserve = true, StoresDeadLetter = true },
 
-        // If only acknowledgements free the backlog's space, rejecting a record would keep the disk or the quota full.
+        // If only acknowledgements free the backlog's space, rejecting a record would keep the disk full.
         WriteKind.Record => Caller.Of(request) with
         {
-            MayUseReserve = broker.FindConfig(topic[..^JobOutput.TopicSuffix.Length])?.DeletesFinished == true,
+            MayUseReserve = broker.FindConfig(JobOutput.FindJobTopic(topic)!)?.DeletesFinished == true,
+            StoresRecords = true,
         },
         _ => Caller.Of(request),
     };
