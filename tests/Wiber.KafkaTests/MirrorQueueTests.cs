@@ -16,8 +16,8 @@ public sealed class MirrorQueueTests(MirrorClusters clusters)
     [InlineData("dead", "dead jobs")]
     [InlineData("retrying", "retrying jobs")]
     [InlineData("postponed", "postponed or delayed jobs")]
-    [InlineData("done", "done or cancelled jobs")]
-    [InlineData("cancelled", "done or cancelled jobs")]
+    [InlineData("done", "finished jobs")]
+    [InlineData("cancelled", "finished jobs")]
     [InlineData("waiting", null)]
     public async Task A_job_that_the_target_would_forget_or_run_wrongly_prevents_the_cutover(string state, string? reason)
     {
