@@ -4,6 +4,8 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker.Queues;
+using GroupDescription = Wiber.Node.Broker.Groups.GroupDescription;
+using QueueCounts = Wiber.Node.Broker.Queues.QueueCounts;
 
 namespace Wiber.UnitTests.Broker.Groups.Queues.Model;
 
@@ -19,7 +21,11 @@ internal sealed class ModelComparer(ModelWorld world)
         // The counts cover every ended job, so a sample of those is enough here.
         foreach (ModelJob job in Model.Jobs.Values.Where(job => job.Current.IsOpen || world.Chance(25)))
         {
-            CompareJob(job.Current, reader.Describe(ModelWorld.Topic, reader.Find(ModelWorld.Topic, job.Position)));
+            QueueJob found = reader.Describe(ModelWorld.Topic, reader.Find(ModelWorld.Topic, job.Position));
+            if (!(found.State == "unknown" && Model.MayBeUnknown(job)) && !(found.State == "expired" && MayShowAsExpired(job.Current)))
+            {
+                CompareJob(job.Current, found);
+            }
         }
 
         CompareCounts();
@@ -38,6 +44,11 @@ internal sealed class ModelComparer(ModelWorld world)
     private static string PositionOf(ModelJob job) => ModelJob.Describe(job.Position);
 
     private static bool HasPayload(ModelJob job) => job.Removal is null || job.Letter is not null;
+
+    /// <summary>One outcome covers all unread messages that a trim removes.</summary>
+    private static bool MayShowAsExpired(ModelJob job) => job is { WasDeletedUnread: true, Removal: Removal.Trimmed };
+
+    private static long? ToMicroseconds(DateTimeOffset? time) => (time - DateTimeOffset.UnixEpoch)?.Ticks / TimeSpan.TicksPerMicrosecond;
 
     private static void CompareJob(ModelJob job, QueueJob found)
     {
@@ -60,8 +71,12 @@ internal sealed class ModelComparer(ModelWorld world)
 
         if (job.State is JobStatus.Retrying or JobStatus.Postponed)
         {
-            long dueUs = (found.NextRetry!.Value - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-            Assert.InRange(dueUs, job.Due.EarliestUs, job.Due.LatestUs);
+            Assert.InRange(ToMicroseconds(found.NextRetry)!.Value, job.Due.EarliestUs, job.Due.LatestUs);
+        }
+
+        if (job is { Change: { } change, MayBeForgotten: false })
+        {
+            Assert.Equal((change.By, change.AtUs), (found.ChangedBy, ToMicroseconds(found.ChangedAt)));
         }
     }
 
@@ -69,19 +84,34 @@ internal sealed class ModelComparer(ModelWorld world)
     {
         long Count(params JobStatus[] states) => Model.Current.Count(job => states.Contains(job.State));
 
-        QueueCounts counts = world.Broker.Groups.DescribeGroup(ModelWorld.Queue)!.Jobs!;
+        GroupDescription group = world.Broker.Groups.DescribeGroup(ModelWorld.Queue)!;
+        QueueCounts counts = group.Jobs!;
+        int uncounted = Model.UncountedDeletions;
         Assert.Equal(
-            $"waiting {Count(JobStatus.Waiting, JobStatus.Postponed)}, running {Count(JobStatus.Running, JobStatus.Cancelling)}, "
-                + $"retrying {Count(JobStatus.Retrying)}, dead {Count(JobStatus.Dead)}",
-            $"waiting {counts.Waiting}, running {counts.Running}, retrying {counts.Retrying}, dead {counts.Dead}");
-        Assert.Equal(Model.Totals, (counts.Totals.Done, counts.Totals.Cancelled, counts.Totals.Expired));
+            $"waiting {Count(JobStatus.Waiting, JobStatus.Postponed) + uncounted}, postponed {Count(JobStatus.Postponed)}, "
+                + $"running {Count(JobStatus.Running, JobStatus.Cancelling)}, retrying {Count(JobStatus.Retrying)}, dead {Count(JobStatus.Dead)}",
+            $"waiting {counts.Waiting}, postponed {counts.Postponed}, running {counts.Running}, retrying {counts.Retrying}, dead {counts.Dead}");
+        Assert.Equal(Model.Totals, (counts.Totals.Done, counts.Totals.Cancelled + uncounted, counts.Totals.Expired));
+        Assert.Equal(Model.Current.Count(job => job is { IsUnfinished: true, IsDelayed: false }) + uncounted, group.Partitions.Sum(each => each.Lag));
+        Assert.Equal(Model.Letters.Count, world.Broker.FindTopic(ModelWorld.DeadTopic)!.Partitions[0].MessageCount);
     }
 
-    /// <summary>A done job has no row, so it leaves the list with its message.</summary>
-    private void CompareStateList(JobStatus? state) => Assert.Equal(
-        Model.Current.Where(job => state is null ? job.IsUnfinished : job.State == state && (state != JobStatus.Done || job.Removal is null))
-            .Select(PositionOf).Prepend($"{state}"),
-        List(new JobQuery(state, Key: null, Id: null)).Prepend($"{state}"));
+    /// <summary>Most done jobs have no row, so they leave the list with their messages.</summary>
+    private void CompareStateList(JobStatus? state)
+    {
+        HashSet<string> optional =
+        [
+            .. Model.Jobs.Values
+                .Where(job => Model.MayBeUnknown(job) || job is { WasDeletedUnread: true } or { State: JobStatus.Done, Removal: not null })
+                .Where(job => job.Copy is not null || !job.IsOpen)
+                .Select(PositionOf),
+        ];
+        IEnumerable<string> Required(IEnumerable<string> positions) => positions.Where(each => !optional.Contains(each)).Prepend($"{state}");
+
+        Assert.Equal(
+            Required(Model.Current.Where(job => state is null ? job.IsUnfinished : job.State == state).Select(PositionOf)),
+            Required(List(new JobQuery(state, Key: null, Id: null))));
+    }
 
     private void CompareSearch(ModelJob job)
     {
@@ -90,7 +120,10 @@ internal sealed class ModelComparer(ModelWorld world)
             Assert.Contains(PositionOf(job), List(new JobQuery(Status: null, Encoding.UTF8.GetBytes(key), Id: null)));
         }
 
-        if (job is { Removal: null, Original: null, Message.Id: { } id })
+        // The search finds the id in the first message of a job, or in its letter if a trim has passed that message.
+        ModelJob first = job.First;
+        bool isFound = first.Current == job && HasPayload(job) && first is { Removal: null } or { Removal: Removal.Trimmed, MayBeForgotten: false };
+        if (isFound && !Model.MayBeUnknown(first) && job.Message.Id is { } id)
         {
             Assert.Contains(PositionOf(job), List(new JobQuery(Status: null, Key: null, Encoding.UTF8.GetBytes(id))));
         }

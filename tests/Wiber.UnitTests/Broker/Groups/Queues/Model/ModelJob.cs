@@ -18,6 +18,14 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
     /// <summary>Whether a user can still cancel it.</summary>
     public bool IsOpen => IsUnfinished || State == JobStatus.Dead;
 
+    /// <summary>Its place in the line of its key, or null if it is delayed or the queue has not read it.</summary>
+    public long? Turn { get; set; }
+
+    public bool IsDelayed { get; set; }
+
+    /// <summary>When a retrying, postponed or delayed job is due. It is a range, because a backoff has jitter.</summary>
+    public (long EarliestUs, long LatestUs) Due { get; set; }
+
     /// <summary>The number of failed attempts.</summary>
     public int Attempts { get; set; }
 
@@ -29,34 +37,64 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
     /// <summary>Whether it has no attempts left, and its worker has yet to store the dead letter.</summary>
     public bool AwaitsLetter { get; set; }
 
+    /// <summary>Whether its last failure was permanent or used its last attempt.</summary>
+    public bool HasFailedForGood { get; set; }
+
     public bool IsLetterRejected { get; set; }
 
     /// <summary>Whether it was retried by hand, and so runs even without attempts left.</summary>
     public bool MustRun { get; set; }
 
-    /// <summary>When a retrying or postponed job is due. It is a range, because a backoff has jitter.</summary>
-    public (long EarliestUs, long LatestUs) Due { get; set; }
+    /// <summary>Who cancelled or retried it and when, or null if it need not show that.</summary>
+    public (string By, long AtUs)? Change { get; set; }
+
+    /// <summary>When it ended, or null if it has not or did so before cluster version 8.</summary>
+    public long? EndedUs { get; set; }
+
+    /// <summary>Whether a reset cancelled it, which another reset can undo.</summary>
+    public bool IsSkipped { get; set; }
 
     /// <summary>How its message was removed, or null if it exists.</summary>
     public Removal? Removal { get; set; }
 
+    /// <summary>Whether its message was deleted before the queue read it. The queue counts it as waiting until it reads that far.</summary>
+    public bool WasDeletedUnread { get; set; }
+
+    /// <summary>Whether its message was older than the retention when retention ran.</summary>
+    public bool IsPastRetention { get; set; }
+
+    /// <summary>Whether it has ended and lost its message, so that it is no longer within the policy.</summary>
+    public bool MayBeForgotten { get; set; }
+
     public JobId? Letter { get; set; }
+
+    public bool IsLetterExpired { get; set; }
+
+    /// <summary>Whether a client has read a letter of this job, and can send that back although the job has continued.</summary>
+    public bool HadLetter { get; set; }
 
     /// <summary>The copy as which the job continues after its letter was sent back.</summary>
     public ModelJob? Copy { get; set; }
 
-    /// <summary>The job that this one is the copy of.</summary>
+    /// <summary>The job that this one is a copy of.</summary>
     public ModelJob? Original { get; init; }
+
+    public ModelJob First => Original?.First ?? this;
 
     public ModelJob Current => Copy?.Current ?? this;
 
-    /// <summary>The output of its last recorded attempt.</summary>
-    public (string Output, long StoredUs)? Record { get; set; }
+    public ModelRecord? Record { get; set; }
 
-    public override string ToString() => $"{Describe(position)} {State}";
+    /// <summary>Whether it waits for a retry or a person in a declared queue.</summary>
+    public bool KeepsRecord { get; set; }
 
     public static string Describe(JobId position) => $"{position.Partition.Partition}/{position.Offset}";
+
+    public override string ToString() => $"{Describe(position)} {State}";
 }
+
+/// <summary>The record of a job's last recorded attempt.</summary>
+internal sealed record ModelRecord(string Output, long StoredUs, bool IsPastRetention = false);
 
 /// <summary>How a message was removed.</summary>
 internal enum Removal

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Configuration;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.StateStore.Sqlite;
@@ -23,8 +24,9 @@ internal sealed class ModelNode : IClockSource, IDisposable
     private BrokerDelta? _frozen;
     private int _generation;
 
-    public ModelNode(bool usesSqlite)
+    public ModelNode(bool usesSqlite, JobBounds bounds)
     {
+        Bounds = bounds;
         _folder = usesSqlite ? Directory.CreateTempSubdirectory("wiber-jobs-") : null;
         _store = OpenStore();
         (Broker, _witness) = (OpenBroker(_store), OpenBroker(new MemoryBrokerStore()));
@@ -34,6 +36,8 @@ internal sealed class ModelNode : IClockSource, IDisposable
     }
 
     public TestLog Log { get; } = new() { TimestampUs = 1_800_000_000_000_000 };
+
+    public JobBounds Bounds { get; }
 
     public MessageBroker Broker { get; private set; }
 
@@ -120,7 +124,7 @@ internal sealed class ModelNode : IClockSource, IDisposable
         AssertSameState();
     }
 
-    private MessageBroker OpenBroker(IBrokerStore store) => new(store, Log);
+    private MessageBroker OpenBroker(IBrokerStore store) => new(store, Log, Bounds);
 
     private IBrokerStore OpenStore() => _folder is null
         ? new MemoryBrokerStore()

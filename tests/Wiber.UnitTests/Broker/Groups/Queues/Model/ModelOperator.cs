@@ -1,12 +1,13 @@
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Clock;
+using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker.Groups.Queues.Model;
 
-/// <summary>Runs the commands for topics and groups, and the leader's retention, in the broker and in the model.</summary>
+/// <summary>Runs the commands for topics and groups, in the broker and in the model.</summary>
 internal sealed class ModelOperator(ModelWorld world)
 {
     private const int PartitionsMax = 3;
@@ -22,15 +23,23 @@ internal sealed class ModelOperator(ModelWorld world)
             world.Node.Apply(new CreateTopic(topic, TopicDefaults.Of(topic, partitions: 1)));
         }
 
-        Model.Policy = Model.Policy with { IsDeclared = isDeclared };
+        (Model.Policy, Model.WasUndeclared) = (Model.Policy with { IsDeclared = isDeclared }, !isDeclared);
         ChangePolicy();
-        world.Workers[0].ScanAll();
+        world.Workers[0].Join();
+    }
+
+    public void Upgrade()
+    {
+        world.Note("upgrade");
+        world.Node.Apply(new RaiseVersion(ClusterVersion.JobRows, LogIndex.Zero));
+        Model.Upgrade();
     }
 
     public void ChangePolicy()
     {
         ModelPolicy policy = Model.Policy = Model.Policy with
         {
+            IsDeclared = Model.Policy.IsDeclared || world.Chance(10),
             Attempts = world.Random.Next(1, 4),
             BackoffMs = world.Pick([0, 1_000, 10_000]),
             RetentionMs = world.Pick([10_000, 60_000, 600_000]),
@@ -38,6 +47,7 @@ internal sealed class ModelOperator(ModelWorld world)
         world.Note($"{policy}");
         Alter(ModelWorld.Topic, config => config with { RetentionMs = policy.RetentionMs, DeletesFinished = policy.IsDeclared });
         Alter(ModelWorld.OutputTopic, config => config with { RetentionMs = policy.RetentionMs });
+        Alter(ModelWorld.DeadTopic, config => config with { RetentionMs = policy.IsDeclared ? 0 : policy.RetentionMs });
         if (policy.IsDeclared)
         {
             var stored = new StoredPolicy(ModelWorld.Topic, policy.Attempts, policy.Backoff, TimeLimitMs: 0, KeepsOutput: true);
@@ -67,71 +77,111 @@ internal sealed class ModelOperator(ModelWorld world)
 
     public void DeleteMessage()
     {
-        if (Model.IsPaused || world.Pick(Model.Jobs.Values.Where(each => each.Removal is null)) is not { } job)
+        if (world.Pick(Model.Jobs.Values.Where(each => each.Removal is null)) is { } job)
         {
-            return;
-        }
-
-        // The queue counts a deleted message as waiting until it has scanned it.
-        world.Workers[0].ScanAll();
-        world.Note($"delete the message of {job}");
-        world.Delete(job.Position);
-        Model.RemoveMessage(job, Removal.Deleted);
-    }
-
-    public void EmptyTopic()
-    {
-        world.Note("empty the topic");
-        world.Node.Apply(
-            new TrimPartitions([.. Topic.Partitions.Select(each => new PartitionBeginning(Topic.Number, each.Partition, each.EndOffset))]));
-        foreach (ModelJob job in Model.Jobs.Values)
-        {
-            Model.RemoveMessage(job, Removal.Trimmed);
+            world.Note($"delete the message of {job}");
+            world.Delete(job.Position);
+            Model.RemoveMessage(job, Removal.Deleted);
         }
     }
 
     public void RecreateQueue()
     {
-        bool deletesTopic = world.Chance(40);
+        // A new queue cannot tell whether a copy replaces its original, and does not count the messages that retention has passed.
+        bool deletesTopic = world.Chance(30)
+            || Model.Jobs.Values.Any(job => job.Removal != Removal.Trimmed && (job.Original is not null || job.IsPastRetention));
         world.Note(deletesTopic ? "delete the queue and its topic" : "delete the queue");
         Array.ForEach(world.Workers, worker => worker.Leave(LeaveReason.Left));
         world.Apply(new DeleteGroup(ModelWorld.Queue), GroupStatus.Deleted);
         if (deletesTopic)
         {
             world.Node.Apply(new DeleteTopic(ModelWorld.Topic));
-            Model.Jobs.Clear();
+            Model.DeleteTopic();
         }
 
-        Model.Recreate();
+        Model.DeleteQueue();
         CreateQueue(Model.Policy.IsDeclared);
     }
 
-    /// <summary>The broker decides which messages go, and the model checks that each of them may.</summary>
-    public void RunRetention()
+    /// <summary>Deletes the topic of an undeclared queue while a worker waits for it. That of a declared queue is protected.</summary>
+    public void RecreateTopic()
     {
-        Timestamp FindExpired(long ageMs) => new(world.Node.WallUs - (ageMs * 1_000));
-
-        world.Note("retention");
-        if (world.Broker.PlanRetention(FindExpired) is { } trim)
+        if (Model is { HasRows: true, Policy.IsDeclared: false })
         {
-            world.Node.Apply(trim);
+            world.Note("delete the topic");
+            TopicConfig config = Topic.Config;
+            world.Workers[0].EnsureMember();
+            world.Node.Apply(new DeleteTopic(ModelWorld.Topic));
+            Model.DeleteTopic();
+            world.Node.Apply(new CreateTopic(ModelWorld.Topic, config));
+        }
+    }
+
+    /// <summary>A cluster that was restored from a backup raises its version again, which removes the workers of the backup.</summary>
+    public void Restore()
+    {
+        world.Note("restore a backup");
+        world.Node.Restore();
+        world.Node.Apply(new RaiseVersion(world.Broker.ClusterVersion, world.Node.Log.LastIndex));
+        Array.ForEach(world.Workers, worker => worker.NoteRemoval(hasCrashed: false));
+    }
+
+    /// <summary>Resets one partition to an offset, or all of them to the latest.</summary>
+    public void Reset()
+    {
+        if (!Model.HasRows)
+        {
+            return;
         }
 
-        if (world.Broker.PlanFinished(FindExpired, defaultAgeMs: 0) is [_, ..] finished)
+        Array.ForEach(world.Workers, worker => worker.Leave(LeaveReason.Left));
+        bool isLatest = world.Chance(20);
+        PartitionOffset[] offsets = [.. Topic.Partitions.Select(each => new PartitionOffset(new(Topic.Number, each.Partition), each.EndOffset))];
+        offsets = isLatest ? offsets : [DrawOffset(world.Pick(offsets))];
+        long[] scanned = [.. offsets.Select(each => world.FindScanOffset(each.Partition))];
+        world.Note($"reset to {(isLatest ? "latest" : $"{offsets[0].Partition.Partition}/{offsets[0].Offset}")}, scanned to {scanned[0]}");
+        var command = new ResetOffsets(ModelWorld.Queue, offsets) { SkipsJobs = isLatest };
+        for (int entries = 1; world.Node.Apply(command).Group!.Status != GroupStatus.Reset; entries++)
         {
-            world.Node.Apply(new TrimPartitions(finished) { KeepsUnfinished = true });
+            Assert.True(entries < 1_000, "the reset does not end");
+            world.Interrupt();
         }
 
-        foreach (ModelJob job in Model.Jobs.Values)
+        Model.ResetTotals();
+        foreach ((PartitionOffset reset, long scanOffset) in offsets.Zip(scanned))
         {
-            if (job.Removal != Removal.Trimmed && job.Position.Offset < Topic.Partitions[job.Position.Partition.Partition].FirstOffset)
+            Follow(reset, scanOffset, skips: isLatest || (!Model.Policy.IsDeclared && reset.Offset > scanOffset));
+        }
+    }
+
+    /// <summary>A queue cannot tell a deleted message that it has no row for from a deleted job that has not run.</summary>
+    private PartitionOffset DrawOffset(PartitionOffset end)
+    {
+        long first = Model.Jobs.Values
+            .Where(job => job.Position.Partition == end.Partition && job.Removal == Removal.Deleted
+                && (job.State == JobStatus.Done || (job.MayBeForgotten && Model.WasUndeclared)))
+            .Max(job => (long?)job.Position.Offset + 1) ?? 0;
+        return end with { Offset = world.Chance(30) ? first : world.Random.NextInt64(first, end.Offset + 1) };
+    }
+
+    private void Follow(PartitionOffset reset, long scanOffset, bool skips)
+    {
+        long rewound = world.FindScanOffset(reset.Partition);
+        foreach (ModelJob job in Model.Current.Where(each => each.Position.Partition == reset.Partition).ToArray())
+        {
+            long offset = job.Position.Offset;
+            if (skips && offset < reset.Offset)
             {
-                Model.Expire(job);
+                Model.Skip(job, wasRead: offset < scanOffset);
             }
-
-            if (job.Record is not null && world.FindRecord(job) is null)
+            else if (offset >= reset.Offset && offset < scanOffset)
             {
-                Model.ExpireRecord(job);
+                // A rewind stops at the messages that retention has passed.
+                Assert.True(offset >= rewound || job is { IsPastRetention: true } or { Removal: Removal.Trimmed }, $"{job} was not rewound");
+                if (offset >= rewound)
+                {
+                    Model.Rewind(job);
+                }
             }
         }
     }

@@ -3,14 +3,27 @@ using Wiber.Node.Broker.Model;
 namespace Wiber.UnitTests.Broker.Groups.Queues.Model;
 
 /// <summary>
-/// The rules of a queue, on a plain dictionary of jobs. It has no scan offset, no index and no limit. Where the broker has a choice,
-/// such as which jobs to lease, the model checks that the choice is allowed and then follows it.
+/// The rules of a queue, on a plain dictionary of jobs without any index or limit. Where the broker has a choice, such as which jobs
+/// to lease, the model checks that the choice is allowed and then follows it.
 /// </summary>
-internal sealed class ModelQueue(Func<long> readTimeUs)
+/// <param name="readTimeUs">Returns the timestamp of the last entry.</param>
+/// <param name="isRead">Returns whether the queue has scanned a position, which it may do at any time.</param>
+internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool> isRead)
 {
+    private long _lastTurn;
+
     public SortedDictionary<JobId, ModelJob> Jobs { get; } = new(JobId.Order);
 
+    /// <summary>The messages of the dead-letter topic, with their timestamps.</summary>
+    public Dictionary<JobId, long> Letters { get; } = [];
+
     public ModelPolicy Policy { get; set; } = new();
+
+    /// <summary>Whether the cluster has version 8.</summary>
+    public bool HasRows { get; private set; }
+
+    /// <summary>Whether the queue is undeclared, or has been.</summary>
+    public bool WasUndeclared { get; set; }
 
     public bool IsPaused { get; set; }
 
@@ -21,11 +34,25 @@ internal sealed class ModelQueue(Func<long> readTimeUs)
     /// <summary>The jobs in the order of their positions, without those that continue as copies.</summary>
     public IEnumerable<ModelJob> Current => Jobs.Values.Where(job => job.Copy is null);
 
+    public int RunningCount => Current.Count(job => job.Worker is not null);
+
+    public int UncountedDeletions => Current.Count(job => job.WasDeletedUnread && !isRead(job.Position));
+
     private long NowUs => readTimeUs();
 
     public ModelJob[] FindHeld(string worker) => [.. Current.Where(job => job.Worker == worker)];
 
-    public void Start(JobId position, TestMessage message, bool isDuplicate)
+    /// <summary>An upgrade changes the state of no job.</summary>
+    public void Upgrade()
+    {
+        HasRows = true;
+        foreach (ModelJob job in Current)
+        {
+            job.KeepsRecord = KeepsRecord(job.State);
+        }
+    }
+
+    public void Start(JobId position, TestMessage message, long? dueUs, bool isDuplicate)
     {
         ModelJob? known = Jobs.Values.Where(job => message.Id is not null && job.Message.Id == message.Id && job.Original is null)
             .MaxBy(job => job.StartedUs);
@@ -35,27 +62,56 @@ internal sealed class ModelQueue(Func<long> readTimeUs)
         if (isDuplicate)
         {
             Assert.Equal(known!.Position, position);
+            return;
         }
-        else
+
+        var job = new ModelJob(position, message, NowUs);
+        if (dueUs is { } us)
         {
-            Jobs.Add(position, new ModelJob(position, message, NowUs));
+            (job.State, job.IsDelayed, job.Due) = (JobStatus.Postponed, true, (us, us));
+        }
+
+        Jobs.Add(position, job);
+    }
+
+    /// <summary>The jobs that the queue has read join the lines of their keys, in the order in which they were started.</summary>
+    public void NoteScan()
+    {
+        foreach (ModelJob job in Current.Where(job => IsInLine(job) && job.Turn is null && isRead(job.Position)).OrderBy(job => job.StartedUs))
+        {
+            Assert.True(FindBlocker(job, other => other.Turn is null) is null, $"{job} was read before an earlier job with its key");
+            job.Turn = ++_lastTurn;
+        }
+    }
+
+    /// <summary>Ends the delays that are due.</summary>
+    public void Wake(long nowUs)
+    {
+        foreach (ModelJob job in Current.Where(job => job.IsDelayed && job.Due.LatestUs <= nowUs).OrderBy(job => job.Due.LatestUs).ToArray())
+        {
+            Enqueue(job);
         }
     }
 
     public void Lease(ModelJob job, string worker)
     {
         Assert.True(HasFreeSlot(), $"{job} was leased while the queue is paused or at its limit");
-        Assert.True(IsDue(job, job.Due.EarliestUs), $"{job} was leased before it was due");
+        Assert.True(IsDue(job, job.Due.EarliestUs), $"{job} was leased, but is not due");
         Assert.True(FindBlocker(job) is null, $"{job} was leased before {FindBlocker(job)}, which has its key");
-        (job.State, job.Worker) = (JobStatus.Running, worker);
-        job.AwaitsLetter = job.Attempts >= Policy.Attempts && !job.MustRun;
+        (job.State, job.Worker, job.KeepsRecord) = (JobStatus.Running, worker, false);
+        job.AwaitsLetter = (job.HasFailedForGood || job.Attempts >= Policy.Attempts) && !job.MustRun;
     }
 
     /// <summary>A job that a worker without other jobs must get, or null.</summary>
     public ModelJob? FindRunnable() =>
         HasFreeSlot() ? Current.FirstOrDefault(job => IsDue(job, job.Due.LatestUs) && FindBlocker(job) is null) : null;
 
-    public void Acknowledge(ModelJob job) => End(job, JobStatus.Done);
+    /// <summary>A cancellation comes too late for a job that succeeds.</summary>
+    public void Acknowledge(ModelJob job)
+    {
+        job.Change = job.State == JobStatus.Cancelling ? null : job.Change;
+        End(job, JobStatus.Done);
+    }
 
     public void Release(ModelJob job) => Return(job, JobStatus.Waiting);
 
@@ -64,11 +120,9 @@ internal sealed class ModelQueue(Func<long> readTimeUs)
     public void Fail(ModelJob job, bool isPermanent)
     {
         (job.Attempts, job.MustRun, job.IsLetterRejected, job.IsStarted) = (job.Attempts + 1, false, false, false);
-        if ((isPermanent || job.Attempts >= Policy.Attempts) && job.State != JobStatus.Cancelling)
-        {
-            job.AwaitsLetter = true;
-        }
-        else
+        job.AwaitsLetter = (isPermanent || job.Attempts >= Policy.Attempts) && job.State != JobStatus.Cancelling;
+        job.HasFailedForGood = job.AwaitsLetter && HasRows;
+        if (!job.AwaitsLetter)
         {
             long backoffMs = Math.Min(Policy.BackoffMs << (job.Attempts - 1), ModelPolicy.BackoffMsMax);
             Return(job, JobStatus.Retrying, backoffMs, backoffMs + (backoffMs / 5));
@@ -78,8 +132,15 @@ internal sealed class ModelQueue(Func<long> readTimeUs)
     /// <summary>Ends a job that awaits its letter. Without a message, there is no letter.</summary>
     public void Bury(ModelJob job, JobId? letter)
     {
-        job.Letter = letter;
-        End(job, letter is null ? FindEndWithoutMessage(job) : JobStatus.Dead);
+        (job.Letter, job.IsLetterExpired, job.HadLetter) = (letter, false, letter is not null);
+        if (letter is null)
+        {
+            EndWithoutMessage(job);
+        }
+        else
+        {
+            End(job, JobStatus.Dead);
+        }
     }
 
     public void RejectLetter(ModelJob job, long delayMs)
@@ -100,108 +161,62 @@ internal sealed class ModelQueue(Func<long> readTimeUs)
         Array.ForEach(held, Release);
     }
 
-    public void Cancel(ModelJob job)
-    {
-        if (job is { State: JobStatus.Running, AwaitsLetter: false })
-        {
-            job.State = JobStatus.Cancelling;
-        }
-        else if (job is { Worker: null, IsUnfinished: true } or { State: JobStatus.Dead })
-        {
-            End(job, JobStatus.Cancelled);
-        }
-    }
+    private static bool IsInLine(ModelJob job) => job is { IsUnfinished: true, IsDelayed: false };
 
-    public void Retry(ModelJob job)
-    {
-        if (job is { Worker: null, IsUnfinished: true })
-        {
-            job.State = JobStatus.Waiting;
-            job.MustRun |= job is { Attempts: > 0, IsLetterRejected: false };
-        }
-    }
-
-    /// <summary>Continues a job, which is dead or was cancelled when it was, as the copy of its letter.</summary>
-    public void SendBack(ModelJob job, JobId position)
-    {
-        Count(job.State, -1);
-        job.Letter = null;
-        job.Copy = new ModelJob(position, job.Message, NowUs) { Original = job };
-        Jobs.Add(position, job.Copy);
-    }
-
-    /// <summary>A running job outlives its message, because it can still succeed.</summary>
-    public void RemoveMessage(ModelJob job, Removal removal)
-    {
-        job.Removal = removal;
-        if (job is { Worker: null, IsUnfinished: true })
-        {
-            End(job, FindEndWithoutMessage(job));
-        }
-    }
-
-    /// <summary>Checks that retention may remove the message of a job.</summary>
-    public void Expire(ModelJob job)
-    {
-        Assert.True(job.Removal is not null || HasExpired(job.StartedUs), $"retention removed {job} early");
-        Assert.False(Policy.IsDeclared && job.IsUnfinished && job.Removal is null, $"retention removed {job} from a declared queue");
-        RemoveMessage(job, Removal.Trimmed);
-    }
-
-    public void ExpireRecord(ModelJob job)
-    {
-        Assert.True(HasExpired(job.Record!.Value.StoredUs), $"retention removed the record of {job} early");
-        job.Record = null;
-    }
-
-    /// <summary>A new queue with the same name runs every message again.</summary>
-    public void Recreate()
-    {
-        ModelJob[] retained = [.. Jobs.Values.Where(job => job.Removal != Removal.Trimmed)];
-        Jobs.Clear();
-        (Totals, IsPaused, MaxRunning) = (default, false, 0);
-        foreach (ModelJob old in retained)
-        {
-            var job = new ModelJob(old.Position, old.Message, old.StartedUs) { Original = old.Original, Record = old.Record };
-            Jobs.Add(job.Position, job);
-            if (old.Removal is { } removal)
-            {
-                RemoveMessage(job, removal);
-            }
-        }
-    }
-
-    private static JobStatus FindEndWithoutMessage(ModelJob job) =>
-        job.Removal == Removal.Trimmed ? JobStatus.Expired : JobStatus.Cancelled;
-
-    private bool HasExpired(long timeUs) => Policy.RetentionMs > 0 && NowUs - timeUs >= Policy.RetentionMs * 1_000;
-
-    private bool HasFreeSlot() => !IsPaused && (MaxRunning == 0 || Current.Count(job => job.Worker is not null) < MaxRunning);
+    private bool HasFreeSlot() => !IsPaused && (MaxRunning == 0 || RunningCount < MaxRunning);
 
     private bool IsDue(ModelJob job, long dueUs) =>
-        job.State == JobStatus.Waiting || (job.State is JobStatus.Retrying or JobStatus.Postponed && dueUs <= NowUs);
+        job.State == JobStatus.Waiting || (job is { State: JobStatus.Retrying or JobStatus.Postponed, IsDelayed: false } && dueUs <= NowUs);
 
-    private ModelJob? FindBlocker(ModelJob job) => job.Message.Key is { } key
-        ? Current.FirstOrDefault(other => other.IsUnfinished && other.Message.Key == key && other.StartedUs < job.StartedUs)
+    private bool KeepsRecord(JobStatus state) =>
+        HasRows && Policy.IsDeclared && state is JobStatus.Retrying or JobStatus.Postponed or JobStatus.Dead;
+
+    private ModelJob? FindBlocker(ModelJob job, Func<ModelJob, bool>? counts = null) => job.Message.Key is { } key
+        ? Current.FirstOrDefault(other => IsInLine(other) && other.Message.Key == key && counts?.Invoke(other) != false
+            && (other.Turn ?? long.MaxValue, other.StartedUs).CompareTo((job.Turn ?? long.MaxValue, job.StartedUs)) < 0)
         : null;
+
+    /// <summary>Puts a job at the end of its key's line, with all its attempts.</summary>
+    private void Enqueue(ModelJob job)
+    {
+        Set(job, JobStatus.Waiting);
+        (job.Attempts, job.MustRun, job.HasFailedForGood, job.IsLetterRejected) = (0, false, false, false);
+        (job.Turn, job.EndedUs, job.IsSkipped) = (isRead(job.Position) ? ++_lastTurn : null, null, false);
+    }
 
     private void Return(ModelJob job, JobStatus state, long earliestMs = 0, long latestMs = 0)
     {
-        if (job.State == JobStatus.Cancelling || job.Removal is not null)
+        if (job.State == JobStatus.Cancelling)
         {
-            End(job, job.State == JobStatus.Cancelling ? JobStatus.Cancelled : FindEndWithoutMessage(job));
-            return;
+            End(job, JobStatus.Cancelled);
         }
+        else if (job.Removal is not null)
+        {
+            EndWithoutMessage(job);
+        }
+        else
+        {
+            Set(job, state);
+            job.Due = (NowUs + (earliestMs * 1_000), NowUs + (latestMs * 1_000));
+        }
+    }
 
-        (job.State, job.Worker, job.IsStarted, job.AwaitsLetter) = (state, null, false, false);
-        job.Due = (NowUs + (earliestMs * 1_000), NowUs + (latestMs * 1_000));
+    private void EndWithoutMessage(ModelJob job)
+    {
+        job.Change = null;
+        End(job, job.Removal == Removal.Trimmed ? JobStatus.Expired : JobStatus.Cancelled);
     }
 
     private void End(ModelJob job, JobStatus state)
     {
-        (job.State, job.Worker, job.IsStarted, job.AwaitsLetter) = (state, null, false, false);
+        Set(job, state);
+        job.EndedUs = HasRows ? NowUs : null;
         Count(state, 1);
     }
+
+    private void Set(ModelJob job, JobStatus state) =>
+        (job.State, job.Worker, job.IsStarted, job.AwaitsLetter, job.IsDelayed, job.KeepsRecord) =
+            (state, null, false, false, false, KeepsRecord(state));
 
     private void Count(JobStatus state, int change) => Totals = state switch
     {
@@ -212,7 +227,7 @@ internal sealed class ModelQueue(Func<long> readTimeUs)
     };
 }
 
-/// <summary>The policy of a declared queue, or the settings of the workers and the topic of an undeclared one.</summary>
+/// <summary>The policy of a declared queue, or the settings of the workers and the topics of an undeclared one.</summary>
 internal sealed record ModelPolicy(bool IsDeclared = false, int Attempts = 1, int BackoffMs = 0, long RetentionMs = 0)
 {
     public const int BackoffMsMax = 20_000;

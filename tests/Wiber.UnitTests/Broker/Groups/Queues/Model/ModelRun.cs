@@ -11,12 +11,14 @@ internal sealed class ModelRun(ModelWorld world)
 
     private readonly ModelUser _user = new(world);
     private readonly ModelOperator _operator = new(world);
+    private readonly ModelRetention _retention = new(world);
     private readonly ModelComparer _comparer = new(world);
 
     private ModelWorker Worker => world.Pick(world.Workers)!;
 
     public void Run()
     {
+        int upgradeStep = world.Chance(30) ? world.Random.Next(Steps / 2) : 0;
         world.Node.Apply(new RaiseVersion(ClusterVersion.JobRecords, LogIndex.Zero));
         _operator.CreateQueue(isDeclared: world.Chance(60));
 
@@ -24,7 +26,8 @@ internal sealed class ModelRun(ModelWorld world)
         Action[] operations = [.. ListOperations().SelectMany(each => Enumerable.Repeat(each.Run, each.Weight * world.Random.Next(1, 4)))];
         for (int step = 0; step < Steps; step++)
         {
-            world.Pick(operations)!();
+            (step == upgradeStep ? _operator.Upgrade : world.Pick(operations)!)();
+            _retention.Follow();
             _comparer.Compare();
         }
 
@@ -44,26 +47,34 @@ internal sealed class ModelRun(ModelWorld world)
         (6, () => Worker.Leave(LeaveReason.Expired)),
         (2, Rejoin),
         (8, _user.Cancel),
-        (10, _user.Retry),
-        (5, _user.SendBack),
+        (14, _user.Retry),
+        (4, _user.SendBack),
+        (2, _user.SendBackAgain),
+        (2, _user.DeleteLetter),
+        (4, _operator.Reset),
         (2, _operator.ChangePolicy),
         (2, _operator.Pause),
         (2, _operator.Limit),
         (1, _operator.AddPartition),
         (3, _operator.DeleteMessage),
-        (1, _operator.EmptyTopic),
+        (1, _retention.EmptyTopic),
         (1, _operator.RecreateQueue),
-        (10, _operator.RunRetention),
+        (1, _operator.RecreateTopic),
+        (10, _retention.Run),
+        (10, _retention.EndDelays),
         (12, () => Wait(world.Pick([500, 3_000, 30_000]))),
         (25, world.Node.AdvanceCheckpoint),
         (3, () => Run("restart", world.Node.Restart)),
-        (1, () => Run("restore", world.Node.Restore)),
+        (1, () => Run("install a snapshot", world.Node.Restore)),
+        (1, _operator.Restore),
     ];
 
-    private static void FailPermanently(ModelWorker worker, ModelJob job)
+    private void FailPermanently(ModelWorker worker, ModelJob job)
     {
         worker.Fail(job, isPermanent: true);
-        if (job.AwaitsLetter)
+
+        // Before cluster version 8, only the worker knows that the failure was permanent.
+        if (job.AwaitsLetter && !world.Model.HasRows)
         {
             worker.StoreLetter(job);
         }
@@ -117,12 +128,15 @@ internal sealed class ModelRun(ModelWorld world)
         }
 
         Wait(TimeSpan.MillisecondsPerHour);
+        _retention.EndDelays();
         ModelWorker last = world.Workers[0];
         while (last.Lease(max: 3))
         {
             Array.ForEach(last.Held, last.Acknowledge);
         }
 
+        _retention.Follow();
+        _retention.Run();
         Assert.DoesNotContain(world.Model.Current, job => job.State < JobStatus.Done);
         _comparer.Compare();
     }

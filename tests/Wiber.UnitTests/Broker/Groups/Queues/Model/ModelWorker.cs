@@ -14,8 +14,7 @@ namespace Wiber.UnitTests.Broker.Groups.Queues.Model;
 internal sealed class ModelWorker(string name, ModelWorld world)
 {
     private LogIndex _after;
-
-    public bool IsMember { get; private set; }
+    private bool _isMember;
 
     public ModelJob[] Held => Model.FindHeld(name);
 
@@ -28,37 +27,53 @@ internal sealed class ModelWorker(string name, ModelWorld world)
     {
         world.Apply(new JoinGroup(ModelWorld.Queue, name, "", 10_000, [ModelWorld.Topic]) { IsQueue = true }, GroupStatus.Joined);
         Model.Leave(name, hasCrashed: true);
-        IsMember = true;
+        _isMember = true;
+    }
+
+    public void EnsureMember()
+    {
+        if (!_isMember)
+        {
+            Join();
+        }
     }
 
     public void Leave(LeaveReason reason)
     {
-        if (IsMember)
+        if (_isMember)
         {
             world.Note($"{name} {reason}");
             world.Apply(new LeaveGroup(ModelWorld.Queue, name, LogIndex.Zero, reason), GroupStatus.Left);
-            Model.Leave(name, hasCrashed: reason == LeaveReason.Expired);
-            IsMember = false;
+            NoteRemoval(hasCrashed: reason == LeaveReason.Expired);
         }
+    }
+
+    public void NoteRemoval(bool hasCrashed)
+    {
+        Model.Leave(name, hasCrashed);
+        _isMember = false;
     }
 
     /// <summary>Scans in small steps until it gets a job. An idle worker must get one if any can run.</summary>
     public bool Lease(int max)
     {
-        if (!IsMember)
-        {
-            Join();
-        }
-
+        EnsureMember();
         bool isIdle = Held.Length == 0;
         QueueOutcome outcome;
         do
         {
-            outcome = Send(Poll with { Max = max, Scan = Scan() });
+            // Like the leader, it proposes nothing if its outlook shows nothing to do.
+            QueueOutlook outlook = world.Broker.Groups.Foresee(Poll, world.Node.Clocks.Timestamp, out _)!;
+            JobScan? scan = Scan(outlook);
+            outcome = scan is null && outlook.AvailableCount == 0 ? new QueueOutcome([], _after) : Send(Poll with { Max = max, Scan = scan });
         }
         while (outcome is { Jobs: [], IsScanApplied: true });
 
-        ModelJob? missed = isIdle && outcome.Jobs.Count == 0 ? Model.FindRunnable() : null;
+        // Before cluster version 8, jobs that cannot run also take room in the working set.
+        bool isFull = Model.HasRows
+            ? Model.RunningCount >= world.Node.Bounds.WorkingSet
+            : world.Broker.Groups.DescribeGroup(ModelWorld.Queue)!.Jobs!.IsFull;
+        ModelJob? missed = isIdle && !isFull && outcome.Jobs.Count == 0 ? Model.FindRunnable() : null;
         Assert.True(missed is null, $"{name} got no job, but {missed} can run");
         foreach ((LeasedJob leased, StoredMessage? message) in outcome.Jobs.Zip(world.Broker.ReadJobs(ModelWorld.Topic, outcome.Jobs)))
         {
@@ -66,7 +81,7 @@ internal sealed class ModelWorker(string name, ModelWorld world)
             world.Note($"{name} leases {job}");
             Model.Lease(job, name);
             Assert.Equal((job.Attempts, job.Message.Payload), (leased.Attempts, ModelWorld.PayloadOf(message)));
-            Assert.Equal(job.AwaitsLetter, leased.Attempts >= Model.Policy.Attempts && !leased.MustRun);
+            Assert.Equal(job.AwaitsLetter, (leased.IsFinal || leased.Attempts >= Model.Policy.Attempts) && !leased.MustRun);
         }
 
         foreach (ModelJob job in outcome.Jobs.Select(leased => Model.Jobs[leased.Id]))
@@ -83,20 +98,6 @@ internal sealed class ModelWorker(string name, ModelWorld world)
         }
 
         return outcome.Jobs.Count > 0;
-    }
-
-    /// <summary>Scans all messages, and leases none.</summary>
-    public void ScanAll()
-    {
-        if (!IsMember)
-        {
-            Join();
-        }
-
-        while (Scan() is { } scan)
-        {
-            Assert.True(Send(Poll with { Scan = scan }).IsScanApplied);
-        }
     }
 
     public void Acknowledge(ModelJob job)
@@ -120,8 +121,11 @@ internal sealed class ModelWorker(string name, ModelWorld world)
     public void Fail(ModelJob job, bool isPermanent)
     {
         world.Note($"{name} fails {job}{(isPermanent ? " permanently" : "")}");
-        var failure = new FailedAttempt(job.Position, isPermanent ? 1 : Model.Policy.Attempts) { Error = "failed" };
-        JobState? state = Send(Poll with { Failures = [failure] }).Failed[0];
+
+        // With the policy, the state machine must ignore the settings in the command.
+        bool usesPolicy = Model is { HasRows: true, Policy.IsDeclared: true } && !isPermanent;
+        var failure = new FailedAttempt(job.Position, usesPolicy || isPermanent ? 1 : Model.Policy.Attempts) { Error = "failed" };
+        JobState? state = Send(Poll with { Failures = [failure], UsesPolicy = usesPolicy, Backoff = usesPolicy ? default : Poll.Backoff }).Failed[0];
         Model.Fail(job, isPermanent);
         Assert.Equal(job.AwaitsLetter, state?.Phase == JobPhase.Exhausted);
     }
@@ -131,11 +135,17 @@ internal sealed class ModelWorker(string name, ModelWorld world)
         world.Note($"{name} records {job}");
         string output = $"output {world.Node.Log.Count}";
         world.Node.Publish(ModelWorld.OutputTopic, 0, new TestMessage(output, Key: ModelWorld.RecordKeyOf(job)));
-        job.Record = (output, world.Node.WallUs);
+        job.Record = new ModelRecord(output, world.Node.WallUs);
     }
 
     public void StoreLetter(ModelJob job)
     {
+        // The lease may have freed a record that retention has passed, although the job does not run again.
+        if (job.Record is not null && world.FindRecord(job) is null)
+        {
+            Model.ExpireRecord(job);
+        }
+
         JobId? letter = job.Removal is null ? PublishLetter(job) : null;
         Report(job, letter is null ? JobResultKind.Removed : JobResultKind.DeadLettered, result => result with { Letter = letter });
         Model.Bury(job, letter);
@@ -150,13 +160,14 @@ internal sealed class ModelWorker(string name, ModelWorld world)
     private JobId PublishLetter(ModelJob job)
     {
         MessageHeader[] headers = job.Message.Id is { } id ? [new(DeadLetterHeaders.Id, id)] : [];
-        return world.Publish(ModelWorld.DeadTopic, 0, job.Message with { Id = world.CreateLetterId(job), Headers = headers });
+        JobId letter = world.Publish(ModelWorld.DeadTopic, 0, job.Message with { Id = world.CreateLetterId(job), Headers = headers });
+        Model.Letters.Add(letter, world.Node.WallUs);
+        return letter;
     }
 
-    private JobScan? Scan() =>
-        world.Broker.Groups.Foresee(Poll, world.Node.Clocks.Timestamp, out _) is { Backlogs: [TopicBacklog backlog], Capacity: > 0 and var capacity }
-            ? world.Broker.ScanJobs(ModelWorld.Queue, backlog, Math.Min(capacity, world.Random.Next(1, 5)))
-            : null;
+    private JobScan? Scan(QueueOutlook outlook) => outlook is { Backlogs: [TopicBacklog backlog], Capacity: > 0 }
+        ? world.Broker.ScanJobs(ModelWorld.Queue, backlog, Math.Min(outlook.Capacity, world.Random.Next(1, 5)))
+        : null;
 
     private void Report(ModelJob job, JobResultKind kind, Func<JobResult, JobResult>? complete = null)
     {
@@ -169,6 +180,11 @@ internal sealed class ModelWorker(string name, ModelWorld world)
     {
         QueueOutcome outcome = world.Apply(command, GroupStatus.Exchanged).Queue!;
         _after = LogIndex.Max(_after, outcome.Lease);
+        if (outcome.IsScanApplied)
+        {
+            Model.NoteScan();
+        }
+
         return outcome;
     }
 }

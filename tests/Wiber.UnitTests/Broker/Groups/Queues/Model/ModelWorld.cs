@@ -21,8 +21,9 @@ internal sealed class ModelWorld : IDisposable
     public ModelWorld(int seed, bool usesSqlite)
     {
         Random = new Random(seed);
-        Node = new ModelNode(usesSqlite);
-        Model = new ModelQueue(() => Node.WallUs);
+        Node = new ModelNode(
+            usesSqlite, new JobBounds { WorkingSet = Random.Next(3, 9), RowsPerEntry = Random.Next(1, 5), OutcomesKept = Random.Next(1, 6) });
+        Model = new ModelQueue(() => Node.WallUs, position => position.Offset < FindScanOffset(position.Partition));
         Workers = [new("w1", this), new("w2", this)];
     }
 
@@ -47,6 +48,9 @@ internal sealed class ModelWorld : IDisposable
         ? PayloadOf(Broker.FindMessage(OutputTopic, 0, offset))
         : null;
 
+    public long FindScanOffset(TopicPartition partition) =>
+        Broker.Groups.TryFindJobs(Queue, jobs => jobs.FindScanOffset(partition), out long offset) ? offset : 0;
+
     public string CreateLetterId(ModelJob job) =>
         $"dead:{Queue}:{job.Position.Partition.Topic}:{job.Position.Partition.Partition}:{job.Position.Offset}:{Node.Log.Count}";
 
@@ -55,6 +59,19 @@ internal sealed class ModelWorld : IDisposable
     public bool Chance(int percent) => Random.Next(100) < percent;
 
     public T? Pick<T>(IEnumerable<T> items) => items.ToArray() is [_, ..] all ? all[Random.Next(all.Length)] : default;
+
+    /// <summary>Separates the entries of one operation.</summary>
+    public void Interrupt()
+    {
+        if (Chance(20))
+        {
+            Node.AdvanceCheckpoint();
+        }
+        else if (Chance(2))
+        {
+            Node.Restart();
+        }
+    }
 
     public GroupOutcome Apply(GroupCommand command, GroupStatus expected)
     {
