@@ -32,6 +32,17 @@ internal sealed class QueueUpkeep(ITopicPartitions topics, JobBounds bounds, Con
             }
         }
 
+        // The end of a job can bring the next one of its key into memory after the trim.
+        foreach (TopicPartition partition in group.Offsets.Keys.Where(partition => partition.Topic == rows.Topic).Order().ToArray())
+        {
+            long first = topics.FindBounds(partition)?.FirstOffset ?? 0;
+            IEnumerable<Job> removed = group.Queue!.FindInPartition(partition)?.TakeWhile(job => job.Id.Offset < first) ?? [];
+            foreach (Job job in removed.Where(job => job.State.Holder is null).ToArray())
+            {
+                yield return (Chore.Expire, job.Id);
+            }
+        }
+
         foreach (long scope in IsDeclared ? [] : rows.ListScopes(JobList.ByLetter))
         {
             long? first = topics.FindBounds(JobRows.PartitionOf(scope))?.FirstOffset;
