@@ -162,7 +162,7 @@ internal sealed partial class JobTransitions
                 RemoveLetter(job);
                 Move(job, null);
                 break;
-            case JobPhase.Done when FindRemoval(job.Id) is null:
+            case JobPhase.Done or JobPhase.Expired when FindRemoval(job.Id) is null:
             case < JobPhase.Dead and not JobPhase.Delayed:
                 Move(job, null);
                 break;
