@@ -48,12 +48,14 @@ internal sealed partial class JobTransitions
 
     /// <summary>
     /// Continues a dead job as the copy of its letter. A letter can be sent back twice, or while its job is retried in place, so
-    /// the copy is cancelled if the job continues elsewhere.
+    /// the copy is cancelled if the job continues elsewhere. A copy that has ended continues no job, even if that one dies again.
     /// </summary>
     private void LinkCopy(SentBackJob sent)
     {
         JobId copy = sent.Original with { Offset = sent.CopyOffset };
-        if (Edit.Group.FindOffset(copy.Partition) is null || Queue.FindSpan(sent.Original) is not { } original)
+        if (Edit.Group.FindOffset(copy.Partition) is null
+            || Queue.FindSpan(sent.Original) is not { } original
+            || Queue.FindSpan(copy) is { State.IsRecord: true })
         {
             return;
         }
