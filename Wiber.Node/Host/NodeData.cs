@@ -1,4 +1,5 @@
 using Wiber.Node.Background.Recovery;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
@@ -19,7 +20,8 @@ internal sealed class NodeData : IDisposable
         Func<LogStore, IBrokerStore> openState,
         Random random,
         ILogger logger,
-        int digestRowsPerSlice = Node.Broker.StateMachine.StateDigest.RowsPerSlice)
+        int digestRowsPerSlice = Node.Broker.StateMachine.StateDigest.RowsPerSlice,
+        JobBounds? jobBounds = null)
     {
         if (ConflictMark.Read(disk) is { } conflict)
         {
@@ -35,7 +37,12 @@ internal sealed class NodeData : IDisposable
             var reader = new StoreLogReader(Log, Archive);
             Snapshots = new SnapshotSource(reader, Store, () => (ulong)random.NextInt64());
             LogIndex restoredTo = RestoredMark.Read(disk);
-            Broker = new MessageBroker(Store, reader) { RestoredTo = restoredTo, Origin = Log.Origin, DigestRowsPerSlice = digestRowsPerSlice };
+            Broker = new MessageBroker(Store, reader, jobBounds)
+            {
+                RestoredTo = restoredTo,
+                Origin = Log.Origin,
+                DigestRowsPerSlice = digestRowsPerSlice,
+            };
             Checkpoint = new StateCheckpoint(disk);
             if (Checkpoint.TryRestore(Broker, Log))
             {

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Simulation.Clients;
 
@@ -61,6 +62,9 @@ internal sealed class LoadPlan
 
     /// <summary>Whether this is the cluster of the <see cref="Faults.ClockDrill"/>, which is its only client.</summary>
     public bool SynchronizesClocks { get; init; }
+
+    /// <inheritdoc cref="Node.Broker.Model.JobBounds"/>
+    public JobBounds JobBounds { get; init; } = JobBounds.Default;
 
     /// <summary>The newest cluster version that all nodes support at a time.</summary>
     public int VersionAt(long nowUs) =>

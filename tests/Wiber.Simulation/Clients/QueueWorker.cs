@@ -27,6 +27,7 @@ internal sealed class QueueWorker
     private const string Group = QueueModel.Name;
 
     private readonly World _world;
+    private readonly JobClient _user;
     private readonly int _number;
     private readonly string _member;
     private readonly string[] _topics;
@@ -47,8 +48,9 @@ internal sealed class QueueWorker
     private long _nextUs;
     private int _crashesLeft = 3;
 
-    public QueueWorker(World world, int number, string[] topics, IReadOnlyList<SimulatedNode> nodes)
+    public QueueWorker(World world, int number, string[] topics, IReadOnlyList<SimulatedNode> nodes, JobClient user)
     {
+        _user = user;
         _world = world;
         _number = number;
         _member = $"worker{number}";
@@ -81,7 +83,7 @@ internal sealed class QueueWorker
 
         (_call, _nextUs) = (null, _world.Events.NowUs + _random.Next(10_000, _restUsMax));
         SimulatedNode leader = _client.Preferred;
-        if (!leader.IsUp || leader.Broker.ClusterVersion < ClusterVersion.Archive)
+        if (!leader.IsUp || !leader.Broker.Supports(ClusterFeature.JobRows))
         {
             _client.Preferred = _nodes[_random.Next(_nodes.Count)];
             return;
@@ -94,7 +96,12 @@ internal sealed class QueueWorker
 
         if (_unconfirmed is not ExchangeJobs)
         {
-            (_unconfirmed, _attempts) = (Choose(leader.Broker), 0);
+            if (_user.StopsWorkers && _joinedAt == LogIndex.Zero)
+            {
+                return;
+            }
+
+            (_unconfirmed, _attempts) = (Choose(), 0);
         }
 
         int waitMs = _random.Next(2) * _random.Next(500);
@@ -106,9 +113,10 @@ internal sealed class QueueWorker
     private void Declare(SimulatedNode leader)
     {
         int attempts = _random.Next(5);
-        var declaration = new QueueDeclaration(leader.Broker, Group, policy => policy with { Attempts = attempts })
+        var backoff = new RetryBackoff(_random.Next(1_000), 8_000);
+        var declaration = new QueueDeclaration(leader.Broker, Group, policy => policy with { Attempts = attempts, Backoff = backoff })
         {
-            RetentionMs = _random.Next(2) == 0 ? null : _random.Next(20_000),
+            RetentionMs = _random.Next(3) == 0 ? null : _random.Next(_random.Next(2) == 0 ? 2_000 : 20_000),
         };
 
         // A new queue would be declared on a topic of its own name, to which no client publishes.
@@ -157,12 +165,10 @@ internal sealed class QueueWorker
             : _client.Redirect(node.Leader);
     }
 
-    private GroupCommand Choose(MessageBroker leader)
+    private GroupCommand Choose()
     {
-        bool hasJobControl = leader.Supports(ClusterFeature.JobControl);
-
         // Crashes come in series, as with a job that kills its worker.
-        int choice = _held.Count > 0 && _crashesLeft > 0 && _random.Next(2) == 0 ? 0 : _random.Next(60);
+        int choice = _user.StopsWorkers ? 1 : _held.Count > 0 && _crashesLeft > 0 && _random.Next(2) == 0 ? 0 : _random.Next(60);
         _crashesLeft = choice != 0 ? _crashesLeft : _crashesLeft > 0 ? _crashesLeft - 1 : _random.Next(6);
         if (_joinedAt == LogIndex.Zero || choice is 0 or 1)
         {
@@ -179,17 +185,23 @@ internal sealed class QueueWorker
             return new PauseGroup(Group, !_isPaused);
         }
 
-        if (hasJobControl && choice is 4 or 5)
+        if (choice is 4 or 5)
         {
             return new LimitQueue(Group, _random.Next(2) * _random.Next(1, 4) * QueueModel.LimitStep);
         }
 
-        if (hasJobControl && choice is >= 6 and < 12 && _world.Oracle.Queue.ListUnfinished() is { Length: > 0 } jobs)
+        if (choice is >= 6 and < 12 && _world.Oracle.Queue.ListUnfinished() is { Length: > 0 } jobs)
         {
+            JobId[] dead = _world.Oracle.Queue.ListDead();
             return new SteerJobs(Group)
             {
-                Cancelled = [.. _random.GetItems(jobs, 2), .. _held.Take(_random.Next(2)), .. jobs.TakeLast(_random.Next(4))],
-                Retried = jobs[..Math.Min(jobs.Length, _random.Next(8))],
+                Cancelled =
+                [
+                    .. _random.GetItems(jobs, 2), .. _held.Take(_random.Next(2)), .. jobs.TakeLast(_random.Next(4)),
+                    .. dead.Take(_random.Next(4) / 3),
+                ],
+                Retried = [.. jobs.Take(_random.Next(8)), .. dead.Where(_ => _random.Next(3) == 0)],
+                By = _member,
             };
         }
 
@@ -197,6 +209,7 @@ internal sealed class QueueWorker
         JobId[] ending = [.. _held.Where(_ => _random.Next(4) > 0)];
         _held.RemoveAll(ending.Contains);
         ILookup<bool, JobId> byFailure = ending.ToLookup(_ => _random.Next(6) == 0);
+        bool isPermanent = _random.Next(4) == 0;
         return new ExchangeJobs(Group, _member, _joinedAt, _after)
         {
             Max = _random.Next(30),
@@ -207,12 +220,13 @@ internal sealed class QueueWorker
                 .. _held.Take(1).Select(id => new JobResult(id, 1, JobResultKind.Started)),
                 .. byFailure[false].Select(id => _random.Next(16) switch
                 {
-                    0 when hasJobControl => new JobResult(id, 1, JobResultKind.Postponed) { DelayMs = QueueModel.PostponeMs },
-                    0 or 1 => new JobResult(id, 1, JobResultKind.Released),
+                    0 => new JobResult(id, 1, JobResultKind.Postponed) { DelayMs = QueueModel.PostponeMs },
+                    1 => new JobResult(id, 1, JobResultKind.Released),
                     _ => new JobResult(id, 1, JobResultKind.Acknowledged),
                 }),
             ],
-            Failures = [.. byFailure[true].Select(id => new FailedAttempt(id, _attemptsMax ?? 0) { Error = hasJobControl ? "failed" : "" })],
+            Failures = [.. byFailure[true].Select(id => new FailedAttempt(id, isPermanent ? 1 : _attemptsMax ?? 0) { Error = "failed" })],
+            UsesPolicy = !isPermanent && byFailure[true].Any() && _random.Next(4) == 0,
         };
     }
 

@@ -30,7 +30,7 @@ internal sealed class SendBackClient(World world, IReadOnlyList<SimulatedNode> n
 
         _call.FollowLeader();
         SimulatedNode leader = _call.Leader;
-        if (leader.IsUp && leader.Core.Role == Role.Leader && leader.Broker.Supports(ClusterFeature.JobControl)
+        if (leader.IsUp && leader.Core.Role == Role.Leader && leader.Broker.Supports(ClusterFeature.JobRows)
             && model.Queue.Letters.TryDequeue(out JobId dead) && model.Topics.Find(dead.Partition.Topic) is { } topic)
         {
             _call.Begin(EncodeForOtherGroup(topic.Name, dead));

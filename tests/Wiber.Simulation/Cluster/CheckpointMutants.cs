@@ -30,6 +30,7 @@ internal static class CheckpointMutants
         },
         Mutant.AcknowledgementsNotStored =>
             delta with { Groups = delta.Groups with { Removed = delta.Groups.Removed with { Jobs = [] } } },
+        Mutant.JobRowsNotStored => delta with { JobRows = new JobRowDelta([], []) },
         Mutant.AbortsNotStored => Omit(delta, TransactionRowKind.Aborted),
         Mutant.HeldKeysNotStored => Omit(delta, TransactionRowKind.HeldKeys),
         Mutant.TransactionsNotStored => Omit(delta, TransactionRowKind.Producer),

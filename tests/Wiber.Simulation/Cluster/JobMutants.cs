@@ -25,7 +25,7 @@ internal static class JobMutants
                 schedule, broker.FindConfig(ScheduleModel.Name)!, schedule.NextUs, schedule.NextUs + (2 * ScheduleModel.PeriodUs));
         }
 
-        if (mutant is Mutant.TrimCutsOneTooMany or Mutant.DelayedRemovedUndelivered
+        if (mutant is Mutant.TrimCutsOneTooMany or Mutant.DelayedRemovedUndelivered or Mutant.DelayedJobWokenEarly
             && batch.Proposals is [.., { Kind: EntryKind.Command } last]
             && BrokerCommand.TryDecode(last.Record.Span.Slice(LogRecordHeader.Bytes, last.BodyBytes), out BrokerCommand? command))
         {
@@ -36,6 +36,7 @@ internal static class JobMutants
     public static GroupCommand Change(Mutant mutant, GroupCommand command) => (mutant, command) switch
     {
         (Mutant.CancelOmitsJob, SteerJobs steer) => steer with { Cancelled = [.. steer.Cancelled.Skip(1)] },
+        (Mutant.ReplayDropsEarlierJobs, ResetOffsets reset) => reset with { SkipsJobs = true },
         (Mutant.LimitOneTooHigh, LimitQueue { MaxRunning: > 0 } limit) => limit with { MaxRunning = limit.MaxRunning + 1 },
         (Mutant.PostponeDropsDelay, ExchangeJobs exchange) =>
             exchange with { Results = [.. exchange.Results.Select(result => result with { DelayMs = 0 })] },
@@ -55,6 +56,7 @@ internal static class JobMutants
     {
         (Mutant.TrimCutsOneTooMany, TrimLog trim) =>
             trim with { Cuts = [.. trim.Cuts.Select(cut => cut with { BaseOffset = cut.BaseOffset + 1 })] },
+        (Mutant.DelayedJobWokenEarly, MaintainQueue { CalendarUs: > 0 } wake) => wake with { CalendarUs = wake.CalendarUs + 2_000_000 },
         (Mutant.DelayedRemovedUndelivered, TrimPartitions { Beginnings: [var first] })
             when first.Topic == broker.FindTopic(PlannedDelivery.WaitingTopic)?.Number =>
             new TrimPartitions([first with { FirstOffset = first.FirstOffset + 1 }]),

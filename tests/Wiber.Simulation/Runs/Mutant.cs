@@ -212,6 +212,15 @@ public enum Mutant
     /// <summary>A scan does not report the messages that were removed, so their jobs are not counted.</summary>
     ScanOmitsGaps,
 
+    /// <summary>A replay also skips the unfinished jobs before its offset.</summary>
+    ReplayDropsEarlierJobs,
+
+    /// <summary>The leader ends the delays of jobs two seconds early.</summary>
+    DelayedJobWokenEarly,
+
+    /// <summary>A checkpoint omits the rows of jobs.</summary>
+    JobRowsNotStored,
+
     /// <summary>The state store keeps the rows of finished jobs.</summary>
     AcknowledgementsNotStored,
 

@@ -1,5 +1,6 @@
 using Wiber.Node;
 using Wiber.Node.Background.Health;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -37,6 +38,7 @@ public sealed partial class SimulationRun
     private const int DelayedClient = 300;
     private const int FirstConditional = 400;
     private const int FirstWorker = 450;
+    private const int JobClientNumber = 460;
 
     private readonly SimulationOptions _options;
     private readonly World _world;
@@ -57,6 +59,7 @@ public sealed partial class SimulationRun
     private readonly ScheduleClient? _scheduler;
     private readonly OwnerClient? _owner;
     private readonly SendBackClient? _sender;
+    private readonly JobClient? _jobClient;
     private readonly FillingProducer? _filler;
     private readonly TopicKeeper? _keeper;
     private readonly LogModel _model = new();
@@ -78,6 +81,9 @@ public sealed partial class SimulationRun
         {
             FillsDisks = options.Seed % 10 == 9 && !options.IsClockDrill,
             SynchronizesClocks = options.IsClockDrill,
+            JobBounds = options.Seed % 3 == 0 && !options.IsClockDrill
+                ? new JobBounds { WorkingSet = random.Next(4, 60), RowsPerEntry = random.Next(1, 8), OutcomesKept = random.Next(1, 8) }
+                : JobBounds.Default,
         };
         if (load.FillsDisks || load.SynchronizesClocks || options.PowerCuts > 0)
         {
@@ -155,10 +161,11 @@ public sealed partial class SimulationRun
             _heartbeatConsumers.Add(new HeartbeatConsumer(_world, number, _nodes));
         }
 
-        for (int number = 0; options.Seed % 3 == 0 && number < 3; number++)
+        _jobClient = options.Seed % 3 == 0 ? new JobClient(_world, JobClientNumber, _nodes, _model) : null;
+        for (int number = 0; _jobClient is not null && number < 3; number++)
         {
             // Only a queue that reads one topic can be declared while it has workers.
-            _workers.Add(new QueueWorker(_world, FirstWorker + number, [.. oracle.Topics.Take(options.Seed % 9 == 0 ? 2 : 1)], _nodes));
+            _workers.Add(new QueueWorker(_world, FirstWorker + number, [.. oracle.Topics.Take(options.Seed % 9 == 0 ? 2 : 1)], _nodes, _jobClient));
         }
 
         for (int number = 0; options.Seed % 3 == 1 && number < 3; number++)
@@ -255,6 +262,7 @@ public sealed partial class SimulationRun
             () => _clients.All(client => client.IsIdle)
                 && _producers.All(producer => producer.IsIdle)
                 && _delayed is not { IsIdle: false }
+                && !_model.Queue.HasDelayedJobs
                 && _scheduler is not { IsIdle: false }
                 && (members = FindMembersAtRest()) is not null,
             "all members at rest");
@@ -304,6 +312,8 @@ public sealed partial class SimulationRun
         _world.Tally.Add("changes of members", _checker.MembershipChanges);
         _world.Tally.Add("reverted voters demoted", _checker.Demotions);
         _world.Tally.Add("trims", _model.Offsets.Trims);
+        _world.Tally.Add("messages removed around jobs", _model.Finished.RemovedCount);
+        _world.Tally.Add("dead jobs retried in place", _model.Queue.RevivedCount);
         _world.Tally.Add("scheduled runs", _model.Schedule.Runs);
         _world.Tally.Add("topics", _model.Topics.All.Count);
         DrillLosses(members!);
@@ -339,6 +349,7 @@ public sealed partial class SimulationRun
         _scheduler?.Step();
         _owner?.Step();
         _sender?.Step();
+        _jobClient?.Step();
         _filler?.Step();
         _keeper?.Step();
     }

@@ -1,5 +1,6 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
@@ -16,7 +17,6 @@ internal sealed class LogModel
     private readonly TopicModel _topics;
     private readonly GroupModel _groups;
     private readonly TransactionModel _transactions;
-    private readonly FinishedModel _finished;
     private readonly OwnerModel _owners;
     private ulong _nextProducerId;
 
@@ -26,11 +26,11 @@ internal sealed class LogModel
         Offsets = new OffsetModel(Topics);
         _groups = new GroupModel(Topics);
         _transactions = new TransactionModel(Topics, _groups);
-        _finished = new FinishedModel(Topics);
         _owners = new OwnerModel(Topics, _transactions);
         Schedule = new ScheduleModel(Topics);
         Messages = new MessageModel(Topics, _transactions, Schedule);
         Queue = new QueueModel(Topics);
+        Finished = new FinishedModel(Topics, Queue);
     }
 
     public ModelTopics Topics { get; } = new();
@@ -43,6 +43,8 @@ internal sealed class LogModel
 
     public QueueModel Queue { get; }
 
+    public FinishedModel Finished { get; }
+
     /// <summary>What an entry, which is applied somewhere, comes to.</summary>
     public Expectation this[LogIndex index] => _expected[(int)index.Value - 1];
 
@@ -52,9 +54,10 @@ internal sealed class LogModel
         bool isFirst = entry.Index.Value > (ulong)_expected.Count;
         if (isFirst)
         {
-            _finished.Groups = broker.Groups;
+            (Finished.Broker, Queue.Groups, Messages.FindTakenId) = (broker, broker.Groups, broker.FindTakenId);
             _expected.Add(Expect(entry));
             Queue.NoteEntry(entry, _expected[^1]);
+            Finished.Follow(entry.Index);
             _owners.Follow(entry.Index, broker);
         }
 
@@ -89,7 +92,7 @@ internal sealed class LogModel
             outcome.Status == expected.Status,
             $"{who}: entry {outcome.Entry.Index} came to {outcome.Status} and not to {expected.Status}");
         Check.That(
-            outcome.Group?.Status == expected.Group,
+            (outcome.Group?.Status is GroupStatus.ResetIncomplete ? GroupStatus.Reset : outcome.Group?.Status) == expected.Group,
             $"{who}: entry {outcome.Entry.Index} came to {outcome.Group?.Status} and not to {expected.Group}");
         Check.That(
             outcome.Transaction?.Status == expected.Transaction,
@@ -123,7 +126,7 @@ internal sealed class LogModel
         if (entry.Kind == EntryKind.Command)
         {
             _groups.Follow(index, broker.Groups);
-            Queue.Follow(index, broker.Groups);
+            Queue.Follow(index);
         }
     }
 
@@ -176,14 +179,14 @@ internal sealed class LogModel
     private Expectation Expect(LogEntry entry, LogIndex index, BrokerCommand command) => command switch
     {
         TrimLog trim => Offsets.Apply(index, trim),
-        TrimPartitions { KeepsUnfinished: true } trim => Offsets.Apply(index, _finished.Limit(trim)),
-        TrimPartitions { IsForLimits: true } trim => Offsets.Apply(index, _finished.Exempt(trim)),
+        TrimPartitions { KeepsUnfinished: true } trim => Offsets.Apply(index, Finished.Limit(trim)),
+        TrimPartitions { IsForLimits: true } trim => Offsets.Apply(index, Finished.Exempt(trim)),
         TrimPartitions trim => Offsets.Apply(index, trim),
         CreateTopic create => ChangeTopics(_topics.Apply(index, create)),
         AlterTopic alter => ChangeTopics(_topics.Apply(index, alter)),
         DeleteTopic delete => NoteDeletion(entry, delete.Name, ChangeTopics(_topics.Apply(index, delete))),
         DeleteMessage delete => _topics.Apply(index, delete),
-        GroupCommand { Group: QueueModel.Name } queue => Queue.Apply(index, queue),
+        GroupCommand { Group: QueueModel.Name } queue => Queue.Apply(entry, queue),
         GroupCommand group => _groups.Apply(index, group),
         TransactionCommand transaction => ApplyTransaction(entry, transaction),
         RaiseVersion raise => Raise(raise),
@@ -210,7 +213,6 @@ internal sealed class LogModel
 
     private Expectation Raise(RaiseVersion raise)
     {
-        Queue.HasJobControl |= ClusterFeature.JobControl.IsIn(raise.Version);
         _groups.KeepsEmptyKafkaGroups |= ClusterFeature.EmptyKafkaGroups.IsIn(raise.Version);
         return Offsets.Apply(raise);
     }

@@ -19,6 +19,9 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
     private readonly HashSet<LogIndex> _conflicts = [];
     private readonly Dictionary<(int Topic, ulong Number), int> _idBytes = [];
 
+    /// <summary>Finds a taken id on the first node that has applied the entry.</summary>
+    public Func<string, string, (int Partition, long Offset)?> FindTakenId { get; set; } = (_, _) => null;
+
     /// <summary>Whether a message was ever stored anywhere.</summary>
     public bool WasStored(ulong number) => _stored.Contains(number);
 
@@ -210,6 +213,10 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
             // See "delayed messages" in CHANGELOG.md#while-nodes-of-020-remain.
             bool isUnrecognized = isKnown && topic.Partitions[place.Partition].IsHole(place.Offset)
                 && _idBytes[(topic.Number, number)] < batch.Current.Id.Length;
+
+            // Retention around jobs may stop early, and forgets the ids of removed messages only as far as it gets.
+            isUnrecognized |= isKnown && topic.Partitions[place.Partition] is var earlier && place.Offset < earlier.ThinnedBefore
+                && earlier.IsHole(place.Offset) && FindTakenId(topic.Name, Encoding.UTF8.GetString(batch.Current.Id)) != place;
             if (isKnown && !isUnrecognized && topic.Partitions[place.Partition].RemembersId(place.Offset))
             {
                 places.Add(place);

@@ -23,6 +23,9 @@ internal sealed class ModelPartition(LogIndex createdAt)
 
     public long FirstOffset => _firsts.Current;
 
+    /// <summary>The offset before which retention may have removed single messages, around those that jobs keep.</summary>
+    public long ThinnedBefore { get; set; }
+
     public long EndOffset => _numbers.Count;
 
     /// <summary>The first undecided offset, or the end.</summary>

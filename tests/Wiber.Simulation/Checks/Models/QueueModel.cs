@@ -1,24 +1,20 @@
-using System.Globalization;
-using System.Text;
-using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.Queues;
 using Wiber.Node.Raft;
-using DeadLetter = Wiber.Client.Api.DeadLetter;
-using JobOutput = Wiber.Client.Api.Groups.JobOutput;
+using JobStatus = Wiber.Client.Api.Groups.JobStatus;
 
 namespace Wiber.Simulation.Checks.Models;
 
 /// <summary>
-/// Checks the leases of the queue after each entry: a job has one holder, the jobs of a key are leased in log order, attempts are
-/// counted once, no finished or cancelled job returns, no postponed job runs early, the limit holds, and no job is lost.
-/// It does not predict which available jobs a lease takes.
+/// Checks the jobs of the queue after each entry: a job has one holder, the jobs of a key are leased in order, attempts are counted
+/// once, no finished or cancelled job returns, no postponed or delayed job runs early, the limit holds, and no unfinished or dead job
+/// is lost. It does not predict which available jobs a lease takes.
 /// </summary>
-internal sealed class QueueModel(ModelTopics topics)
+internal sealed partial class QueueModel(ModelTopics topics)
 {
     public const string Name = "queue";
 
@@ -30,29 +26,39 @@ internal sealed class QueueModel(ModelTopics topics)
 
     private readonly Dictionary<string, LogIndex> _members = new(StringComparer.Ordinal);
 
-    /// <summary>Every stored message that is not finished, in log order.</summary>
+    private readonly Dictionary<JobId, ModelJob> _all = [];
+
+    /// <summary>The unfinished jobs, in log order.</summary>
     private readonly List<ModelJob> _jobs = [];
-    private readonly HashSet<JobId> _stored = [];
+    private readonly List<ModelJob> _dead = [];
     private readonly HashSet<JobId> _withResult = [];
     private readonly Dictionary<string, int?> _attemptsMax = new(StringComparer.Ordinal);
     private readonly Dictionary<JobId, LogIndex> _finishedAt = [];
-    private readonly List<JobId> _justFinished = [];
+    private readonly List<ModelJob> _justFinished = [];
     private readonly Dictionary<LogIndex, (JobId Id, LogIndex Lease)[]> _heldAfter = [];
-    private readonly List<(JobId Id, JobId? Original)> _unscannedCopies = [];
     private readonly QueueBalance _balance = new(topics);
+    private IReadOnlyDictionary<TopicPartition, CommittedOffset> _offsets = new Dictionary<TopicPartition, CommittedOffset>();
     private ExchangeJobs? _exchange;
     private StoredPolicy? _policy;
     private long _nowUs;
+    private long _lastTurn;
     private int _limit;
     private bool _exists;
     private bool _isPaused;
 
-    public bool HasJobControl { get; set; }
+    /// <summary>The groups of the first node that applies the entry, as they are after it.</summary>
+    public ConsumerGroups Groups { get; set; } = new();
 
-    /// <summary>The dead jobs that the queue has a record of, until a client sends them back.</summary>
+    /// <summary>The jobs that have died, until a client sends them back.</summary>
     public Queue<JobId> Letters { get; } = new();
 
+    public bool HasDelayedJobs => _jobs.Exists(job => job.DelayedUntilUs is not null);
+
+    public bool Owns(ModelTopic? topic) => topic is not null && topic.Name == _policy?.Topic;
+
     public JobId[] ListUnfinished() => [.. _jobs.Select(job => job.Id).Where(_balance.IsVisible)];
+
+    public JobId[] ListDead() => [.. _dead.Select(job => job.Id)];
 
     public void CheckCancelled(IReadOnlyList<JobId> ids) => Check.That(
         !_jobs.Exists(job => ids.Contains(job.Id) && !job.WasSelected), $"a job of {string.Join(", ", ids)} can run after its cancellation");
@@ -70,52 +76,20 @@ internal sealed class QueueModel(ModelTopics topics)
     /// <summary>A worker dead-letters a job after this many attempts, or never.</summary>
     public void NoteLimit(string member, int? attemptsMax) => _attemptsMax[member] = attemptsMax;
 
-    public void NoteEntry(LogEntry entry, Expectation expected)
+    public Expectation Apply(LogEntry entry, GroupCommand command)
     {
+        LogIndex index = entry.Index;
         _nowUs = entry.Header.TimestampUs;
-        if (expected is not { Status: ApplyStatus.Stored, Topic: { } topic, Places: { } places }
-            || topic.Name.EndsWith(JobOutput.TopicSuffix, StringComparison.Ordinal)
-            || !MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out _))
-        {
-            return;
-        }
-
-        while (batch.MoveNext())
-        {
-            (int partition, long offset) = places[batch.Position];
-            var id = new JobId(new TopicPartition(topic.Number, partition), offset);
-            if (topic.Name.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal))
-            {
-                NoteLetter(Encoding.UTF8.GetString(batch.Current.Id));
-                continue;
-            }
-
-            string? addressee = SentBackMark.FindAddressee(batch.Current, topic.Name);
-            if (addressee is not null)
-            {
-                long? original = SentBackMark.FindOriginal(batch.Current, topic.Number, partition);
-                JobId? replaced = addressee == Name ? id with { Offset = original ?? -1 } : null;
-                _unscannedCopies.Add((id, replaced));
-            }
-
-            if (_stored.Add(id) && addressee is null or Name)
-            {
-                _jobs.Add(
-                    new ModelJob(id, batch.Current.Has(MessageFields.Key) ? Encoding.UTF8.GetString(batch.Current.Key) : null));
-            }
-        }
-    }
-
-    public Expectation Apply(LogIndex index, GroupCommand command)
-    {
         GroupStatus status = command switch
         {
             JoinGroup join => Join(index, join.Member),
             LeaveGroup leave => FindRefusal(leave.Member, leave.JoinedAt)
                 ?? Leave(leave.Member, leave.Reason == LeaveReason.Expired),
             PauseGroup pause => _exists ? Pause(pause.IsPaused) : GroupStatus.UnknownGroup,
-            ExchangeJobs exchange => FindRefusal(exchange.Member, exchange.JoinedAt) ?? Exchange(exchange),
-            SteerJobs steer => _exists ? Steer(steer) : GroupStatus.UnknownGroup,
+            ExchangeJobs exchange => FindRefusal(exchange.Member, exchange.JoinedAt) ?? Exchange(index, exchange),
+            SteerJobs steer => _exists ? Steer(index, steer) : GroupStatus.UnknownGroup,
+            MaintainQueue maintain => _exists ? Maintain(maintain) : GroupStatus.UnknownGroup,
+            ResetOffsets reset => Reset(index, reset),
             DeclareQueue declare => Declare(declare.Policy),
             LimitQueue limit => _exists || limit.MaxRunning > 0 ? Limit(limit.MaxRunning) : GroupStatus.UnknownGroup,
             _ => throw new SimulationException($"unexpected {command.GetType().Name} for the queue in entry {index}"),
@@ -123,27 +97,31 @@ internal sealed class QueueModel(ModelTopics topics)
         return new Expectation(ApplyStatus.OfGroup) { Group = status };
     }
 
-    /// <summary>
-    /// Compares the queue of the first node that has applied an entry with the model, and learns the new leases.
-    /// </summary>
-    public void Follow(LogIndex index, ConsumerGroups groups)
+    /// <summary>Compares the queue with the model, and learns the new leases.</summary>
+    public void Follow(LogIndex index)
     {
-        IReadOnlyDictionary<TopicPartition, CommittedOffset>? offsets = groups.FindOffsets(Name);
+        IReadOnlyDictionary<TopicPartition, CommittedOffset>? offsets = Groups.FindOffsets(Name);
         _exists = offsets is not null;
         _policy = _policy is null || topics.Find(_policy.Topic) is null ? null : _policy;
-        Check.That(groups.FindPolicy(Name) == _policy, $"the queue does not have its declared policy after entry {index}");
+        Check.That(Groups.FindPolicy(Name) == _policy, $"the queue does not have its declared policy after entry {index}");
         _jobs.RemoveAll(job => topics.Find(job.Id.Partition.Topic) is null);
-        _justFinished.AddRange(_jobs.Where(job => job is { IsCancelled: true, Holder: null }).Select(job => job.Id));
-        _jobs.RemoveAll(job => job is { IsCancelled: true, Holder: null });
-        if (offsets is not null)
+        _jobs.FindAll(job => job is { IsCancelled: true, Holder: null }).ForEach(job => Finish(index, job, JobEnd.Cancelled));
+        if (_exchange?.Scan is { } scan && scan.Ranges.Any(range => HasAdvanced(new TopicPartition(scan.Topic, range.Partition))))
         {
-            CheckJobs(index, offsets, ReadJobs(groups, offsets));
-            CountCopies(offsets);
+            FollowCopies(index, scan.SentBack);
+            CountOtherGroupsCopies(scan);
         }
 
-        // An older version leaves expired jobs in the queue, uncounted until they are leased.
-        bool isCounted = HasJobControl && !_jobs.Exists(job => job.Holder is null && job.Id.Offset < PartitionOf(job.Id).FirstOffset);
-        _balance.Follow(index, groups.DescribeGroup(Name), isCounted);
+        _offsets = offsets ?? new Dictionary<TopicPartition, CommittedOffset>();
+        GroupDescription? queue = Groups.DescribeGroup(Name);
+        CheckDead(index, queue?.Jobs?.Dead ?? 0);
+        if (_exists)
+        {
+            CheckJobs(index);
+        }
+
+        // A job in memory whose message is gone is not counted until the upkeep or a lease ends it.
+        _balance.Follow(index, queue, !_jobs.Exists(job => job.Holder is null && job.Id.Offset < PartitionOf(job.Id).FirstOffset));
         if (_exchange is { } exchange)
         {
             _heldAfter[index] = [.. _jobs.Where(job => job.Holder == exchange.Member).Select(job => (job.Id, job.Lease))];
@@ -151,91 +129,103 @@ internal sealed class QueueModel(ModelTopics topics)
 
         _exchange = null;
         _justFinished.Clear();
+
+        bool HasAdvanced(TopicPartition partition) => offsets?.GetValueOrDefault(partition).NextToScan > _offsets.GetValueOrDefault(partition).NextToScan;
     }
 
-    /// <summary>The id of a letter starts with <c>dead:GROUP:TOPIC:PARTITION:OFFSET</c>.</summary>
-    private void NoteLetter(string id)
-    {
-        long[] position = [.. id.Split(':', '@')[2..5].Select(number => long.Parse(number, CultureInfo.InvariantCulture))];
-        _withResult.Add(new JobId(new TopicPartition((int)position[0], (int)position[1]), position[2]));
-    }
+    private FoundJob Find(JobId id) => Groups.TryFindJobs(Name, jobs => jobs.Find(id), out FoundJob found) ? found : new(id, JobStatus.Unknown, null);
 
-    /// <summary>Reads the rows that a checkpoint would store.</summary>
-    private Dictionary<JobId, JobState> ReadJobs(
-        ConsumerGroups groups, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
+    /// <summary>The state of a job that the queue knows as unfinished, or null.</summary>
+    private JobState? FindTracked(JobId id) => Find(id) is { State: { IsRecord: false } state } found && found.Id == id ? state : null;
+
+    private bool IsScanned(JobId id) => _offsets.TryGetValue(id.Partition, out CommittedOffset committed) && id.Offset < committed.NextToScan;
+
+    /// <summary>Only in an undeclared queue does a dead job end by itself, after its letter was removed.</summary>
+    private void CheckDead(LogIndex index, long count)
     {
-        var wanted = new GroupChanges();
-        foreach (JobId id in _jobs.Select(job => job.Id).Where(id => IsScanned(offsets, id)).Concat(_justFinished))
+        _dead.RemoveAll(job => job.End != JobEnd.Dead || topics.Find(job.Id.Partition.Topic) is null);
+        foreach (ModelJob job in _dead.FindAll(job => Find(job.Id) is not { Status: JobStatus.Dead } found || found.Id != job.Id))
         {
-            wanted.Jobs.NoteChanged(Name, id);
+            Check.That(_policy is null && job.Letter is { } letter && IsRemoved(letter), $"the dead job {job.Id} is lost after entry {index}");
+            job.End = Find(job.Id).Status == JobStatus.Cancelled ? JobEnd.Cancelled : JobEnd.Expired;
+            _dead.Remove(job);
         }
 
-        IReadOnlyList<JobRow> rows = groups.Freeze(wanted).Changed.Jobs;
-        return rows.Where(row => !row.State.IsRecord).ToDictionary(row => row.Id, row => row.State);
+        Check.That(count == _dead.Count, $"the queue counts {count} dead jobs after entry {index}, not {_dead.Count}");
     }
 
-    private static bool IsScanned(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, JobId id) =>
-        offsets.TryGetValue(id.Partition, out CommittedOffset committed) && id.Offset < committed.NextToScan;
-
-    /// <summary>A copy that was removed before the scan is counted like any other removed message.</summary>
-    private void CountCopies(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
+    private void CheckJobs(LogIndex index)
     {
-        foreach ((JobId id, JobId? original) in _unscannedCopies.Where(copy => IsScanned(offsets, copy.Id)))
+        foreach (ModelJob job in _justFinished)
         {
-            bool Covers(ScannedRange range) => range.Partition == id.Partition.Partition && range.From <= id.Offset && id.Offset < range.To;
+            Check.That(FindTracked(job.Id) is null, $"{job.Id} is still in the queue after its end in entry {index}");
+        }
 
-            if (_exchange?.Scan is { } scan && scan.Topic == id.Partition.Topic && scan.Ranges.Any(Covers) && !scan.Gaps.Any(Covers))
+        var tracked = new List<(ModelJob Job, JobState State)>();
+        foreach (ModelJob job in _jobs.ToArray())
+        {
+            bool isKnown = IsScanned(job.Id) || job.DelayedUntilUs is not null;
+            if (isKnown && FindTracked(job.Id) is { } state)
             {
-                _balance.NoteCopy(original);
-            }
-        }
-
-        _unscannedCopies.RemoveAll(copy => IsScanned(offsets, copy.Id));
-    }
-
-    private void CheckJobs(
-        LogIndex index, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, Dictionary<JobId, JobState> tracked)
-    {
-        foreach (JobId id in _justFinished)
-        {
-            _finishedAt.Add(id, index);
-            Check.That(!tracked.ContainsKey(id), $"{id} is still in the queue after its acknowledgement in entry {index}");
-        }
-
-        var unfinishedKeys = new Dictionary<(int Topic, string Key), JobId>();
-        foreach (ModelJob job in _jobs)
-        {
-            if (tracked.TryGetValue(job.Id, out JobState state))
-            {
-                Check.That(
-                    offsets[job.Id.Partition].Offset <= job.Id.Offset, $"entry {index} commits past the unfinished {job.Id}");
+                Check.That(_offsets[job.Id.Partition].Offset <= job.Id.Offset, $"entry {index} commits past the unfinished {job.Id}");
                 CheckJob(index, job, state);
+                tracked.Add((job, state));
             }
             else if (IsRemoved(job.Id) && job.Holder is null)
             {
-                continue;
+                job.End = JobEnd.Expired;
+                _jobs.Remove(job);
             }
             else
             {
-                Check.That(
-                    !IsScanned(offsets, job.Id), $"{job.Id} is lost after entry {index}: it is neither finished nor tracked");
-            }
-
-            if (job.Key is { } key && !unfinishedKeys.TryAdd((job.Id.Partition.Topic, key), job.Id))
-            {
-                Check.That(
-                    job.Holder is null,
-                    $"{job.Id} is leased after entry {index}, but "
-                    + $"{unfinishedKeys[(job.Id.Partition.Topic, key)]} of its key is unfinished");
+                Check.That(!isKnown, $"{job.Id} is lost after entry {index}: it is neither finished nor tracked");
             }
         }
 
-        _jobs.RemoveAll(job => !tracked.ContainsKey(job.Id) && IsRemoved(job.Id));
+        foreach ((ModelJob job, _) in tracked.Where(each => each.Job is { Turn: null, DelayedUntilUs: null })
+            .OrderBy(each => each.Job.IsRequeued ? each.State.Sequence : each.Job.Order).ToArray())
+        {
+            JoinLine(index, job);
+        }
+
+        CheckKeys(index);
+    }
+
+    /// <summary>A scan follows the order of the log, across partitions.</summary>
+    private void JoinLine(LogIndex index, ModelJob job)
+    {
+        ModelJob? earlier = job.IsRequeued || job.Key is null ? null : _jobs.Find(other =>
+            other is { Turn: null, DelayedUntilUs: null } && other.Order < job.Order
+            && other.Key == job.Key && other.Id.Partition.Topic == job.Id.Partition.Topic);
+        Check.That(earlier is null, $"entry {index} scans {job.Id}, but not the earlier {earlier?.Id} of its key");
+        (job.Turn, job.IsRequeued) = (++_lastTurn, false);
+    }
+
+    private void CheckKeys(LogIndex index)
+    {
+        var first = new Dictionary<(int Topic, string Key), JobId>();
+        foreach (ModelJob job in _jobs.Where(job => job is { Key: not null, Turn: not null }).OrderBy(job => job.Turn))
+        {
+            (int, string) key = (job.Id.Partition.Topic, job.Key!);
+            if (!first.TryAdd(key, job.Id))
+            {
+                Check.That(job.Holder is null, $"{job.Id} is leased after entry {index}, but {first[key]} of its key is unfinished");
+            }
+        }
+    }
+
+    private void Finish(LogIndex index, ModelJob job, JobEnd end)
+    {
+        (job.End, job.DelayedUntilUs, _finishedAt[job.Id]) = (end, null, index);
+        _jobs.Remove(job);
+        _justFinished.Add(job);
     }
 
     private void CheckJob(LogIndex index, ModelJob job, JobState state)
     {
-        job.DueUs ??= _nowUs + (PostponeMs * 1_000L);
+        Check.That(
+            job.DelayedUntilUs == (state.Phase == JobPhase.Delayed ? state.TimeUs : null),
+            $"{job.Id} is {state.Phase} after entry {index}, but its delay is '{job.DelayedUntilUs}'");
         if (job.Holder is null && state.Holder is not null)
         {
             Check.That(
@@ -259,7 +249,8 @@ internal sealed class QueueModel(ModelTopics topics)
 
     private ModelPartition PartitionOf(JobId id) => topics.Find(id.Partition.Topic)!.Partitions[id.Partition.Partition];
 
-    private bool IsRemoved(JobId id) => id.Offset < PartitionOf(id).FirstOffset || PartitionOf(id).IsHole(id.Offset);
+    private bool IsRemoved(JobId id) =>
+        topics.Find(id.Partition.Topic) is null || id.Offset < PartitionOf(id).FirstOffset || PartitionOf(id).IsHole(id.Offset);
 
     private GroupStatus Declare(StoredPolicy policy)
     {
@@ -270,22 +261,6 @@ internal sealed class QueueModel(ModelTopics topics)
     private GroupStatus Limit(int maxRunning)
     {
         _limit = maxRunning / LimitStep * LimitStep;
-        return GroupStatus.Steered;
-    }
-
-    private GroupStatus Steer(SteerJobs command)
-    {
-        _balance.Discard(command.Cancelled);
-        _balance.SendBack(command.SentBack);
-        foreach (ModelJob job in _jobs)
-        {
-            job.DueUs = command.Retried.Contains(job.Id) ? 0 : job.DueUs;
-            if (command.Cancelled.Contains(job.Id))
-            {
-                job.Cancel();
-            }
-        }
-
         return GroupStatus.Steered;
     }
 
@@ -320,7 +295,7 @@ internal sealed class QueueModel(ModelTopics topics)
         return GroupStatus.PauseSet;
     }
 
-    private GroupStatus Exchange(ExchangeJobs command)
+    private GroupStatus Exchange(LogIndex index, ExchangeJobs command)
     {
         _exchange = command;
         Dictionary<JobId, ModelJob> held =
@@ -334,82 +309,47 @@ internal sealed class QueueModel(ModelTopics topics)
                     job.IsStarted = job.IsAlone;
                     break;
                 case JobResultKind.Released or JobResultKind.Postponed or JobResultKind.LetterRejected:
-                    job.DueUs = result.Kind == JobResultKind.Postponed ? null : 0;
+                    job.DueUs = result.Kind == JobResultKind.Postponed ? _nowUs + (PostponeMs * 1_000L) : 0;
                     job.Release(isAttempt: false);
                     break;
                 default:
-                    Check.That(_withResult.Contains(job.Id) || IsRemoved(job.Id), $"{job.Id} is finished, but has no result");
-                    Check.That(
-                        result.Kind != JobResultKind.DeadLettered || job.Attempts >= _attemptsMax[command.Member],
-                        $"{job.Id} is dead-lettered after {job.Attempts} attempts");
-                    _balance.Note(job.Id, result.Kind);
-                    _jobs.Remove(job);
-                    _justFinished.Add(job.Id);
-                    if (result.Kind == JobResultKind.DeadLettered && HasJobControl)
-                    {
-                        Letters.Enqueue(job.Id);
-                    }
-
+                    End(index, job, result, command.Member);
                     break;
             }
         }
 
         foreach (FailedAttempt failure in command.Failures)
         {
-            held.GetValueOrDefault(failure.Job)?.Fail(failure.AttemptsMax);
+            held.GetValueOrDefault(failure.Job)?.Fail((command.UsesPolicy ? _policy?.Attempts : null) ?? failure.AttemptsMax);
         }
 
         return GroupStatus.Exchanged;
     }
 
-    private sealed class ModelJob(JobId id, string? key)
+    private void End(LogIndex index, ModelJob job, JobResult result, string member)
     {
-        private bool _isExhausted;
-
-        public JobId Id => id;
-
-        public string? Key => key;
-
-        public string? Holder { get; set; }
-
-        public LogIndex Lease { get; set; }
-
-        public int Attempts { get; private set; }
-
-        public bool IsAlone { get; set; }
-
-        public bool IsStarted { get; set; }
-
-        /// <summary>The end of its postponement; null until the time of the postponing entry is known.</summary>
-        public long? DueUs { get; set; } = 0;
-
-        /// <summary>Whether a cancellation named it. That has no effect while its dead letter is being stored.</summary>
-        public bool WasSelected { get; private set; }
-
-        public bool IsCancelled { get; private set; }
-
-        public void Cancel() => (WasSelected, IsCancelled, IsAlone, IsStarted) = (true, !_isExhausted, false, false);
-
-        /// <summary>After its last attempt, a job stays with its holder until its dead letter is stored.</summary>
-        public void Fail(int attemptsMax)
+        Check.That(_withResult.Contains(job.Id) || IsRemoved(job.Id), $"{job.Id} is finished, but has no result");
+        switch (result.Kind)
         {
-            if (_isExhausted)
-            {
-                return;
-            }
+            case JobResultKind.Acknowledged:
+                _balance.NoteDone();
+                Finish(index, job, JobEnd.Done);
+                break;
+            case JobResultKind.DeadLettered:
+                Check.That(job.HasFailedForGood || job.Attempts >= _attemptsMax[member], $"{job.Id} is dead-lettered after {job.Attempts} attempts");
+                Finish(index, job, JobEnd.Dead);
+                job.Letter = result.Letter;
+                _dead.Add(job);
+                Letters.Enqueue(job.Id);
+                if (_policy is not null && job.Record is { } record)
+                {
+                    _byKeptRecord[record] = job;
+                }
 
-            Attempts++;
-            (_isExhausted, IsAlone, IsStarted) = (attemptsMax > 0 && Attempts >= attemptsMax && !IsCancelled, false, false);
-            if (!_isExhausted)
-            {
-                Release(isAttempt: false);
-            }
-        }
-
-        public void Release(bool isAttempt)
-        {
-            Attempts += isAttempt ? 1 : 0;
-            (Holder, Lease, IsAlone, IsStarted, _isExhausted) = (null, LogIndex.Zero, false, false, false);
+                break;
+            default:
+                Finish(index, job, JobEnd.Expired);
+                break;
         }
     }
 }

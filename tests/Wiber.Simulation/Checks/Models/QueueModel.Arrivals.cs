@@ -1,0 +1,149 @@
+using System.Globalization;
+using System.Text;
+using Wiber.Client.Messages;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
+using Wiber.Node.Raft;
+using DeadLetter = Wiber.Client.Api.DeadLetter;
+using JobOutput = Wiber.Client.Api.Groups.JobOutput;
+using JobStatus = Wiber.Client.Api.Groups.JobStatus;
+using QueueJob = Wiber.Client.Api.Groups.QueueJob;
+
+namespace Wiber.Simulation.Checks.Models;
+
+// Messages become jobs, copies, letters and records.
+internal sealed partial class QueueModel
+{
+    private readonly HashSet<JobId> _otherGroupsCopies = [];
+    private readonly Dictionary<JobId, ModelJob> _byKeptRecord = [];
+
+    public void NoteEntry(LogEntry entry, Expectation expected)
+    {
+        _nowUs = entry.Header.TimestampUs;
+        if (expected is not { Status: ApplyStatus.Stored, Topic: { } topic, Places: { } places }
+            || !MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out _))
+        {
+            return;
+        }
+
+        bool hasChangedQueue = false;
+        while (batch.MoveNext())
+        {
+            (int partition, long offset) = places[batch.Position];
+            var id = new JobId(new TopicPartition(topic.Number, partition), offset);
+            if (topic.Name.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal))
+            {
+                // The id of a letter starts with dead:GROUP:TOPIC:PARTITION:OFFSET.
+                _withResult.Add(ParseId(Encoding.UTF8.GetString(batch.Current.Id).Split(':', '@')[2..5]));
+            }
+            else if (topic.Name.EndsWith(JobOutput.TopicSuffix, StringComparison.Ordinal))
+            {
+                _all.GetValueOrDefault(ParseId(Encoding.UTF8.GetString(batch.Current.Key).Split('/')[1..]))?.Record = id;
+            }
+            else if (!_all.ContainsKey(id))
+            {
+                hasChangedQueue |= Add(entry.Index, id, batch.Current, topic.Name);
+            }
+        }
+
+        if (hasChangedQueue)
+        {
+            Follow(entry.Index);
+        }
+    }
+
+    /// <summary>Checks that retention may remove a message or a record that a declared queue protects.</summary>
+    public void CheckRemovable(LogIndex index, JobId id)
+    {
+        Check.That(
+            _all.GetValueOrDefault(id) is null or { End: not (null or JobEnd.Dead), CancelledUs: null } || _all[id].CancelledUs <= _expiredUs,
+            $"entry {index} removes the message that job {id} keeps");
+        Check.That(
+            _byKeptRecord.GetValueOrDefault(id) is not { End: JobEnd.Dead } dead || dead.Record != id || topics.Find(dead.Id.Partition.Topic) is null,
+            $"entry {index} removes the record {id}, which a dead job keeps");
+    }
+
+    private static JobId ParseId(string[] numbers) => new(
+        new TopicPartition(int.Parse(numbers[0], CultureInfo.InvariantCulture), int.Parse(numbers[1], CultureInfo.InvariantCulture)),
+        long.Parse(numbers[2], CultureInfo.InvariantCulture));
+
+    /// <summary>Returns whether the queue must notice the message before it scans it.</summary>
+    private bool Add(LogIndex index, JobId id, in MessageView message, string topic)
+    {
+        string? addressee = SentBackMark.FindAddressee(message, topic);
+        if (addressee is not (null or Name))
+        {
+            _otherGroupsCopies.Add(id);
+            return false;
+        }
+
+        var job = new ModelJob(id, message.Has(MessageFields.Key) ? Encoding.UTF8.GetString(message.Key) : null, _all.Count);
+        _all.Add(id, job);
+        _jobs.Add(job);
+        if (addressee is not null)
+        {
+            ModelJob original = _all[id with { Offset = SentBackMark.FindOriginal(message, id.Partition.Topic, id.Partition.Partition)!.Value }];
+            FollowCopy(index, original, job);
+            Check.That(original.End != JobEnd.Dead, $"{original.Id} is still dead after entry {index} has stored its copy");
+            Check.That(original is not { End: null, Turn: not null, IsCancelled: false } || job.End is not null, $"{original.Id} also runs as {id}");
+            return true;
+        }
+
+        if (_offsets.ContainsKey(id.Partition) && message.Has(MessageFields.Headers)
+            && MessageHeader.ToTexts(message.Headers.ToArray()).TryGetValue(QueueJob.DueHeader, out string? due))
+        {
+            job.DelayedUntilUs = long.Parse(due, CultureInfo.InvariantCulture);
+        }
+
+        return job.DelayedUntilUs is not null;
+    }
+
+    private void FollowCopies(LogIndex index, IEnumerable<SentBackJob> copies)
+    {
+        foreach (SentBackJob sent in copies.Where(each => _offsets.ContainsKey(each.Original.Partition)))
+        {
+            FollowCopy(index, _all[sent.Original], _all[sent.Original with { Offset = sent.CopyOffset }]);
+        }
+    }
+
+    /// <summary>A copy replaces its original if that has failed, and is cancelled if the job continues elsewhere.</summary>
+    private void FollowCopy(LogIndex index, ModelJob original, ModelJob copy)
+    {
+        FoundJob found = Find(original.Id);
+        if (found.Id != original.Id && original.End != JobEnd.SentBack)
+        {
+            Check.That(
+                original.End is JobEnd.Dead or JobEnd.Cancelled or JobEnd.Expired && copy.End is null,
+                $"entry {index} replaces {original.Id} ({original.End}) with {copy.Id} ({copy.End})");
+            _balance.NoteCopy();
+            if (original.End != JobEnd.Dead)
+            {
+                // A reset may have cleared the total that counted the original.
+                _balance.Restart();
+            }
+
+            (original.End, original.CancelledUs) = (JobEnd.SentBack, null);
+        }
+        else if (copy is { End: null, Turn: null } && !IsRemoved(copy.Id) && Find(copy.Id).Status == JobStatus.Cancelled)
+        {
+            Check.That(found.Status is < JobStatus.Done or JobStatus.Dead, $"entry {index} cancels {copy.Id}, although {original.Id} has ended");
+            Finish(index, copy, JobEnd.Cancelled);
+        }
+    }
+
+    /// <summary>The copy for another group is no job, unless it was removed before the scan.</summary>
+    private void CountOtherGroupsCopies(JobScan scan)
+    {
+        foreach (JobId id in _otherGroupsCopies.Where(id => id.Partition.Topic == scan.Topic))
+        {
+            bool Covers(ScannedRange range) => range.Partition == id.Partition.Partition && range.From <= id.Offset && id.Offset < range.To;
+
+            if (scan.Ranges.Any(Covers) && !scan.Gaps.Any(Covers))
+            {
+                _balance.NoteCopy();
+            }
+        }
+    }
+}
