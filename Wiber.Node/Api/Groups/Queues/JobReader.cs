@@ -64,7 +64,8 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
         bool isDeleted = broker.IsDeleted(topic, id.Partition.Topic, id.Partition.Partition, id.Offset);
         bool isTrimmed = id.Offset < broker.FindBounds(topic, id.Partition.Partition)?.FirstOffset;
         FoundJob job = Read(jobs => jobs.Find(id));
-        return job.State is not null || job.Id != id ? job
+        return job.State is not null ? job
+            : job.Id != id ? Find(topic, job.Id)
             : job.Status == JobStatus.Waiting && (isDeleted || isTrimmed)
                 ? job with { Status = isDeleted ? JobStatus.Cancelled : JobStatus.Unknown }
             : FindMessage(id, isLetter: false) is { IsForOtherGroup: true } ? job with { Status = JobStatus.Unknown }
