@@ -148,7 +148,7 @@ public sealed class GroupConsumer : IWiberConsumer
         ArgumentNullException.ThrowIfNull(client);
         QueueDescription declared = await client.WaitForQueueAsync(queue, cancellationToken).ConfigureAwait(false);
 
-        // If the queue is deleted while this worker is disconnected, its next join must not run the finished jobs again.
+        // If the queue is deleted just before the join, the worker must not run the finished jobs again.
         var options = new GroupConsumerOptions { Topics = [declared.Topic], Queue = true, Start = FetchStart.Latest };
         return await JoinAsync(client, queue, configure?.Invoke(options) ?? options, cancellationToken).ConfigureAwait(false);
     }

@@ -28,6 +28,7 @@ internal sealed class MembershipKeeper(
 
     private volatile GroupAssignment _assignment = joined;
     private volatile bool _mustJoin;
+    private bool _isDeclared;
     private long _lastBeat = requests.Time.GetTimestamp();
 
     /// <summary>Begins with partitions that are new, and ends with those that are gone.</summary>
@@ -42,6 +43,7 @@ internal sealed class MembershipKeeper(
         }
 
         _assignment = assignment;
+        _isDeclared |= assignment.Policy is not null;
         queue?.Update(assignment);
         foreach (OwnedPartition begun in partitions.Take(assignment, stopping))
         {
@@ -92,7 +94,7 @@ internal sealed class MembershipKeeper(
                 if (_mustJoin)
                 {
                     // The generation of a recreated cluster is not comparable with the previous one.
-                    _assignment = await requests.JoinAsync(stopping).ConfigureAwait(false);
+                    _assignment = await (_isDeclared ? requests.RejoinDeclaredAsync(stopping) : requests.JoinAsync(stopping)).ConfigureAwait(false);
                     Take(_assignment, stopping);
                     _mustJoin = false;
                 }
@@ -245,6 +247,25 @@ internal sealed class MemberRequests(WiberClient client, string group, GroupCons
         return client.JoinGroupAsync(Group, Member, join, cancellationToken);
     }
 
+    /// <summary>Joins only while the queue is declared, because a join creates a missing queue without a policy.</summary>
+    /// <exception cref="WiberApiException">The queue was deleted, or see <see cref="JoinAsync"/>.</exception>
+    public async Task<GroupAssignment> RejoinDeclaredAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await client.GetQueueAsync(Group, cancellationToken).ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup)
+        {
+            throw Deleted();
+        }
+
+        GroupAssignment joined = await JoinAsync(cancellationToken).ConfigureAwait(false);
+        return joined.Policy is null ? throw Deleted() : joined;
+
+        WiberApiException Deleted() => new("queue_deleted", null, GroupErrors.DescribeDeletion(Group));
+    }
+
     /// <exception cref="WiberApiException">Refused, or no node answered in time.</exception>
     public Task<GroupAssignment> HeartbeatAsync(GroupHeartbeat heartbeat, TimeSpan wait, CancellationToken cancellationToken) =>
         client.HeartbeatAsync(Group, Member, heartbeat, wait, cancellationToken);
@@ -306,6 +327,10 @@ internal static class GroupErrors
     /// heartbeat can tell that another consumer has taken the name.
     /// </summary>
     public static bool IsOfEndedSession(WiberApiException error) => IsGivenUp(error) || error.Code == WiberErrorCodes.MemberReplaced;
+
+    public static string DescribeDeletion(string queue) =>
+        $"queue \"{queue}\" was deleted while this worker was disconnected; "
+        + "declare it with wiber queue create or New-WiberQueue, and start the worker again";
 
     /// <summary>A node that is behind may not know what the group's assignment knows already.</summary>
     public static bool IsNotThereYet(WiberApiException error) =>

@@ -83,7 +83,7 @@ public sealed class GetWiberConsumerGroupCommand : ClusterCommand
 }
 
 /// <summary>Deletes consumer groups and their committed offsets.</summary>
-/// <remarks>The group must have no members. A new group with the same name starts without committed offsets.</remarks>
+/// <remarks>The group must have no members. A queue loses its policy and the states of its jobs, and its topics stay.</remarks>
 /// <example>
 /// <code>Remove-WiberConsumerGroup audit -Confirm:$false</code>
 /// Deletes a group without prompting for confirmation.
@@ -110,7 +110,7 @@ public sealed class RemoveWiberConsumerGroupCommand : ClusterCommand
         {
             Guard(name, () =>
             {
-                if (ShouldProcess($"group {name} with its offsets, cluster of {connection.ConfigOrAddresses}", "Delete"))
+                if (ShouldProcess($"group {name} with its offsets and any queue policy and job states, cluster of {connection.ConfigOrAddresses}", "Delete"))
                 {
                     Await(token => connection.Client.DeleteGroupAsync(name, token));
                 }

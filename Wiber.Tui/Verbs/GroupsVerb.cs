@@ -83,12 +83,13 @@ internal static class GroupsVerb
             verbs.CreateDelete(
                 "Delete a group and its committed offsets.",
                 """
-                The group must have no members. Asks for confirmation unless you specify --yes.
+                The group must have no members. A queue loses its policy and the states of its jobs, and its topics stay. Asks for
+                confirmation unless you specify --yes.
 
                 Examples:
                   wiber groups delete billing
                 """,
-                group => $"Delete group {group} and its committed offsets?",
+                group => $"Delete group {group} and its committed offsets? A queue also loses its policy and its dead jobs.",
                 (client, group, cancellationToken) => client.DeleteGroupAsync(group, cancellationToken)));
     }
 

@@ -99,7 +99,8 @@ internal sealed class AdmissionControl(
         }
 
         ThrowIfRejected(CommandRules.ValidateCompaction(command) ?? _commands.ValidateSession(command));
-        ThrowIfRejected(_commands.ValidateTopicOptions(command) ?? CommandRules.ValidateVersion(command, broker.ClusterVersion));
+        ThrowIfRejected(QueueTopicRules.Check(broker, caller, command, settings.Topics.AutoCreate));
+        ThrowIfRejected(CommandRules.ValidateTopicOptions(command) ?? CommandRules.ValidateVersion(command, broker.ClusterVersion));
         limits.Require(command);
         if (command is StageOffsets stage)
         {

@@ -95,13 +95,8 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         : null;
 
     /// <summary>The reason why the options of a topic cannot be in the log, or null.</summary>
-    public Problem? ValidateTopicOptions(BrokerCommand command) =>
-        command is AlterTopic { Config: { Compaction: not null } or { HasRetention: true, DeletesFinished: false } } alter
-            && broker.Groups.ListDeclared().Any(each => each.Topic == alter.Name)
-            ? Problem.InvalidArgument(
-                $"topic \"{alter.Name}\" belongs to a declared queue, whose unfinished jobs these settings would delete; "
-                + "change the queue's retention with wiber queue set or Set-WiberQueue")
-        : command is not TopicConfigCommand { Config.DeletesFinished: true } topic ? null
+    public static Problem? ValidateTopicOptions(BrokerCommand command) =>
+        command is not TopicConfigCommand { Config.DeletesFinished: true } topic ? null
         : topic.Name is PlannedDelivery.WaitingTopic or ReplyAddress.RepliesTopic
             ? Problem.InvalidArgument($"topic \"{topic.Name}\" is used by Wiber itself and cannot delete finished messages")
         : topic.Config.Compaction is not null

@@ -52,16 +52,22 @@ internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, Admis
     /// <exception cref="ProblemException">It was rejected or not applied, or the outcome is unknown.</exception>
     public async Task<ApplyOutcome> ProposeAsync(BrokerCommand command, Caller caller)
     {
-        admission.RequireCommand(caller, command);
-        ClaimResource? claim = admission.Quotas.Reserve(caller, command);
+        BrokerCommand[] parts = [command, .. (command as DeclareQueue)?.Topics ?? []];
+        Array.ForEach(parts, part => admission.RequireCommand(caller, part));
+        var claims = new List<ClaimResource>();
         try
         {
-            PublishResult result = await AppendAsync(claim is null ? [Encode(command)] : [Encode(command), Encode(claim)]);
+            foreach (ClaimResource claim in parts.Select(part => admission.Quotas.Reserve(caller, part)).OfType<ClaimResource>())
+            {
+                claims.Add(claim);
+            }
+
+            PublishResult result = await AppendAsync([Encode(command), .. claims.Select(Encode)]);
             return PublishProblems.RequireApplied(leadership, result, caller.Request)[0];
         }
         finally
         {
-            admission.Quotas.Release(claim);
+            claims.ForEach(admission.Quotas.Release);
         }
     }
 

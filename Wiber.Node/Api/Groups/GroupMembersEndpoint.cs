@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups.Queues;
@@ -24,7 +25,7 @@ namespace Wiber.Node.Api.Groups;
 /// </summary>
 /// <remarks>
 /// The first two answer with a <see cref="GroupAssignment"/>. Errors: 307 not_leader, 400 invalid_argument, 404 unknown_member, 409
-/// member_replaced, group_active, too_many_in_group, 503 no_leader, overloaded, 504 outcome_unknown.
+/// member_replaced, queue_deleted, group_active, too_many_in_group, 503 no_leader, overloaded, 504 outcome_unknown.
 /// </remarks>
 /// <param name="broker">The groups, as this node has applied them.</param>
 /// <param name="leadership">Only the leader answers.</param>
@@ -202,7 +203,11 @@ internal sealed class GroupMembersEndpoint(
     private MemberAssignment Find(HttpRequest request, string group, string member, LogIndex joinedAt)
     {
         MemberAssignment found = broker.Groups.FindAssignment(group, member)
-            ?? throw new ProblemException(GroupProblems.Of(GroupStatus.UnknownMember, group, member));
+
+            // A worker joins again after unknown_member, which would create the queue without its policy.
+            ?? throw new ProblemException(broker.Groups.IsQueueDeleted(group, after: joinedAt)
+                ? new Problem(StatusCodes.Status409Conflict, ProblemCode.QueueDeleted, GroupErrors.DescribeDeletion(group))
+                : GroupProblems.Of(GroupStatus.UnknownMember, group, member));
         GroupPath.RequireTopics(request, found.Member.Topics);
         return found.Member.JoinedAt == joinedAt
             ? found

@@ -160,7 +160,13 @@ internal sealed class TopicsAnswer(
             return bounds.FirstOffset;
         }
 
-        await proposer.ProposeAsync(new TrimPartitions([new PartitionBeginning(known.Number, partition, first)]), call.Access.Caller);
+        var trim = new TrimPartitions([new PartitionBeginning(known.Number, partition, first)]);
+        if (QueueTopicRules.Check(broker, call.Access.Caller, trim, settings.Topics.AutoCreate) is { } damage)
+        {
+            throw new KafkaException(KafkaError.PolicyViolation, damage.Detail);
+        }
+
+        await proposer.ProposeAsync(trim, call.Access.Caller);
         return broker.FindBounds(topic, partition)?.FirstOffset ?? first;
     }
 

@@ -114,6 +114,8 @@ internal sealed class ClusterLimits(LimitOptions options, MessageBroker broker)
             CreateTopic create when broker.FindTopic(create.Name) is null => FindRefusal(create.Config.Partitions, newTopics: 1),
             AlterTopic alter when broker.FindTopic(alter.Name) is { } topic =>
                 FindRefusal(alter.Config.Partitions - topic.Partitions.Count, newTopics: 0),
+            DeclareQueue declare when declare.Topics.OfType<CreateTopic>().ToArray() is var created
+                && FindRefusal(created.Sum(each => each.Config.Partitions), created.Length) is { } full => full,
             GroupCommand group when MayCreateGroup(group) && IsNewGroup(group.Group) =>
                 broker.Groups.Count >= GroupsMax ? GroupProblems.TooManyGroups(GroupsMax, options.GroupsMax) : null,
             _ => null,

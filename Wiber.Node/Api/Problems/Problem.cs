@@ -168,6 +168,8 @@ internal static class ProblemCode
     /// <summary>409: another consumer joined the group under this name since.</summary>
     public const string MemberReplaced = "member_replaced";
 
+    public const string QueueDeleted = "queue_deleted";
+
     /// <summary>409: the partition is not the member's.</summary>
     public const string NotOwner = "not_owner";
 

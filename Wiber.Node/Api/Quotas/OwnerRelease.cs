@@ -28,7 +28,8 @@ internal sealed class OwnerRelease(
     /// <exception cref="ProblemException">A deletion failed, or its outcome is unknown.</exception>
     public async Task RunAsync(OwnedResource[] selected, CancellationToken aborted)
     {
-        foreach (OwnedResource resource in Resources.Intersect(selected))
+        // The topics of a declared queue can be deleted only after the queue.
+        foreach (OwnedResource resource in Resources.Intersect(selected).OrderBy(each => each == OwnedResource.Topics))
         {
             await (resource switch
             {

@@ -117,7 +117,9 @@ internal sealed class TopicChanges(
 
         // A delivery in flight names its topic only by name, and must not reach a recreated one.
         using IDisposable held = await delays.HoldAsync(stopping);
-        ApplyOutcome outcome = await proposer.ProposeAsync(new DeleteTopic(topic), caller);
+
+        // Admission must see every declaration of a queue on this topic.
+        ApplyOutcome outcome = await RunExclusiveAsync(() => proposer.ProposeAsync(new DeleteTopic(topic), caller), stopping);
         if (outcome.Status != ApplyStatus.TopicDeleted)
         {
             throw new ProblemException(TopicProblems.Of(outcome, topic));

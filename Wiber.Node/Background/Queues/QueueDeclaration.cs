@@ -38,6 +38,27 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
 
     public IEnumerable<QueueStep> Run()
     {
+        // A publisher can create a topic after the plan was made.
+        do
+        {
+            TopicFailure = null;
+            foreach (QueueStep step in Declare())
+            {
+                yield return step;
+            }
+        }
+        while (TopicFailure?.Status == ApplyStatus.TopicExists);
+    }
+
+    /// <summary>Without any limit, <see cref="TopicConfig.DeletesFinished"/> would delete done jobs within minutes.</summary>
+    private static TopicConfig KeepUnfinished(TopicConfig config, long? retentionMs)
+    {
+        config = config with { RetentionMs = retentionMs ?? config.RetentionMs };
+        return config with { DeletesFinished = config.HasRetention || (config.DeletesFinished && retentionMs is null) };
+    }
+
+    private IEnumerable<QueueStep> Declare()
+    {
         var group = broker.Groups.DescribeGroup(queue);
         if (group is { Jobs: null, Members.Count: > 0 })
         {
@@ -66,7 +87,7 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
             : config.DeletesFinished && RetentionMs is null ? QueueStart.LatestKeepingEarlier
             : QueueStart.Latest;
         var declare = new DeclareQueue(queue, policy, start);
-        foreach (QueueStep step in Propose([.. PlanTopics(new QueueTopics(policy.Topic)), declare]))
+        foreach (QueueStep step in Propose(declare, PlanTopics(new QueueTopics(policy.Topic))))
         {
             yield return step;
         }
@@ -76,19 +97,17 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
             : DescribeSkipped(declare);
     }
 
-    /// <summary>Without any limit, <see cref="TopicConfig.DeletesFinished"/> would delete done jobs within minutes.</summary>
-    private static TopicConfig KeepUnfinished(TopicConfig config, long? retentionMs)
+    private IEnumerable<QueueStep> Propose(DeclareQueue declare, TopicConfigCommand[] topics)
     {
-        config = config with { RetentionMs = retentionMs ?? config.RetentionMs };
-        return config with { DeletesFinished = config.HasRetention || (config.DeletesFinished && retentionMs is null) };
-    }
-
-    private IEnumerable<QueueStep> Propose(BrokerCommand[] commands)
-    {
-        // A missing right or an unfinished upgrade must not leave topics behind.
-        foreach (BrokerCommand command in commands.TakeLast(1).Concat(commands.SkipLast(1)))
+        BrokerCommand[] commands = [declare with { Topics = topics }];
+        if (!broker.Supports(ClusterFeature.JobRows))
         {
-            yield return new QueueStep.Validate(command);
+            // An older cluster needs an entry for each topic, so at least a missing right must not leave some of them behind.
+            commands = [.. topics, declare];
+            foreach (BrokerCommand command in topics.Prepend<BrokerCommand>(declare))
+            {
+                yield return new QueueStep.Validate(command);
+            }
         }
 
         foreach (QueueStep.Propose propose in commands.Select(command => new QueueStep.Propose(command)))
@@ -98,7 +117,7 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
             {
                 Status = group.Status;
             }
-            else if (propose.Outcome.Status is not (ApplyStatus.TopicCreated or ApplyStatus.TopicExists or ApplyStatus.TopicAltered))
+            else if (propose.Outcome.Status is not (ApplyStatus.TopicCreated or ApplyStatus.TopicAltered))
             {
                 TopicFailure = propose.Outcome;
                 yield break;
@@ -116,13 +135,15 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
 
         // A limit that an operator puts on the dead letters of a declared queue is deliberate.
         bool isDeclared = broker.Groups.ListDeclared().Any(each => each.Topic == topics.Jobs);
+        TopicConfig KeepLetters(TopicConfig config) =>
+            isDeclared ? config : config with { RetentionMs = 0, RetentionBytes = 0, RetentionMessages = 0, DeletesFinished = false };
+
         long? retentionMs = RetentionMs ?? (broker.FindConfig(topics.Jobs) is null ? RetentionMsDefault : null);
         TopicConfigCommand?[] commands =
         [
             Change(topics.Jobs, config => KeepUnfinished(config, retentionMs)),
-            Change(topics.Dead, config => isDeclared
-                ? config
-                : config with { RetentionMs = 0, RetentionBytes = 0, RetentionMessages = 0, DeletesFinished = false }),
+            Change(topics.Dead, KeepLetters),
+            broker.FindConfig(topics.Fallback) is null ? null : Change(topics.Fallback, KeepLetters),
             Change(topics.Records, config => config with { RetentionMs = retentionMs ?? config.RetentionMs }),
         ];
         return [.. commands.OfType<TopicConfigCommand>()];
@@ -134,7 +155,14 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
             || topic.EndsWith(JobOutput.TopicSuffix, StringComparison.Ordinal) ? "Wiber uses that name itself; choose another one"
         : broker.FindConfig(topic)?.Compaction is not null ? "it is compacted, so jobs with the same key would replace each other"
         : !TopicName.TryValidate(topic, out string problem) ? problem
-        : JobOutput.FindTopicProblem(topic);
+        : JobOutput.FindTopicProblem(topic) ?? FindConflict(new QueueTopics(topic));
+
+    private string? FindConflict(QueueTopics topics) => (
+        from name in new[] { topics.Dead, topics.Records }
+        let config = broker.FindConfig(name)
+        let problem = config is null ? null : topics.FindProblem(name, config)
+        where problem is not null
+        select $"alter or delete topic \"{name}\" first: {problem}").FirstOrDefault();
 
     private string? DescribeSkipped(DeclareQueue declared)
     {

@@ -42,10 +42,7 @@ internal sealed class MembershipApplier(GroupStep step)
     {
         ConsumerGroup group = step.Table.Find(command.Group) ?? new ConsumerGroup(command.Group);
         string[] topics = [command.Policy.Topic];
-        GroupStatus? problem = step.Topics.FindTopic(command.Policy.Topic) is null ? GroupStatus.UnknownPartition
-            : group.Table is null && step.Table.IsFull ? GroupStatus.TooManyGroups
-            : FindKindRefusal(group, isQueue: true, topics);
-        if (problem is { } status)
+        if (FindRefusal(command) is { } status)
         {
             return GroupStep.Refuse(command, status);
         }
@@ -54,6 +51,17 @@ internal sealed class MembershipApplier(GroupStep step)
         new OffsetApplier(step).StartQueue(edit, topics, command.Start != QueueStart.Earliest, finishesEarlier: command.Start == QueueStart.Latest);
         edit.SetPolicy(command.Policy);
         return GroupStep.Done(edit, GroupStatus.Steered);
+    }
+
+    /// <summary>Why a declaration is rejected, or null. Its topics need not be applied yet.</summary>
+    public GroupStatus? FindRefusal(DeclareQueue command)
+    {
+        ConsumerGroup group = step.Table.Find(command.Group) ?? new ConsumerGroup(command.Group);
+        int missing = command.Topics.Where(topic => topic.Name == command.Policy.Topic)
+            .Sum(topic => topic.Config.Partitions - (step.Topics.FindTopic(topic.Name)?.PartitionCount ?? 0));
+        return missing <= 0 && step.Topics.FindTopic(command.Policy.Topic) is null ? GroupStatus.UnknownPartition
+            : group.Table is null && step.Table.IsFull ? GroupStatus.TooManyGroups
+            : FindKindRefusal(group, isQueue: true, [command.Policy.Topic], Math.Max(0, missing));
     }
 
     /// <summary>Creates a group or changes its kind, as needed for a member that joins.</summary>
@@ -144,14 +152,14 @@ internal sealed class MembershipApplier(GroupStep step)
         return outcome;
     }
 
-    private GroupStatus? FindKindRefusal(ConsumerGroup group, bool isQueue, string[] subscription)
+    private GroupStatus? FindKindRefusal(ConsumerGroup group, bool isQueue, string[] subscription, int newPartitions = 0)
     {
         if (!isQueue)
         {
             return group.Queue is not null && (group.IsActive || group.MustStayQueue) ? GroupStatus.QueueInUse : null;
         }
 
-        int added = new OffsetApplier(step).ListPartitions(subscription).Count(partition => group.FindOffset(partition) is null);
+        int added = newPartitions + new OffsetApplier(step).ListPartitions(subscription).Count(partition => group.FindOffset(partition) is null);
         return group.Queue is null && group.IsActive ? GroupStatus.PartitionsAssigned
             : added > 0 && added > GroupLimits.OffsetsMax - step.Table.OffsetCount ? GroupStatus.TooManyOffsets
             : null;

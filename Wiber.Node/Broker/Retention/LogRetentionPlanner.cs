@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
@@ -36,7 +37,10 @@ internal sealed class LogRetentionPlanner(TopicTable topics, ConsumerGroups grou
     {
         // The unfinished and dead jobs of a declared queue never expire.
         HashSet<string> kept =
-            [PlannedDelivery.WaitingTopic, .. groups.ListDeclared().SelectMany(each => new[] { each.Topic, each.Topic + DeadLetter.TopicSuffix })];
+        [
+            PlannedDelivery.WaitingTopic,
+            .. groups.ListDeclared().Select(each => new QueueTopics(each.Topic)).SelectMany(each => new[] { each.Jobs, each.Dead, each.Fallback }),
+        ];
         return
         [
             .. topics.ToArray()

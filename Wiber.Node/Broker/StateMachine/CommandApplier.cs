@@ -36,6 +36,8 @@ internal sealed class CommandApplier(AppliedState state)
             AlterTopic alter => _topics.Apply(entry, alter),
             DeleteTopic delete => _topics.Apply(entry, delete),
             DeleteMessage delete => _topics.Apply(entry, delete),
+            DeclareQueue { Topics.Count: > 0 } declare => _topics.Apply(entry, declare),
+            DeleteGroup delete => Apply(entry, delete),
             ReportSilence report => Apply(entry, report),
             GroupCommand group => ApplyOutcome.OfGroup(
                 entry,
@@ -105,6 +107,18 @@ internal sealed class CommandApplier(AppliedState state)
         }
 
         return ApplyOutcome.OfCommand(entry, status, changed?.Definition.Topic ?? "");
+    }
+
+    private ApplyOutcome Apply(LogEntry entry, DeleteGroup command)
+    {
+        bool isDeclared = state.Groups.FindPolicy(command.Group) is not null;
+        GroupOutcome outcome = state.Groups.Apply(command, entry.Index, state.Changes.Groups, entry.Header.TimestampUs);
+        if (isDeclared && outcome.Status == GroupStatus.Deleted)
+        {
+            state.Groups.NoteQueueDeletion(command.Group, entry.Index);
+        }
+
+        return ApplyOutcome.OfGroup(entry, outcome);
     }
 
     private ApplyOutcome Apply(LogEntry entry, ReportSilence command)

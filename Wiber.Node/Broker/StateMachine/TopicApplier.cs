@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
@@ -60,6 +61,43 @@ internal sealed class TopicApplier(AppliedState state)
         Note(topic, topics.Alter(topic, command.Config, entry.Index), wasCompacted);
         state.Owners.AddPartitions(topic.Name, added);
         return ApplyOutcome.OfTopic(entry, ApplyStatus.TopicAltered, topic, TellGroups(entry, topic));
+    }
+
+    /// <summary>Applies a declaration with its topics, or nothing. A rejection by a topic has that topic's status.</summary>
+    public ApplyOutcome Apply(LogEntry entry, DeclareQueue command)
+    {
+        (int newTopics, int newPartitions) = (0, 0);
+        foreach (TopicConfigCommand change in command.Topics)
+        {
+            TopicState? known = state.Topics.Find(change.Name);
+            int added = change.Config.Partitions - (known?.Partitions.Count ?? 0);
+            (newTopics, newPartitions) = (newTopics + (known is null ? 1 : 0), newPartitions + added);
+            ApplyStatus? problem = change is CreateTopic && known is not null ? ApplyStatus.TopicExists
+                : change is AlterTopic && known is null ? ApplyStatus.UnknownTopic
+                : added < 0 ? ApplyStatus.FewerPartitions
+                : newTopics > Math.Min(BrokerLimits.TopicsMax - state.Topics.Count, int.MaxValue - state.Topics.NextNumber) ? ApplyStatus.TooManyTopics
+                : newPartitions > BrokerLimits.PartitionsMax - state.Topics.PartitionCount ? ApplyStatus.TooManyPartitions
+                : null;
+            if (problem is { } status)
+            {
+                return ApplyOutcome.OfCommand(entry, status, change.Name);
+            }
+        }
+
+        if (state.Groups.FindRefusal(command, entry.Index) is { } refusal)
+        {
+            return ApplyOutcome.OfGroup(entry, GroupStep.Refuse(command, refusal));
+        }
+
+        ulong digest = 0;
+        foreach (TopicConfigCommand change in command.Topics)
+        {
+            ApplyOutcome outcome = change is CreateTopic create ? Apply(entry, create) : Apply(entry, (AlterTopic)change);
+            digest = outcome.AddTo(new LogHash(entry.Index, digest)).Hash;
+        }
+
+        GroupOutcome declared = state.Groups.Apply(command, entry.Index, state.Changes.Groups, entry.Header.TimestampUs);
+        return ApplyOutcome.OfGroup(entry, declared with { Digest = LogHash.Mix(digest, declared.Digest) });
     }
 
     public ApplyOutcome Apply(LogEntry entry, DeleteTopic command)

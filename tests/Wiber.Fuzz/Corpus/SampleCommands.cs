@@ -69,6 +69,10 @@ internal static class SampleCommands
         },
         new SteerJobs("jobs") { Cancelled = [new(Partition, 3)], Retried = [new(Partition, 4)], SentBack = [new(new(Partition, 5), 9)] },
         new DeclareQueue("jobs", StoredPolicy.CreateDefault("jobs"), QueueStart.Latest),
+        new DeclareQueue("jobs", StoredPolicy.CreateDefault("jobs"))
+        {
+            Topics = [new AlterTopic("jobs", TopicConfig.Default), new CreateTopic("jobs.job-output", TopicDefaults.Of("jobs.job-output", 1))],
+        },
         new LimitQueue("jobs", 4),
         new MaintainQueue("jobs") { CalendarUs = 5, ExpiredUs = 3 },
         new SteerJobs("jobs") { Retried = [new(new(1, 0), 7)], By = "ana" },

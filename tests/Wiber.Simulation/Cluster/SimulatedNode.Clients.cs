@@ -2,6 +2,7 @@ using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Clock;
@@ -69,8 +70,8 @@ internal sealed partial class SimulatedNode
         }
         catch (ProblemException exception)
         {
-            // A client may try settings that would delete the jobs of a declared queue.
-            bool mayBeInvalid = command is AlterTopic alter && Broker.Groups.ListDeclared().Any(queue => queue.Topic == alter.Name);
+            // A client may try a change that would damage a declared queue.
+            bool mayBeInvalid = QueueTopicRules.Check(Broker, default, command!, autoCreate: true) is not null;
             return mayBeInvalid ? exception.Problem : RequireTransient(exception.Problem);
         }
     }

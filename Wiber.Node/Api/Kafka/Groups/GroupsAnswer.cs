@@ -211,7 +211,9 @@ internal sealed class GroupsAnswer(
 
     private async Task<KafkaError> DeleteAsync(string group, KafkaCall call)
     {
-        if (coordinator.TryAsk(group, (running, _) => running.MemberCount, out int members) && members > 0)
+        // To a Kafka tool, a declared queue without workers looks like an abandoned group.
+        if ((coordinator.TryAsk(group, (running, _) => running.MemberCount, out int members) && members > 0)
+            || groups.FindPolicy(group) is not null)
         {
             return KafkaError.NonEmptyGroup;
         }

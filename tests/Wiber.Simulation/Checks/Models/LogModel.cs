@@ -186,6 +186,7 @@ internal sealed class LogModel
         AlterTopic alter => ChangeTopics(_topics.Apply(index, alter)),
         DeleteTopic delete => NoteDeletion(entry, delete.Name, ChangeTopics(_topics.Apply(index, delete))),
         DeleteMessage delete => _topics.Apply(index, delete),
+        DeclareQueue { Topics.Count: > 0 } declare => Declare(entry, declare),
         GroupCommand { Group: QueueModel.Name } queue => Queue.Apply(entry, queue),
         GroupCommand group => _groups.Apply(index, group),
         TransactionCommand transaction => ApplyTransaction(entry, transaction),
@@ -199,6 +200,30 @@ internal sealed class LogModel
         ReserveProducerIds => ReserveIds(entry),
         _ => throw new SimulationException($"nobody expects a {command.GetType().Name} in entry {index}"),
     };
+
+    /// <summary>A declaration that no longer fits one of its topics changes none of them.</summary>
+    private Expectation Declare(LogEntry entry, DeclareQueue declare)
+    {
+        ApplyStatus? problem = declare.Topics.Select<TopicConfigCommand, ApplyStatus?>(change => (change, Topics.Find(change.Name)) switch
+        {
+            (CreateTopic, not null) => ApplyStatus.TopicExists,
+            (AlterTopic, null) => ApplyStatus.UnknownTopic,
+            (_, { } known) when change.Config.Partitions < known.Partitions.Count => ApplyStatus.FewerPartitions,
+            _ => null,
+        }).FirstOrDefault(status => status is not null);
+        if (problem is { } rejection)
+        {
+            return new Expectation(rejection);
+        }
+
+        bool hasTopic = Topics.Find(declare.Policy.Topic) is not null || declare.Topics.Any(change => change.Name == declare.Policy.Topic);
+        foreach (TopicConfigCommand change in hasTopic ? declare.Topics : [])
+        {
+            Expect(entry, entry.Index, change);
+        }
+
+        return Expect(entry, entry.Index, declare with { Topics = [] });
+    }
 
     private Expectation ApplyTransaction(LogEntry entry, TransactionCommand command)
     {

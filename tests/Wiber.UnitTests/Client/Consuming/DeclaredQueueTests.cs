@@ -146,17 +146,6 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
         Assert.Equal("dead", (await job.GetAsync()).State);
     }
 
-    [Fact]
-    public async Task Deleting_the_topic_ends_the_declaration()
-    {
-        await _admin.CreateQueueAsync("gone");
-        await _admin.LimitQueueAsync("gone", 2);
-
-        await _admin.DeleteTopicAsync("gone");
-
-        await RejectAsync("has no policy", _admin.StartJobAsync("gone", "job"));
-    }
-
     private static async Task RejectAsync(string error, Task request) =>
         Assert.Contains(error, (await Assert.ThrowsAsync<WiberApiException>(() => request)).Message, StringComparison.Ordinal);
 }

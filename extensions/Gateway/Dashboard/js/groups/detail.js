@@ -187,7 +187,7 @@ function warningsOf({ expired = 0, partitions }) {
 async function deleteGroup(button, name, section) {
   const isSure = await confirm({
     title: `Delete the group ${name}?`,
-    text: 'The committed offsets are deleted. The messages remain.',
+    text: 'The committed offsets are deleted, and so are the policy and job states of a queue. The messages remain.',
     action: 'Delete group',
   });
   if (!isSure) {
