@@ -103,6 +103,64 @@ public sealed class DeclaredQueueTests(ThreeStrictNodes shared) : IClassFixture<
         _ = await Record.ExceptionAsync(() => doomed.CloseAsync(TimeSpan.Zero).AsTask());
     }
 
+    [Fact]
+    public async Task A_permanent_failure_is_reported_to_the_next_leader()
+    {
+        using var deadline = new CancellationTokenSource(Deadline);
+        await Client.CreateQueueAsync("invalid", new() { PauseMs = 10, PauseMsMax = 20 });
+        string leader = await _cluster.WaitForLeaderAsync();
+        JobHandle job = await Client.StartJobAsync("invalid", "job");
+        await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(Client, "invalid", options => options with { SessionTimeout = Deadline });
+        int runs = 0;
+
+        _ = worker.HandleAsync(
+            async (message, _) =>
+            {
+                if (Interlocked.Increment(ref runs) == 1)
+                {
+                    await _cluster.Node(leader).KillAsync();
+                    message.FailPermanently("no such customer");
+                }
+            },
+            deadline.Token);
+
+        Assert.True(await job.WaitAsync(deadline.Token) is { State: "dead", Attempts: 1, LastError: "no such customer" });
+        await deadline.CancelAsync();
+    }
+
+    [Fact]
+    public async Task A_permanent_failure_without_a_letter_survives_the_crash_of_its_worker_and_of_all_nodes()
+    {
+        using var deadline = new CancellationTokenSource(Deadline);
+        await Client.CreateQueueAsync("final", new() { PauseMs = 10, PauseMsMax = 20 });
+
+        // The rejection of the letter holds the job between its failure and its death.
+        await Client.AlterTopicAsync("final.dead", new() { MessageBytesMax = 1 });
+        JobHandle job = await Client.StartJobAsync("final", "job");
+        using WiberClient doomedClient = _cluster.CreateClient(Deadline);
+        GroupConsumer doomed = await GroupConsumer.JoinQueueAsync(doomedClient, "final");
+        _ = doomed.HandleAsync(
+            (message, _) =>
+            {
+                message.FailPermanently("no such customer");
+                return Task.CompletedTask;
+            },
+            deadline.Token);
+        await TestCluster.WaitUntilAsync(async () => (await job.GetAsync()).LastError is not null, "the failure");
+
+        doomedClient.Dispose();
+        await _cluster.KillAllAsync();
+        await _cluster.StartAllAsync();
+        await _cluster.WaitForLeaderAsync();
+        await Client.AlterTopicAsync("final.dead", new() { MessageBytesMax = 1_000 });
+        await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(Client, "final");
+        _ = worker.HandleAsync((_, _) => Task.CompletedTask, deadline.Token);
+
+        Assert.True(await job.WaitAsync(deadline.Token) is { State: "dead", Attempts: 1, LastError: "no such customer" });
+        await deadline.CancelAsync();
+        _ = await Record.ExceptionAsync(() => doomed.CloseAsync(TimeSpan.Zero).AsTask());
+    }
+
     [UnixFact("needs sh and env")]
     public async Task A_mistyped_name_suggests_the_queue_and_creates_nothing()
     {

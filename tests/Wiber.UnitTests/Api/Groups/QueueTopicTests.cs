@@ -61,6 +61,33 @@ public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNod
         await _admin.AlterTopicAsync("set.dead", new() { MessageBytesMax = 1_000, RetentionMessages = 5 });
     }
 
+    [Theory]
+    [InlineData("deleted")]
+    [InlineData("expired")]
+    public async Task A_dead_job_outlives_its_letter_and_keeps_its_topic_from_being_emptied(string queue)
+    {
+        await _admin.CreateQueueAsync(queue, new() { Attempts = 1 });
+        JobHandle job = await _admin.StartJobAsync(queue, "job");
+        await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(_admin, queue);
+        int runs = 0;
+        _ = worker.HandleAsync((_, _) => Interlocked.Increment(ref runs) == 1 ? throw new InvalidDataException() : Task.CompletedTask, _deadline.Token);
+        Assert.Equal("dead", (await job.WaitAsync(_deadline.Token)).State);
+
+        await (queue == "deleted" ? _admin.DeleteTopicAsync("deleted.dead") : _admin.AlterTopicAsync("expired.dead", new() { RetentionMs = 1 }));
+        await TestCluster.WaitUntilAsync(
+            () => Task.FromResult(node.Broker.FindTopic(queue + ".dead") is null or { Partitions: [{ MessageCount: 0 }] }), "the letter to go");
+        using var empty = new HttpRequestMessage(HttpMethod.Delete, $"/v1/topics/{queue}/messages")
+        {
+            Headers = { Authorization = new("Bearer", node.TokenOf(ApiRole.Admin)) },
+        };
+        using HttpResponseMessage emptied = await node.Http.SendAsync(empty);
+
+        Assert.Contains("wiber jobs cancel", await emptied.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.True(await job.GetAsync() is { State: "dead", Preview: "job" });
+        await _admin.RetryJobsAsync(queue, [job.ToRange()]);
+        Assert.Equal("done", (await job.WaitAsync(_deadline.Token)).State);
+    }
+
     [Fact]
     public async Task Kafka_clients_delete_neither_the_queue_nor_its_unfinished_jobs()
     {
