@@ -26,9 +26,12 @@ internal sealed class ModelUser(ModelWorld world)
             $"payload {world.Node.Log.Count}",
             Id: world.Chance(50) ? $"id {world.Random.Next(Ids)}" : null,
             Key: world.Chance(60) ? $"key {world.Random.Next(Keys)}" : null);
-        long? dueUs = Model.HasRows && world.Chance(20) ? world.Node.WallUs + world.Pick([1, 4_000_000, 100_000_000]) : null;
-        MessageHeader[] headers = dueUs is null ? [] : [new(QueueJob.DueHeader, $"{dueUs}")];
         int partition = world.Random.Next(world.Broker.FindConfig(ModelWorld.Topic)!.Partitions);
+
+        // An undeclared queue without workers does not notice a new partition, so it would not delay the job.
+        bool canDelay = Model.HasRows && (Model.Policy.IsDeclared || partition < world.Broker.Groups.FindOffsets(ModelWorld.Queue)!.Count);
+        long? dueUs = canDelay && world.Chance(20) ? world.Node.WallUs + world.Pick([1, 4_000_000, 100_000_000]) : null;
+        MessageHeader[] headers = dueUs is null ? [] : [new(QueueJob.DueHeader, $"{dueUs}")];
         MessageOutcome stored = world.Node.Publish(ModelWorld.Topic, partition, message with { Headers = headers })[0];
         JobId position = world.PositionOf(ModelWorld.Topic, stored);
         world.Note($"{(stored.Duplicate ? "repeat" : "start")} {ModelJob.Describe(position)} {message.Id} {message.Key} {dueUs - world.Node.WallUs}");
