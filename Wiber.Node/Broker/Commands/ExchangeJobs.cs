@@ -13,7 +13,7 @@ namespace Wiber.Node.Broker.Commands;
 /// i32 count; per failure: i32 topic, i32 partition, i64 offset, i32 attempts max
 /// u8 has scan; the scan
 /// only with details: per result: i64 delay ms, u8 has letter, its position, text error; per failure: text error; the scan's
-/// only if it uses the policy: u8 1
+/// only with row fields: u8 uses policy; per run of the scan: i64 due time
 /// </code>
 /// </summary>
 /// <param name="Group">The queue's name.</param>
@@ -44,7 +44,10 @@ internal sealed record ExchangeJobs(string Group, string Member, LogIndex Joined
 
     /// <summary>Whether the command requires <see cref="ClusterFeature.JobControl"/>.</summary>
     public bool HasDetails =>
-        Results.Any(result => result.HasDetails) || Failures.Any(failure => failure.Error.Length > 0) || Scan?.HasDetails == true || UsesPolicy;
+        Results.Any(result => result.HasDetails) || Failures.Any(failure => failure.Error.Length > 0) || Scan?.HasDetails == true
+        || HasRowFields;
+
+    private bool HasRowFields => UsesPolicy || Scan?.HasDelays == true;
 
     public override bool IsValid =>
         base.IsValid
@@ -58,7 +61,7 @@ internal sealed record ExchangeJobs(string Group, string Member, LogIndex Joined
 
     public override CommandInfo Info => new(
         BrokerCommandType.ExchangeJobs,
-        UsesPolicy ? ClusterFeature.JobRows : HasDetails ? ClusterFeature.JobControl : ClusterFeature.GroupModes,
+        HasRowFields ? ClusterFeature.JobRows : HasDetails ? ClusterFeature.JobControl : ClusterFeature.GroupModes,
         ClientAction.Consume,
         RunsOnFullDisk: false);
 
@@ -90,9 +93,15 @@ internal sealed record ExchangeJobs(string Group, string Member, LogIndex Joined
             scan = scan?.ReadDetails(ref reader);
         }
 
-        bool hasFlag = !reader.IsWhole;
-        command = command with { Results = results, Failures = failures, Scan = scan, UsesPolicy = hasFlag && reader.ReadFlag() };
-        return command.HasDetails == hasDetails && command.UsesPolicy == hasFlag ? command : null;
+        bool hasRowFields = !reader.IsWhole;
+        if (hasRowFields)
+        {
+            command = command with { UsesPolicy = reader.ReadFlag() };
+            scan = scan?.ReadDelays(ref reader);
+        }
+
+        command = command with { Results = results, Failures = failures, Scan = scan };
+        return command.HasDetails == hasDetails && command.HasRowFields == hasRowFields ? command : null;
     }
 
     private protected override void WriteRest(ref FieldWriter writer)
@@ -155,9 +164,10 @@ internal sealed record ExchangeJobs(string Group, string Member, LogIndex Joined
         }
 
         Scan?.WriteDetails(ref writer);
-        if (UsesPolicy)
+        if (HasRowFields)
         {
-            writer.Write((byte)1);
+            writer.Write((byte)(UsesPolicy ? 1 : 0));
+            Scan?.WriteDelays(ref writer);
         }
     }
 }

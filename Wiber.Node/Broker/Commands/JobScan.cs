@@ -29,6 +29,8 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
 
     public bool HasDetails => Gaps.Count + SentBack.Count > 0;
 
+    public bool HasDelays => Runs.Any(run => run.DueUs != 0);
+
     public long JobCount => Runs.Sum(run => (long)run.Count);
 
     /// <summary>Whether it is within the limits, and the runs of each partition ascend within its range.</summary>
@@ -117,6 +119,25 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
         SentBackJob.WriteAll(ref writer, SentBack);
     }
 
+    public JobScan ReadDelays(ref FieldReader reader)
+    {
+        JobRun[] runs = [.. Runs];
+        foreach (ref JobRun run in runs.AsSpan())
+        {
+            run = run with { DueUs = reader.ReadInt64() };
+        }
+
+        return this with { Runs = runs };
+    }
+
+    public void WriteDelays(ref FieldWriter writer)
+    {
+        foreach (JobRun run in Runs)
+        {
+            writer.Write(run.DueUs);
+        }
+    }
+
     private static ScannedRange[] ReadRanges(ref FieldReader reader, int countMax)
     {
         var ranges = new ScannedRange[reader.ReadCount(countMax, ItemBytesMin)];
@@ -144,4 +165,8 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
 internal readonly record struct ScannedRange(int Partition, long From, long To);
 
 /// <summary>Jobs at consecutive offsets that have the same key and size; see <see cref="JobState"/>.</summary>
-internal readonly record struct JobRun(int Partition, long Offset, int Count, long Key, int Kibibytes);
+internal readonly record struct JobRun(int Partition, long Offset, int Count, long Key, int Kibibytes)
+{
+    /// <summary>The calendar time at which delayed jobs are due, or 0. Requires <see cref="ClusterFeature.JobRows"/>.</summary>
+    public long DueUs { get; init; }
+}

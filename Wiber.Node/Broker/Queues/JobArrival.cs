@@ -52,7 +52,8 @@ internal readonly record struct JobArrival(JobId Id, JobState? Delayed, string? 
         return hash == 0 ? 1 : unchecked((long)hash);
     }
 
-    private static long FindDueUs(in MessageView message)
+    /// <summary>The calendar time at which a delayed job is due, or 0.</summary>
+    public static long FindDueUs(in MessageView message)
     {
         long dueUs = 0;
         MessageHeaderReader headers = message.Headers;

@@ -21,7 +21,7 @@ internal sealed partial class JobTransitions
             for (int i = 0; i < run.Count; i++)
             {
                 var id = new JobId(new TopicPartition(scan.Topic, run.Partition), run.Offset + i);
-                Add(id, new JobState(0, run.Key, run.Kibibytes), mayHaveRow ? Queue.FindSpan(id) : null);
+                Add(id, run, mayHaveRow ? Queue.FindSpan(id) : null);
             }
         }
 
@@ -73,9 +73,15 @@ internal sealed partial class JobTransitions
         }
     }
 
-    private void Add(JobId id, JobState state, JobSpan? row)
+    private void Add(JobId id, JobRun run, JobSpan? row)
     {
-        if (row is { State.Phase: JobPhase.Unscanned } noted)
+        var state = new JobState(0, run.Key, run.Kibibytes);
+        if (row is null && run.DueUs > Step.TimestampUs)
+        {
+            // The queue did not read the partition when the job was stored, or replays a job that ran early.
+            AddRow(new JobSpan(id, state with { Phase = JobPhase.Delayed, TimeUs = run.DueUs }));
+        }
+        else if (row is { State.Phase: JobPhase.Unscanned } noted)
         {
             Move(noted, Enqueue(id, state with { TimeUs = Step.TimestampUs, Note = noted.State.Note }));
         }

@@ -39,6 +39,7 @@ internal sealed partial class MessageBroker
         var runs = new List<JobRun>();
         var sentBack = new List<SentBackJob>();
         int sentBackCount = 0;
+        bool hasRows = Supports(ClusterFeature.JobRows);
         foreach (StoredMessage stored in read.Messages)
         {
             MessageView message = stored.Open();
@@ -46,7 +47,8 @@ internal sealed partial class MessageBroker
             if (addressee is null || addressee == group)
             {
                 sentBackCount += addressee is null ? 0 : 1;
-                AddToRuns(runs, new JobRun(stored.Partition, stored.Offset, 1, JobArrival.HashKey(message), JobArrival.ToKibibytes(stored.Bytes)));
+                var job = new JobRun(stored.Partition, stored.Offset, 1, JobArrival.HashKey(message), JobArrival.ToKibibytes(stored.Bytes));
+                AddToRuns(runs, hasRows && addressee is null ? job with { DueUs = JobArrival.FindDueUs(message) } : job);
             }
 
             if (addressee == group

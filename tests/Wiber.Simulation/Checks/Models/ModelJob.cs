@@ -45,6 +45,9 @@ internal sealed class ModelJob(JobId id, string? key, int order)
     /// <summary>The calendar time at which its delay ends, or null if it is not delayed.</summary>
     public long? DelayedUntilUs { get; set; }
 
+    /// <summary>The time in its message. A scan before that time delays the job.</summary>
+    public long? HeaderDueUs { get; set; }
+
     /// <summary>Whether a cancellation named it. That has no effect while its dead letter is being stored.</summary>
     public bool WasSelected { get; set; }
 

@@ -91,10 +91,11 @@ internal sealed partial class QueueModel
             return true;
         }
 
-        if (_offsets.ContainsKey(id.Partition) && message.Has(MessageFields.Headers)
+        if (message.Has(MessageFields.Headers)
             && MessageHeader.ToTexts(message.Headers.ToArray()).TryGetValue(QueueJob.DueHeader, out string? due))
         {
-            job.DelayedUntilUs = long.Parse(due, CultureInfo.InvariantCulture);
+            job.HeaderDueUs = long.Parse(due, CultureInfo.InvariantCulture);
+            job.DelayedUntilUs = _offsets.ContainsKey(id.Partition) ? job.HeaderDueUs : null;
         }
 
         return job.DelayedUntilUs is not null;

@@ -1,3 +1,6 @@
+using System.Globalization;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.UnitTests.Broker.Groups.Queues.Model;
@@ -22,6 +25,11 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
     public long? Turn { get; set; }
 
     public bool IsDelayed { get; set; }
+
+    /// <summary>The time in its message. A scan before that time delays the job, unless it was retried by hand or is a copy.</summary>
+    public long? HeaderDueUs => Original is null && MessageHeader.ToTexts(Message.Headers ?? []).TryGetValue(QueueJob.DueHeader, out string? due)
+        ? long.Parse(due, CultureInfo.InvariantCulture)
+        : null;
 
     /// <summary>When a retrying, postponed or delayed job is due. It is a range, because a backoff has jitter.</summary>
     public (long EarliestUs, long LatestUs) Due { get; set; }

@@ -79,6 +79,12 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
     {
         foreach (ModelJob job in Current.Where(job => IsInLine(job) && job.Turn is null && isRead(job.Position)).OrderBy(job => job.StartedUs))
         {
+            if (job is { Change: null, HeaderDueUs: { } dueUs } && dueUs > NowUs)
+            {
+                (job.State, job.IsDelayed, job.Due) = (JobStatus.Postponed, true, (dueUs, dueUs));
+                continue;
+            }
+
             Assert.True(FindBlocker(job, other => other.Turn is null) is null, $"{job} was read before an earlier job with its key");
             job.Turn = ++_lastTurn;
         }

@@ -28,14 +28,14 @@ internal sealed class ModelUser(ModelWorld world)
             Key: world.Chance(60) ? $"key {world.Random.Next(Keys)}" : null);
         int partition = world.Random.Next(world.Broker.FindConfig(ModelWorld.Topic)!.Partitions);
 
-        // An undeclared queue without workers does not notice a new partition, so it would not delay the job.
-        bool canDelay = Model.HasRows && (Model.Policy.IsDeclared || partition < world.Broker.Groups.FindOffsets(ModelWorld.Queue)!.Count);
-        long? dueUs = canDelay && world.Chance(20) ? world.Node.WallUs + world.Pick([1, 4_000_000, 100_000_000]) : null;
+        // An undeclared queue without workers does not notice a new partition, so only its scan delays the job.
+        bool isNoticed = Model.Policy.IsDeclared || partition < world.Broker.Groups.FindOffsets(ModelWorld.Queue)!.Count;
+        long? dueUs = Model.HasRows && world.Chance(20) ? world.Node.WallUs + world.Pick([1, 4_000_000, 100_000_000]) : null;
         MessageHeader[] headers = dueUs is null ? [] : [new(QueueJob.DueHeader, $"{dueUs}")];
         MessageOutcome stored = world.Node.Publish(ModelWorld.Topic, partition, message with { Headers = headers })[0];
         JobId position = world.PositionOf(ModelWorld.Topic, stored);
         world.Note($"{(stored.Duplicate ? "repeat" : "start")} {ModelJob.Describe(position)} {message.Id} {message.Key} {dueUs - world.Node.WallUs}");
-        Model.Start(position, message, dueUs, stored.Duplicate);
+        Model.Start(position, message with { Headers = headers }, isNoticed ? dueUs : null, stored.Duplicate);
     }
 
     public void Cancel()
