@@ -17,14 +17,13 @@ public sealed class JobHandle
     public PublishAnswer Published { get; }
 
     /// <summary>Returns the job's position, for example to wait for many jobs with <see cref="WiberClient.WaitForJobsAsync"/>.</summary>
-    public JobRange ToRange() => new()
+    public JobRange ToRange()
     {
-        Topic = Published.Topic,
-        Partition = Published.Partition,
-        Offset = Published.Offset!.Value,
-        Id = Published.DeliverAt is null ? null : Published.Id,
-        DeliverAt = Published.DeliverAt,
-    };
+        var position = new JobRange { Topic = Published.Topic, Partition = Published.Partition, Offset = Published.Offset!.Value };
+        return Published is { Topic: PlannedDelivery.WaitingTopic, DeliverAt: { } due }
+            ? position with { Id = Published.Id, DeliverAt = due }
+            : position;
+    }
 
     /// <summary>Gets the job's current state.</summary>
     /// <exception cref="WiberApiException">A request was rejected or timed out.</exception>

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Telemetry;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;
@@ -41,21 +42,50 @@ public sealed partial class WiberClient
         string queue, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken = default)
     {
         QueueDescription declared = await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false);
-        IReadOnlyList<PublishAnswer> results =
-            await PublishAsync(declared.Topic, jobs, Acks.Quorum, cancellationToken: cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<PublishAnswer> results = await PublishJobsAsync(declared, jobs, cancellationToken).ConfigureAwait(false);
         return [.. results.Select(result => new JobHandle(this, queue, result))];
+    }
+
+    /// <summary>Publishes jobs with quorum acks. Only the queue's route stores a delayed job in the queue's topic.</summary>
+    internal Task<IReadOnlyList<PublishAnswer>> PublishJobsAsync(
+        QueueDescription queue, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(jobs);
+
+        // The topic's route is faster, and only it has conditions.
+        DateTimeOffset now = Time.GetUtcNow();
+        if (!jobs.Any(job => job.Delay > TimeSpan.Zero || job.DeliverAt > now) || jobs.Any(job => job.ExpectedOffset is not null))
+        {
+            return PublishAsync(queue.Topic, jobs, Acks.Quorum, cancellationToken: cancellationToken);
+        }
+
+        return ClientTelemetry.RecordsSend ? ClientTelemetry.SendAsync(queue.Topic, jobs, PublishDelayedAsync) : PublishDelayedAsync(jobs);
+
+        async Task<IReadOnlyList<PublishAnswer>> PublishDelayedAsync(IReadOnlyList<OutgoingMessage> messages)
+        {
+            messages = await CorrectAsync(messages, cancellationToken).ConfigureAwait(false);
+            var body = PublishBody.Of(messages);
+            return await SendNumberedAsync(
+                messages,
+                partition: null,
+                identity => ToMessages(queue.Topic, acks: null, identity, body) with { PathAndQuery = $"{QueuePath(queue.Queue)}/jobs" },
+                attempt => ReadAnswers(attempt.Answer, queue.Topic, messages, encoded: null),
+                cancellationToken).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Gets a declared queue for a worker, which may start before the cluster does.</summary>
     internal Task<QueueDescription> WaitForQueueAsync(string queue, CancellationToken cancellationToken) =>
         WaitForClusterAsync(() => GetQueueAsync(queue, cancellationToken), cancellationToken);
 
+    private static string QueuePath(string queue) => $"/v1/queues/{GroupSegment.Encode(queue)}";
+
     private async Task<QueueDescription> CallQueueAsync(
         HttpMethod method, string queue, string query, QueuePolicy? policy, CancellationToken cancellationToken)
     {
         ArgumentException.ThrowIfNullOrEmpty(queue);
         RequireQueues();
-        string path = $"/v1/queues/{GroupSegment.Encode(queue)}{query}";
+        string path = QueuePath(queue) + query;
         byte[] body = policy is null ? [] : JsonSerializer.SerializeToUtf8Bytes(policy, WiberJsonContext.Default.QueuePolicy);
         try
         {

@@ -12,7 +12,7 @@ public sealed partial class WiberClient
     public async Task<JobOutput?> GetJobOutputAsync(QueueJob job, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(job);
-        return job.State == "done" ? await GetLastOutputAsync(job, cancellationToken).ConfigureAwait(false) : null;
+        return job.Status == JobStatus.Done ? await GetLastOutputAsync(job, cancellationToken).ConfigureAwait(false) : null;
     }
 
     /// <summary>Gets the output of a job's <see cref="QueueJob.LastAttempt"/>, even if that attempt failed.</summary>
@@ -23,7 +23,7 @@ public sealed partial class WiberClient
         ArgumentNullException.ThrowIfNull(job);
 
         // Workers of 0.5.0 store the output of a successful job without its attempt.
-        if (job is { State: not "done", LastAttempt: null } || JobOutput.FindTopicProblem(job.Topic) is not null)
+        if (job is { Status: not JobStatus.Done, LastAttempt: null } || JobOutput.FindTopicProblem(job.Topic) is not null)
         {
             return null;
         }
@@ -47,7 +47,7 @@ public sealed partial class WiberClient
 
         // The key of a mirrored output is a position in another cluster.
         return found.Messages is [var stored] && stored.FindHeader(MirrorCopy.OffsetHeader) is null
-            && JobAttempt.Parse(stored.FindHeader(JobAttempt.Header)) is var attempt && attempt?.IsObsolete(job.State) != true
+            && JobAttempt.Parse(stored.FindHeader(JobAttempt.Header)) is var attempt && attempt?.IsObsolete(job.Status) != true
             ? new JobOutput
             {
                 Job = job.ToRange(),

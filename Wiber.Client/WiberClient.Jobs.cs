@@ -1,9 +1,11 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;
@@ -16,7 +18,6 @@ public sealed partial class WiberClient
     /// <summary>Callers start and await jobs one by one, and each request in flight takes a connection.</summary>
     internal const int JobRequestsMax = 16;
 
-    private const int JobPollMsMax = 1_000;
     private const int QueuePollMs = 250;
 
     /// <summary>Gets a page of a queue's jobs, ordered by topic, partition and offset.</summary>
@@ -78,8 +79,8 @@ public sealed partial class WiberClient
         SendJobsAsync(queue, "cancel", jobs, cancellationToken);
 
     /// <summary>
-    /// Ends the wait of retrying and postponed jobs, sends dead jobs back, and returns the states afterward. A job that was sent
-    /// back has a new offset. Other jobs keep their state.
+    /// Runs retrying, postponed, delayed and dead jobs now, and returns the states afterward. A dead job gets all of its attempts
+    /// again. Other jobs keep their state.
     /// </summary>
     /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
     public Task<IReadOnlyList<QueueJob>> RetryJobsAsync(
@@ -89,7 +90,7 @@ public sealed partial class WiberClient
     /// <summary>Waits until the jobs have ended, and returns them in the given order. The wait outlasts an outage.</summary>
     /// <param name="queue">The queue name.</param>
     /// <param name="jobs">The positions of the jobs' messages.</param>
-    /// <param name="progress">Receives the current state of all the jobs after each poll.</param>
+    /// <param name="progress">Receives the last known state of all the jobs. A poll refreshes up to 2,000 of them.</param>
     /// <param name="cancellationToken">The token to cancel the wait. The jobs are not affected.</param>
     /// <exception cref="WiberApiException">A request was rejected, or the first one timed out.</exception>
     public async Task<IReadOnlyList<QueueJob>> WaitForJobsAsync(
@@ -98,33 +99,9 @@ public sealed partial class WiberClient
         IProgress<IReadOnlyList<QueueJob>>? progress = null,
         CancellationToken cancellationToken = default)
     {
-        QueueJob[] states = [.. await SendJobsAsync(queue, "status", jobs, cancellationToken).ConfigureAwait(false)];
-        for (int pollMs = 25; ; pollMs = Math.Min(2 * pollMs, JobPollMsMax))
-        {
-            progress?.Report(states.ToArray());
-            int[] open = [.. Enumerable.Range(0, states.Length).Where(i => !states[i].HasEnded)];
-            if (open.Length == 0)
-            {
-                return states;
-            }
-
-            // Many jobs are polled less often, which limits the load on the leader.
-            await Task.Delay(TimeSpan.FromMilliseconds(Math.Max(pollMs, open.Length / 10)), Time, cancellationToken)
-                .ConfigureAwait(false);
-            try
-            {
-                IReadOnlyList<QueueJob> polled = await SendJobsAsync(
-                    queue, "status", open.Select(i => states[i].ToRange()), cancellationToken).ConfigureAwait(false);
-                for (int i = 0; i < open.Length; i++)
-                {
-                    states[open[i]] = polled[i];
-                }
-            }
-            catch (WiberApiException error) when (error.IsTransient)
-            {
-                // The jobs outlast the outage too.
-            }
-        }
+        var watch = new JobWatch(this, queue, await SendJobsAsync(queue, "status", jobs, cancellationToken).ConfigureAwait(false));
+        await watch.RunAsync(_ => (watch.IsCatchingUp ? null : progress)?.Report([.. watch.Jobs]), cancellationToken).ConfigureAwait(false);
+        return watch.Jobs;
     }
 
     /// <summary>Limits the running jobs of a queue across all workers. Creates the queue if it does not exist.</summary>
@@ -143,11 +120,39 @@ public sealed partial class WiberClient
 
     internal static bool IsUnstarted(GroupDescription group) => group is { Jobs: not null, Partitions.Count: 0, Members.Count: 0 };
 
+    /// <summary>
+    /// Lists jobs page by page, and reads a page only when the caller asks for it. The list omits the dead jobs that were published after
+    /// it began: a retry can publish a copy, so a caller that retries each page would otherwise never finish.
+    /// </summary>
+    internal async IAsyncEnumerable<IReadOnlyList<QueueJob>> ListJobsAsync(
+        string queue, JobFilter filter, long max, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        bool mayBeDead = filter.State is null ? filter != default : filter.State == JobStatus.Dead.ToName();
+        Dictionary<(string, int), long>? ends = null;
+        for (JobPage? page = null; max > 0 && page is not { Next: null };)
+        {
+            page = await FindJobsAsync(queue, filter, page?.Next, (int)Math.Min(max, JobsPerRequest), cancellationToken).ConfigureAwait(false);
+            QueueJob[] jobs = [.. page.Jobs.Where(job => !IsNew(job))];
+            max -= jobs.Length;
+            if (mayBeDead && ends is null && page.Next is not null && max > 0)
+            {
+                // The first page was a linearizable read, so the node has caught up.
+                GroupDescription group = await GetGroupAsync(queue, cancellationToken).ConfigureAwait(false);
+                ends = group.Partitions.ToDictionary(each => (each.Topic, each.Partition), each => each.EndOffset);
+            }
+
+            yield return jobs;
+        }
+
+        bool IsNew(QueueJob job) =>
+            job.Status == JobStatus.Dead && job.Offset >= ends?.GetValueOrDefault((job.Topic, job.Partition), long.MaxValue);
+    }
+
     /// <summary>Gets a page for a view that refreshes. Only the leader has progress, so a page without it makes the client find the leader.</summary>
     internal async Task<JobPage> PollJobsAsync(string queue, JobFilter filter, string? after, int limit, CancellationToken cancellationToken)
     {
         JobPage page = await FindJobsAsync(queue, filter, after, limit, cancellationToken).ConfigureAwait(false);
-        if (page.Jobs.Any(job => job.State == "running") && page.Jobs.All(job => job.Progress is null))
+        if (page.Jobs.Any(job => job.Status == JobStatus.Running) && page.Jobs.All(job => job.Progress is null))
         {
             await PreferLeaderAsync(cancellationToken).ConfigureAwait(false);
         }

@@ -90,13 +90,13 @@ public sealed record DeadLetter
             ? message with { Id = id }
             : message;
 
-    /// <summary>Replaces the last set of dead-letter headers, and the mark of an earlier send-back.</summary>
+    /// <summary>Replaces the last set of dead-letter headers, and the mark of an earlier send-back. The copy is due at once.</summary>
     internal static MessageHeader[] CreateRepublishedHeaders(IReadOnlyList<MessageHeader> headers, string topic, string group)
     {
         MessageHeader[] own = [.. OwnOf(headers)];
         var marked = headers.Take(headers.Count - own.Length)
             .Where(header => header.Name is not (
-                DeadLetterHeaders.SentBackTo or DeadLetterHeaders.SentBackTopic or DeadLetterHeaders.SentBackId))
+                DeadLetterHeaders.SentBackTo or DeadLetterHeaders.SentBackTopic or DeadLetterHeaders.SentBackId or Groups.QueueJob.DueHeader))
             .ToList();
         if (MessageHeader.ToTexts(own).TryGetValue(DeadLetterHeaders.Id, out string? id))
         {

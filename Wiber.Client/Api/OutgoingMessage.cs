@@ -273,7 +273,8 @@ public sealed record PublishAnswer
 
     /// <summary>
     /// Gets the delivery time of a delayed message in UTC, or null if it has been delivered. Until then, the position is where
-    /// the message waits; pass it to <see cref="WiberClient.DeleteMessageAsync"/> to cancel the delivery.
+    /// the message waits; pass it to <see cref="WiberClient.DeleteMessageAsync"/> to cancel the delivery. For a duplicate of a delayed
+    /// job, it is the time of the existing job.
     /// </summary>
     public DateTimeOffset? DeliverAt { get; init; }
 }

@@ -1,5 +1,6 @@
 using System.Text.Unicode;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Importing;
@@ -25,6 +26,9 @@ public sealed class MessageImport(string topic)
 
     /// <summary>Gets the advice that follows "if it is binary," in the error about invalid text.</summary>
     public string BinaryRemedy { get; init; } = PayloadCheck.BinaryRemedy;
+
+    /// <summary>The declared queue of the topic if the lines are its jobs, or null.</summary>
+    internal QueueDescription? Queue { get; init; }
 
     /// <summary>
     /// Creates one message from the content of a file. If the template specifies a text or JSON content type, the content is
@@ -71,7 +75,11 @@ public sealed class MessageImport(string topic)
     {
         ILineFormat format = isJson ? new JsonLines(Template, BinaryRemedy) : new PayloadLines(Template, BinaryRemedy);
         var sender = new LineSender(
-            (messages, token) => client.PublishAsync(topic, messages, Acks, Partition, token), format, acknowledged)
+            (messages, token) => Queue is null
+                ? client.PublishAsync(topic, messages, Acks, Partition, token)
+                : client.PublishJobsAsync(Queue, messages, token),
+            format,
+            acknowledged)
         {
             Joiner = new ChunkJoiner(hasPartition: Partition is not null) { DurationMax = client.TransferDuration },
         };

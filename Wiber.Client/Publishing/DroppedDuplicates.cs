@@ -39,7 +39,7 @@ internal sealed class DroppedDuplicates
         {
             _firstId ??= result.Id;
             _count++;
-            _isDelayed |= result.DeliverAt is not null;
+            _isDelayed |= result.Topic == PlannedDelivery.WaitingTopic;
         }
         else if (result.PayloadDiffers)
         {

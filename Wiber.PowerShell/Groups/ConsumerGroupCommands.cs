@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Management.Automation;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Messages;
@@ -123,6 +124,9 @@ public sealed class RemoveWiberConsumerGroupCommand : ClusterCommand
 /// <remarks>
 /// The group must have no members. Moving the offsets back redelivers messages, and moving them forward skips messages. The cmdlet returns
 /// when the change is committed.
+///
+/// In a queue, the jobs from the new position on run again, except delayed and cancelled ones. A declared queue skips jobs only with
+/// -To Latest. A warning reports the jobs that were skipped or kept.
 /// </remarks>
 /// <example>
 /// <code>Reset-WiberConsumerGroup billing -Topic orders -To Earliest -Confirm:$false</code>
@@ -205,7 +209,12 @@ public sealed class ResetWiberConsumerGroupCommand : ClusterCommand
             Offset = isOffset ? offset : null,
             Time = (DateTimeOffset?)Since,
         };
-        GroupDescription group = Await(token => connection.Client.ResetGroupAsync(Group, reset, token));
+        (GroupDescription group, string? warning) = Await(token => QueueReset.RunAsync(connection.Client, Group, reset, token));
+        if (warning is not null)
+        {
+            WriteWarning(warning);
+        }
+
         if (PassThru)
         {
             WriteObject(new WiberConsumerGroup(group, connection.ConfigOrAddresses));

@@ -27,8 +27,11 @@ public sealed class WiberConsumerGroup
     /// <summary>Whether the group is paused. See Suspend-WiberConsumerGroup.</summary>
     public bool Paused => _group.Paused;
 
-    /// <summary>The jobs of a queue that are neither running nor retrying; null for other groups.</summary>
+    /// <summary>The jobs of a queue that are neither running nor retrying, including the postponed ones; null for other groups.</summary>
     public long? Waiting => _group.Jobs?.Waiting;
+
+    /// <summary>The postponed and delayed jobs of a queue; null for other groups.</summary>
+    public long? Postponed => _group.Jobs?.Postponed;
 
     /// <summary>The jobs of a queue that workers have leased; null for other groups.</summary>
     public int? Running => _group.Jobs?.Running;
@@ -36,7 +39,7 @@ public sealed class WiberConsumerGroup
     /// <summary>The jobs of a queue that failed and wait for their next attempt; null for other groups.</summary>
     public int? Retrying => _group.Jobs?.Retrying;
 
-    /// <summary>The jobs that a queue dead-lettered and that were not sent back; null for other groups.</summary>
+    /// <summary>The dead jobs of a queue that have not been retried or cancelled; null for other groups.</summary>
     public long? Dead => _group.Jobs?.Dead;
 
     /// <summary>The jobs of a queue that succeeded; null for other groups.</summary>

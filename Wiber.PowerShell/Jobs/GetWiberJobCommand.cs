@@ -10,7 +10,8 @@ namespace Wiber.PowerShell.Jobs;
 
 /// <summary>Gets the jobs of queues with their state, attempts, worker, next retry and last error.</summary>
 /// <remarks>
-/// By default, the cmdlet returns the unfinished jobs. With -Key, -Id, -After, -Before or -Run, it also returns jobs that have ended.
+/// By default, the cmdlet returns the unfinished jobs, including delayed ones. With -Key, -Id, -After, -Before or -Run, it also returns
+/// jobs that have ended.
 /// Format-List shows all details. Pipe the jobs to Receive-WiberJob, Stop-WiberJob, Restart-WiberJob or Wait-WiberJob. A piped job,
 /// message or publish result selects only its own job.
 /// </remarks>
@@ -184,10 +185,6 @@ public sealed class GetWiberJobCommand : ClusterCommand
             Since = (DateTimeOffset?)After,
             Until = (DateTimeOffset?)Before,
         };
-        IEnumerable<QueueJob> jobs = JobList.Read(this, queue, filter, First - _count ?? long.MaxValue);
-
-        // A dead job that the pipeline retries gets a later offset, where a later page would find it again.
-        bool mayBeDead = state is null ? filter != default : state == WiberJobState.Dead;
-        return mayBeDead ? [.. jobs] : jobs;
+        return JobList.Read(this, queue, filter, First - _count ?? long.MaxValue);
     }
 }

@@ -1,4 +1,5 @@
 using System.Management.Automation;
+using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.PowerShell.Completion;
@@ -39,9 +40,9 @@ public sealed class StopWiberJobCommand : JobCommand
         control.CancelAsync(jobs, token);
 }
 
-/// <summary>Runs retrying, postponed or dead jobs of a queue now.</summary>
+/// <summary>Runs retrying, postponed, delayed or dead jobs of a queue now.</summary>
 /// <remarks>
-/// A dead job is sent back, and gets a new offset and new attempts. A waiting or running job is not affected. A job that is done,
+/// A dead job gets all of its attempts again. A waiting or running job is not affected. A job that is done,
 /// cancelled or expired causes an error.
 /// </remarks>
 /// <example>
@@ -56,7 +57,7 @@ public sealed class StopWiberJobCommand : JobCommand
 [OutputType(typeof(WiberJob))]
 public sealed class RestartWiberJobCommand : JobCommand
 {
-    /// <summary>Returns the jobs with their new states and offsets.</summary>
+    /// <summary>Returns the jobs with their new states.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 
@@ -71,8 +72,8 @@ public sealed class RestartWiberJobCommand : JobCommand
 /// <summary>Waits until jobs of a queue have ended, and returns them.</summary>
 /// <remarks>
 /// Pipe in jobs, or the results of Send-WiberMessage -PassThru. The cmdlet shows its progress, and continues through node failures. Each
-/// returned job is Done, Dead, Cancelled or Expired, or Unknown if the queue has no record of it. To wait for a delayed job, use
-/// Start-WiberJob. If the queue has not had a worker yet, the cmdlet waits for one. While jobs are retried, it writes each new error
+/// returned job is Done, Dead, Cancelled or Expired, or Unknown if the queue has no record of it. To wait for a delayed message, use
+/// Get-WiberJob. If the queue has not had a worker yet, the cmdlet waits for one. While jobs are retried, it writes each new error
 /// once as a warning.
 /// </remarks>
 /// <example>
@@ -94,7 +95,7 @@ public sealed class WaitWiberJobCommand : JobCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public new object? Timeout { get; set; }
 
-    /// <summary>Selects all jobs that are unfinished or dead, or that expired in the last 24 hours.</summary>
+    /// <summary>Selects all jobs that are unfinished, delayed or dead, or that expired in the last 24 hours.</summary>
     [Parameter(Mandatory = true, ParameterSetName = nameof(All))]
     public SwitchParameter All { get; set; }
 
@@ -192,7 +193,7 @@ public abstract class JobCommand : ClusterCommand
         if (Piped?.Find("DeliverAt") is not null)
         {
             throw CommandException.InvalidArgument(
-                "a delayed message is not a job until it is delivered", "Cancel it with Remove-WiberMessage.", Piped.Current);
+                "a delayed message is not a job until it is delivered", "Select it with -Id, or cancel it with Remove-WiberMessage.", Piped.Current);
         }
 
         _check.Run(this, Topic, Partition, Offset);
@@ -228,18 +229,38 @@ public abstract class JobCommand : ClusterCommand
 
     private protected virtual void ProcessMatches(ClusterConnection connection)
     {
-        QueueJob[] jobs = [.. JobList.Read(this, Queue, new JobFilter { Key = Key, Id = Id }, long.MaxValue)];
-        RequireMatch(jobs.Length);
-        foreach (QueueJob job in jobs.Where(each => Id is not null || Operation is null
-            || WiberJob.StateOf(each) is not (WiberJobState.Done or WiberJobState.Cancelled or WiberJobState.Expired)))
+        int count = 0;
+        foreach (QueueJob job in JobList.Read(this, Queue, new JobFilter { Key = Key, Id = Id }, long.MaxValue))
         {
-            Add(connection, job.ToRange());
+            count++;
+            if (Id is not null || Operation is null || job.Status is not (JobStatus.Done or JobStatus.Cancelled or JobStatus.Expired))
+            {
+                Add(connection, job.ToRange());
+            }
         }
+
+        RequireMatch(count);
     }
 
     private protected virtual void Apply(ClusterConnection connection, JobControl control, JobRange[] jobs)
     {
-        foreach (QueueJob state in Await(token => ApplyAsync(control, jobs, token)))
+        // A wait has one timeout for all jobs, and shows its own progress.
+        int pageSize = Operation is null ? jobs.Length : WiberClient.JobsPerRequest;
+        for (int done = 0; done < jobs.Length; done += pageSize)
+        {
+            if (done > 0)
+            {
+                Progress($"{Operation} jobs", $"{done} of {jobs.Length}", (int)(100L * done / jobs.Length));
+            }
+
+            JobRange[] page = jobs[done..Math.Min(done + pageSize, jobs.Length)];
+            WriteResults(connection, control, Await(token => ApplyAsync(control, page, token)));
+        }
+    }
+
+    private void WriteResults(ClusterConnection connection, JobControl control, IReadOnlyList<QueueJob> states)
+    {
+        foreach (QueueJob state in states)
         {
             var job = new WiberJob(state, connection.ConfigOrAddresses);
             if (control.Errors.TryGetValue(state, out string? error))

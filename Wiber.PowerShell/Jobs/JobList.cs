@@ -10,11 +10,16 @@ internal static class JobList
     public static IEnumerable<QueueJob> Read(ClusterCommand cmdlet, string queue, JobFilter filter, long max)
     {
         WiberClient client = cmdlet.Connect().Client;
-        for (JobPage? page = null; max > 0 && page is not { Next: null }; max -= page.Jobs.Count)
+        long count = 0;
+        foreach (IReadOnlyList<QueueJob> page in cmdlet.Enumerate(token => client.ListJobsAsync(queue, filter, max, token)))
         {
-            int limit = (int)Math.Min(max, WiberClient.JobsPerRequest);
-            page = cmdlet.Await(token => client.FindJobsAsync(queue, filter, page?.Next, limit, token));
-            foreach (QueueJob job in page.Jobs)
+            count += page.Count;
+            if (count > WiberClient.JobsPerRequest)
+            {
+                cmdlet.Progress($"Listing the jobs of queue {queue}", $"{count} jobs so far");
+            }
+
+            foreach (QueueJob job in page)
             {
                 yield return job;
             }

@@ -17,7 +17,8 @@ namespace Wiber.PowerShell.Jobs;
 /// The whole object is the payload, whatever its properties are called. The handler receives objects and numbers as such, and text as
 /// text. Pipeline input is sent in batches, and a job is returned once it is on disk on a majority of nodes.
 ///
-/// Pipe the jobs to Receive-WiberJob -Wait, Wait-WiberJob, Get-WiberJob or Stop-WiberJob, even while they are delayed.
+/// Pipe the jobs to Receive-WiberJob -Wait, Wait-WiberJob, Get-WiberJob or Stop-WiberJob. A delayed job is Postponed until
+/// it is due, and Restart-WiberJob runs it early.
 /// </remarks>
 /// <example>
 /// <code>New-WiberQueue squares
@@ -62,7 +63,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
 
     /// <summary>
     /// Specifies the job's ID, as a string or a script block such as { $_.Number }. If the queue still has a job with this ID, that job
-    /// is returned instead, with a warning if its payload differs.
+    /// is returned instead, with a warning if its payload differs. It keeps its due time.
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
@@ -103,11 +104,11 @@ public sealed class StartWiberJobCommand : ClusterCommand
         _given = MessageArguments.Of(MyInvocation, PartParameters);
         _template = new MessageTemplate(new PayloadWriter(asJson: false, depth: null, WarnOnce) { IsJob = true }, WarnOnce);
         ClusterConnection connection = Connect();
-        string topic = Await(token => connection.Client.GetQueueAsync(Queue, token)).Topic;
+        QueueDescription queue = Await(token => connection.Client.GetQueueAsync(Queue, token));
         if (ShouldProcess($"queue {Queue}, cluster of {connection.ConfigOrAddresses}", "Start jobs"))
         {
             _lanes = new SendLanes(Session.Id, Acks.Quorum, StopToken);
-            _lane = _lanes.Find(connection, topic, partition: null);
+            _lane = _lanes.Find(connection, queue.Topic, partition: null, queue);
             _lastWrite = Stopwatch.GetTimestamp();
         }
     }

@@ -77,11 +77,17 @@ public sealed class WiberJob
     /// <summary>When a waiting job was published, a running job was leased, or an unsuccessful job ended.</summary>
     public DateTimeOffset? Since => _job.Since;
 
-    /// <summary>When a retrying or postponed job can run again.</summary>
+    /// <summary>When a retrying, postponed or delayed job can run.</summary>
     public DateTimeOffset? NextRetry => _job.NextRetry;
 
     /// <summary>The last failure with its script, line and the end of its output, or null.</summary>
     public string? LastError => Escape(_job.LastError);
+
+    /// <summary>The caller that last cancelled or retried the job by hand, or null.</summary>
+    public string? ChangedBy => Escape(_job.ChangedBy);
+
+    /// <summary>The local time of that change, or null.</summary>
+    public DateTimeOffset? ChangedAt => _job.ChangedAt?.ToLocalTime();
 
     /// <summary>The cluster, as -Config takes it.</summary>
     public string Config { get; }

@@ -1,5 +1,6 @@
 using System.Management.Automation;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Publishing;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -37,9 +38,9 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
     public WiberApiException AddTally(WiberApiException error) =>
         new(error.Code, error.Status, $"{error.Detail}; {Tally} before this error, later input not sent", error);
 
-    /// <summary>The lane to a place, opened if it is the first message there.</summary>
+    /// <summary>Returns the lane to a destination, and opens it for the first message. With a queue, the messages are its jobs.</summary>
     /// <exception cref="CommandException">There are too many.</exception>
-    public SendLane Find(ClusterConnection connection, string topic, int? partition)
+    public SendLane Find(ClusterConnection connection, string topic, int? partition, QueueDescription? queue = null)
     {
         (string, string, int?) key = (connection.ConfigOrAddresses, topic, partition);
         if (_lanes.TryGetValue(key, out SendLane? lane))
@@ -57,6 +58,8 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
             connection.ConfigOrAddresses,
             async (messages, token) => (++requests, partition, messages) switch
             {
+                _ when queue is not null && messages.Any(message => message.IsDelayed) =>
+                    await connection.Client.PublishJobsAsync(queue, messages, token).ConfigureAwait(false),
                 (1, null, [{ Key: null, KeyBytes: null } first]) =>
                     [await connection.LoopRouter.PublishAsync(topic, first, acks, token).ConfigureAwait(false)],
                 (_, _, [var only]) => [await connection.Client.PublishAsync(topic, only, acks, partition, token).ConfigureAwait(false)],

@@ -21,7 +21,7 @@ internal static class JobsText
             table.Add(
                 new Cell(job.Queue),
                 new Cell(JobControl.PositionOf(job)),
-                new Cell(job.State, ToneOf(job.State)),
+                new Cell(job.State, ToneOf(job.Status)),
                 Cell.Of(job.RecordedAttempts),
                 Cell.Of(job.Id),
                 Cell.Of(job.Key),
@@ -69,9 +69,14 @@ internal static class JobsText
             yield return ("progress", progress);
         }
 
-        if (job is { FailedAt: { } failed, State: not "dead" })
+        if (job is { FailedAt: { } failed, Status: not JobStatus.Dead })
         {
             yield return ("failed at", formatTime(failed));
+        }
+
+        if (job.ChangedAt is { } changed)
+        {
+            yield return ("changed", formatTime(changed) + (job.ChangedBy is { } caller ? $" by {caller}" : ""));
         }
 
         if (job.LastAttempt is { } last)
@@ -93,8 +98,9 @@ internal static class JobsText
         }
 
         string counts = string.Join(", ", earlier.Order(StringComparer.Ordinal).CountBy(state => state).Select(each => $"{each.Value} {each.Key}"));
-        return new Cell($"last run {last}{(earlier.Length == 0 ? "" : $"; earlier: {counts}")}", ToneOf(last));
+        return new Cell($"last run {last}{(earlier.Length == 0 ? "" : $"; earlier: {counts}")}", ToneOf(JobStatusNames.Parse(last)));
     }
 
-    public static Tone ToneOf(string? state) => state is "dead" or "expired" ? Tone.Bad : state == "retrying" ? Tone.Warning : Tone.Plain;
+    public static Tone ToneOf(JobStatus? status) =>
+        status is JobStatus.Dead or JobStatus.Expired ? Tone.Bad : status == JobStatus.Retrying ? Tone.Warning : Tone.Plain;
 }

@@ -124,8 +124,9 @@ internal static class GroupsText
             + $"{group.DisplayState}, generation {group.Generation}, lag {group.Lag}{kind}";
         if (group.Jobs is { } jobs)
         {
-            yield return $"jobs: {jobs.Waiting} waiting, {jobs.Running} running, {jobs.Retrying} retrying, {jobs.Dead} dead, "
-                + $"{jobs.Done} done, {jobs.Cancelled} cancelled"
+            yield return $"jobs: {jobs.Ready} waiting, {jobs.Running} running, {jobs.Retrying} retrying, "
+                + (jobs.Postponed > 0 ? $"{jobs.Postponed} postponed, " : "")
+                + $"{jobs.Dead} dead, {jobs.Done} done, {jobs.Cancelled} cancelled"
                 + (jobs.MaxRunning is { } limit ? $"; at most {limit} running" : "")
                 + (jobs.Full ? "; at the limit of tracked jobs, so later jobs wait until some finish" : "");
         }

@@ -16,6 +16,11 @@ internal sealed class ProgressLine(CommandStreams streams) : IDisposable
     private long _shownAt = Stopwatch.GetTimestamp();
     private bool _isShown;
 
+    private string Eraser => _isShown && streams.IsErrorTerminal ? TerminalWriter.EraseLine : "";
+
+    /// <summary>Suppresses the progress, for an operation that prints to the terminal itself.</summary>
+    public bool IsHidden { get; init; }
+
     /// <summary>Runs an operation, and erases its progress before the caller prints the result.</summary>
     public static async Task<T> RunAsync<T>(CommandStreams streams, Func<Action<ProgressReport>, Task<T>> run)
     {
@@ -23,11 +28,14 @@ internal sealed class ProgressLine(CommandStreams streams) : IDisposable
         return await run(line.Show);
     }
 
-    public void Dispose() => streams.Error.Write(_isShown && streams.IsErrorTerminal ? TerminalWriter.EraseLine : "");
+    public void Dispose() => streams.Error.Write(Eraser);
 
-    private void Show(ProgressReport report)
+    /// <summary>Prints a line in place of the progress, which continues below it.</summary>
+    public void Warn(string text) => streams.Error.WriteLine($"{Eraser}wiber: {text}");
+
+    public void Show(ProgressReport report)
     {
-        if (Stopwatch.GetElapsedTime(_shownAt) < _interval)
+        if (IsHidden || Stopwatch.GetElapsedTime(_shownAt) < _interval)
         {
             return;
         }

@@ -3,6 +3,7 @@ using System.CommandLine.Parsing;
 using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 
@@ -15,7 +16,7 @@ internal static class GroupsVerb
         With --json: {"group", "kind": "wiber|queue|kafka", "state": "empty|rebalancing|stable", "generation", "lag", "members":
         [{"member", "client", "topics", "sessionTimeoutMs", "partitionCount", "revokingCount"}], "partitions": [{"topic",
         "partition", "offset", "endOffset", "lag", "member", "revoking"}]}. A paused group also has "paused": true, and a queue
-        has "jobs": {"waiting", "running", "retrying", "dead", "full"}.
+        has "jobs": {"waiting", "postponed", "running", "retrying", "dead", "full"}, where "waiting" includes "postponed".
         """;
 
     public static Verb Create(CommandRunner runner)
@@ -47,7 +48,7 @@ internal static class GroupsVerb
                 "Show a group's members, and its offset and lag in each partition.",
                 $"""
                 LAG is the number of messages that the group has not consumed yet. The last line names the oldest of them: if it stays
-                the same, a worker is stuck. For a queue, the output also counts the waiting, running, retrying and dead jobs.
+                the same, a worker is stuck. For a queue, the output also counts the jobs by state.
                 {ResultNote}
                 The field "oldestUnfinished" has its topic, partition, offset and timestamp, or is null.
 
@@ -148,6 +149,8 @@ internal static class GroupsVerb
         var verb = new Verb("reset", "Reset a group's offsets in a topic.", $"""
             The group must have no members. A queue also forgets which jobs were acknowledged, and their attempts.
             {ResultNote}
+            In a queue, the jobs from the new position on run again, except delayed and cancelled ones. A declared queue skips jobs only
+            with --to latest. A warning reports the jobs that were skipped or kept.
 
             Examples:
               wiber groups reset billing --topic orders --to earliest
@@ -196,8 +199,15 @@ internal static class GroupsVerb
                 Time = arguments.GetValue(since),
             };
             using WiberClient client = await context.ConnectAsync();
-            verbs.Print(
-                context, await client.ResetGroupAsync(arguments.GetRequiredValue(group), reset, context.CancellationToken));
+            (GroupDescription after, string? warning) =
+                await QueueReset.RunAsync(client, arguments.GetRequiredValue(group), reset, context.CancellationToken);
+            verbs.Print(context, after);
+            await context.Output.FlushAsync(context.CancellationToken);
+            if (warning is not null)
+            {
+                context.Error.WriteLine($"wiber: warning: {warning}");
+            }
+
             return ExitCode.Done;
         });
         return verb;

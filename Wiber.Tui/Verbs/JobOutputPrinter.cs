@@ -46,13 +46,13 @@ internal static class JobOutputPrinter
             context.Error.WriteLine($"wiber: the output of job {JobControl.PositionOf(job)} is truncated; {JobOutput.Limits}");
         }
 
-        if (job.State != "done")
+        if (job.Status != JobStatus.Done)
         {
             string cause = job.LastError is { } error ? $": {JobError.Summarize(error)}" : "";
             context.Error.WriteLine($"wiber: job {JobControl.PositionOf(job)} is {job.State}{cause}");
         }
 
-        return job.State == "done" && !output.Truncated;
+        return job.Status == JobStatus.Done && !output.Truncated;
     }
 
     /// <summary>Returns the lines of the output for a job's details, which are shown even if the output is unavailable.</summary>

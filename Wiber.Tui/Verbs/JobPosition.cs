@@ -5,7 +5,7 @@ using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Verbs;
 
-/// <summary>A job on the command line: TOPIC[PARTITION]@OFFSET. A delayed job continues with /DUE/ID, where DUE is Unix time.</summary>
+/// <summary>A job on the command line: TOPIC[PARTITION]@OFFSET. A delayed message continues with /DUE/ID, where DUE is Unix time.</summary>
 internal static partial class JobPosition
 {
     /// <summary>Omits partition 0, because shells expand square brackets.</summary>

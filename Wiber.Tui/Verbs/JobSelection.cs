@@ -11,7 +11,8 @@ internal sealed class JobSelection
 {
     private readonly Option<string?> _state = new("--state")
     {
-        Description = "Select the jobs in this state: waiting, running, cancelling, retrying, postponed, done, dead, cancelled or expired.",
+        Description = "Select the jobs in this state: waiting, running, cancelling, retrying, postponed, done, dead, cancelled or expired. "
+            + "A delayed job is postponed.",
         HelpName = "STATE",
     };
 
@@ -63,29 +64,25 @@ internal sealed class JobSelection
         Until = arguments.GetValue(_until),
     };
 
-    /// <summary>Lists the jobs that match the filters.</summary>
-    public async IAsyncEnumerable<QueueJob> ListAsync(WiberClient client, CommandContext context, string queue, long max)
-    {
-        JobFilter filter = ReadFilter(context.Arguments);
-        for (JobPage? page = null; max > 0 && page is not { Next: null }; max -= page.Jobs.Count)
-        {
-            page = await client.FindJobsAsync(queue, filter, page?.Next, (int)Math.Min(max, WiberClient.JobsPerRequest), context.CancellationToken);
-            foreach (QueueJob job in page.Jobs)
-            {
-                yield return job;
-            }
-        }
-    }
-
-    /// <summary>Returns the specified positions, or else those of the jobs that match the filters.</summary>
+    /// <summary>Reads the jobs at the specified positions, or else those that match the filters. No page is empty.</summary>
     /// <exception cref="CommandException">A position is invalid, or no job has the specified ID.</exception>
-    public async Task<JobRange[]> FindAsync(WiberClient client, CommandContext context, string queue)
+    public async IAsyncEnumerable<IReadOnlyList<QueueJob>> ReadAsync(WiberClient client, CommandContext context, string queue)
     {
-        JobRange[] jobs = context.Arguments.GetValue(_positions) is [_, ..] positions
-            ? [.. positions.Select(JobPosition.Parse).Distinct()]
-            : await ListAsync(client, context, queue, long.MaxValue).Select(job => job.ToRange()).ToArrayAsync();
-        RequireMatch(context.Arguments, queue, jobs.Length);
-        return jobs;
+        if (context.Arguments.GetValue(_positions) is [_, ..] positions)
+        {
+            yield return await client.SendJobsAsync(queue, "status", [.. positions.Select(JobPosition.Parse).Distinct()], context.CancellationToken);
+            yield break;
+        }
+
+        bool hasMatch = false;
+        await foreach (IReadOnlyList<QueueJob> page in client
+            .ListJobsAsync(queue, ReadFilter(context.Arguments), long.MaxValue, context.CancellationToken).Where(page => page.Count > 0))
+        {
+            hasMatch = true;
+            yield return page;
+        }
+
+        RequireMatch(context.Arguments, queue, hasMatch);
     }
 
     /// <summary>Waits for the selected jobs.</summary>
@@ -96,16 +93,16 @@ internal sealed class JobSelection
         IReadOnlyList<QueueJob> ended = arguments.GetValue(_positions) is [_, ..] positions
             ? await control.WaitAsync([.. positions.Select(JobPosition.Parse).Distinct()], timeout, context.CancellationToken)
             : await control.WaitAsync(ReadFilter(arguments), timeout, context.CancellationToken);
-        RequireMatch(arguments, queue, ended.Count);
+        RequireMatch(arguments, queue, ended.Count > 0);
         return ended;
     }
 
     /// <summary>Whether the command names single jobs.</summary>
     public bool IsExact(ParseResult arguments) => arguments.GetValue(_positions) is [_, ..] || arguments.GetValue(_id) is not null;
 
-    private void RequireMatch(ParseResult arguments, string queue, int count)
+    private void RequireMatch(ParseResult arguments, string queue, bool hasMatch)
     {
-        if (count == 0 && arguments.GetValue(_id) is { } id)
+        if (!hasMatch && arguments.GetValue(_id) is { } id)
         {
             throw new CommandException(ExitCode.Failed, $"queue {queue} has no matching job with the ID \"{id}\"");
         }

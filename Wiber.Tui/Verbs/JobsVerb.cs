@@ -14,9 +14,7 @@ namespace Wiber.Tui.Verbs;
 /// <summary><c>wiber jobs</c>: lists, cancels, retries and awaits the jobs of queues.</summary>
 internal static class JobsVerb
 {
-    private const int TableRows = 100;
-
-    private delegate Task<int> JobAction(CommandContext context, WiberClient client, string queue, JobRange[] jobs, bool isExact);
+    public const int TableRows = 100;
 
     private delegate Task<int> SelectionAction(CommandContext context, WiberClient client, string queue, JobSelection selection);
 
@@ -26,8 +24,8 @@ internal static class JobsVerb
             Without a subcommand, lists the unfinished jobs. With a filter, it also lists jobs that have ended.
             A terminal shows the columns that fit, and below each job its progress or last error.
             With --json, prints one line per job: {"queue", "topic", "topicNumber", "partition", "offset", "state", "id", "key",
-            "preview", "attempts", "worker", "since", "nextRetry", "lastError"}, plus "client", "failedAt", "progress" and
-            "lastAttempt" where they apply.
+            "preview", "attempts", "worker", "since", "nextRetry", "lastError"}, plus "client", "failedAt", "progress",
+            "lastAttempt", "changedBy" and "changedAt" where they apply.
 
             Examples:
               wiber jobs render
@@ -54,7 +52,8 @@ internal static class JobsVerb
             return RunAsync(context, name, client => ListAsync(context, client, selection, name, context.Arguments.GetValue(max)));
         });
         AddShow(runner, verb);
-        AddChanges(runner, verb);
+        Add(runner, verb, JobChangeVerbs.CreateCancel(), needsSelection: true, JobChangeVerbs.CancelAsync);
+        Add(runner, verb, JobChangeVerbs.CreateRetry(), needsSelection: true, JobChangeVerbs.RetryAsync);
         AddWait(runner, verb);
         return verb;
     }
@@ -82,31 +81,25 @@ internal static class JobsVerb
         // The word is the name of a queue if there is such a queue.
         queues = queues.Contains(queue) ? [queue!] : queues;
         int limit = (int?)max ?? (context.Streams.IsOutputTerminal ? TableRows : int.MaxValue);
-        IAsyncEnumerable<QueueJob> jobs =
-            queues.ToAsyncEnumerable().SelectMany(name => selection.ListAsync(client, context, name, limit)).Take(limit);
-        var rows = new List<QueueJob>();
-        int count = 0;
-        await foreach (QueueJob job in jobs)
+        JobFilter filter = selection.ReadFilter(context.Arguments);
+        var printer = new JobPrinter(context, needsQueue: !queues.Contains(queue));
+        using (var progress = new ProgressLine(context.Streams) { IsHidden = printer.IsVisible })
         {
-            count++;
-            if (context.IsJson)
+            await foreach (IReadOnlyList<QueueJob> page in queues.ToAsyncEnumerable()
+                .SelectMany(name => client.ListJobsAsync(name, filter, limit - printer.Count, context.CancellationToken)))
             {
-                Print(context, [job]);
-            }
-            else
-            {
-                rows.Add(job);
+                printer.Add(page);
+                progress.Show(new ProgressReport($"jobs listed so far: {printer.Count}", null));
             }
         }
 
-        Print(context, rows, needsQueue: !queues.Contains(queue));
-        await context.Output.FlushAsync(context.CancellationToken);
-        if (max is null && count == limit)
+        printer.Finish();
+        if (max is null && printer.Count == limit)
         {
             context.Error.WriteLine($"wiber: these are the first {limit} jobs; use --max to list more");
         }
 
-        if (!context.IsJson && selection.ReadFilter(context.Arguments) == default)
+        if (!context.IsJson && filter == default)
         {
             foreach (string name in queues)
             {
@@ -150,11 +143,12 @@ internal static class JobsVerb
             Description = "Print only the output. Exit with 1 if it is missing or truncated, or if the job is not done.",
         };
         verb.Options.Add(onlyOutput);
-        AddForJobs(runner, parent, verb, async (context, client, queue, jobs, _) =>
+        Add(runner, parent, verb, needsSelection: true, async (context, client, queue, selection) =>
         {
-            bool isComplete = true;
-            foreach (QueueJob job in await client.SendJobsAsync(queue, "status", jobs, context.CancellationToken))
+            (bool hasMatch, bool isComplete) = (false, true);
+            await foreach (QueueJob job in selection.ReadAsync(client, context, queue).SelectMany(page => page))
             {
+                hasMatch = true;
                 if (context.Arguments.GetValue(onlyOutput))
                 {
                     isComplete &= await JobOutputPrinter.PrintAsync(context, job, await client.GetLastOutputAsync(job, context.CancellationToken));
@@ -167,56 +161,20 @@ internal static class JobsVerb
                 }
             }
 
-            return isComplete ? ExitCode.Done : ExitCode.Failed;
-        }, requiresMatch: onlyOutput);
-    }
-
-    private static void AddChanges(CommandRunner runner, Verb parent)
-    {
-        var cancel = new Verb("cancel", "Cancel jobs, even while they run.", """
-            A running job is cancelling until its worker has stopped it. Other queues and groups still receive its message. The
-            command also discards dead jobs. It fails if a job that you specify by position or ID is done or expired.
-
-            Examples:
-              wiber jobs cancel render videos@41 videos@42
-              wiber jobs cancel render --state retrying
-            """);
-        var retry = new Verb("retry", "Run retrying, postponed or dead jobs now.", """
-            A dead job is sent back, and gets a new offset and new attempts. A job that is done, cancelled or expired cannot be retried.
-
-            Examples:
-              wiber jobs retry render --id intro.mp4
-              wiber jobs retry render --state dead
-            """);
-        foreach (Verb verb in (Verb[])[cancel, retry])
-        {
-            AddForJobs(runner, parent, verb, async (context, client, queue, jobs, isExact) =>
+            if (!hasMatch)
             {
-                var control = new JobControl(client, queue, _ => { });
-                IReadOnlyList<QueueJob> states = verb == cancel
-                    ? await control.CancelAsync(jobs, context.CancellationToken)
-                    : await control.RetryAsync(jobs, context.CancellationToken);
-                Print(context, states.Except(control.Errors.Keys));
+                context.Error.WriteLine($"wiber: queue {queue} has no matching job");
+            }
 
-                // A key or state can also match jobs that have finished meanwhile, or long ago.
-                bool reportsAll = isExact || control.Errors.Count == states.Count;
-                string[] errors =
-                [
-                    .. control.Errors.Where(each => reportsAll || each.Key.State is not ("done" or "cancelled" or "expired"))
-                        .Select(each => each.Value),
-                ];
-                return errors.Length > 0
-                    ? throw new CommandException(ExitCode.Failed, string.Join("\nwiber: ", errors))
-                    : ExitCode.Done;
-            });
-        }
+            return isComplete && (hasMatch || !context.Arguments.GetValue(onlyOutput)) ? ExitCode.Done : ExitCode.Failed;
+        });
     }
 
     private static void AddWait(CommandRunner runner, Verb parent)
     {
         var verb = new Verb("wait", "Wait until jobs have ended, and show the progress.", """
-            Without positions or filters, waits for the jobs that are unfinished now, and also counts the dead jobs until you retry or
-            cancel them, and the jobs that expired in the last 24 hours.
+            Without positions or filters, waits for the jobs that are unfinished now, including delayed ones. It also counts the dead
+            jobs until you retry or cancel them, and the jobs that expired in the last 24 hours.
             If the queue has not had a worker yet, waits for one. Prints the counts and the jobs that did not succeed,
             or with --json every job. Exits with 0 if all are done, 1 if not, and 3 after --within.
 
@@ -234,11 +192,13 @@ internal static class JobsVerb
         Add(runner, parent, verb, needsSelection: false, async (context, client, queue, selection) =>
         {
             TimeSpan? timeout = context.Arguments.GetValue(within) is > 0 and { } ms ? TimeSpan.FromMilliseconds(ms) : null;
-            void Warn(string text) => context.Error.WriteLine($"wiber: {text}");
+            IReadOnlyList<QueueJob> ended;
+            using (var progress = new ProgressLine(context.Streams))
+            {
+                ended = await selection.WaitAsync(new JobControl(client, queue, progress.Show) { Warn = progress.Warn }, context, queue, timeout);
+            }
 
-            IReadOnlyList<QueueJob> ended = await ProgressLine.RunAsync(
-                context.Streams, show => selection.WaitAsync(new JobControl(client, queue, show) { Warn = Warn }, context, queue, timeout));
-            QueueJob[] unsuccessful = [.. ended.Where(job => job.State != "done")];
+            QueueJob[] unsuccessful = [.. ended.Where(job => job.Status != JobStatus.Done)];
             if (!context.IsJson)
             {
                 context.Output.WriteLine(ended.Count == 0 ? "no jobs to wait for" : JobControl.Summarize(ended));
@@ -246,25 +206,18 @@ internal static class JobsVerb
 
             if (context.IsJson || unsuccessful.Length > 0)
             {
-                Print(context, context.IsJson ? ended : unsuccessful);
+                var printer = new JobPrinter(context) { TerminalRowsMax = TableRows };
+                printer.Add(context.IsJson ? ended : unsuccessful);
+                printer.Finish();
+                if (printer.IsTruncated)
+                {
+                    context.Error.WriteLine($"wiber: {printer.Count} jobs did not succeed; these are the first {TableRows}");
+                }
             }
 
             return unsuccessful.Length == 0 ? ExitCode.Done : ExitCode.Failed;
         });
     }
-
-    private static void AddForJobs(CommandRunner runner, Verb parent, Verb verb, JobAction run, Option<bool>? requiresMatch = null) =>
-        Add(runner, parent, verb, needsSelection: true, async (context, client, queue, selection) =>
-        {
-            JobRange[] jobs = await selection.FindAsync(client, context, queue);
-            if (jobs.Length == 0)
-            {
-                context.Error.WriteLine($"wiber: queue {queue} has no matching job");
-                return requiresMatch is not null && context.Arguments.GetValue(requiresMatch) ? ExitCode.Failed : ExitCode.Done;
-            }
-
-            return await run(context, client, queue, jobs, selection.IsExact(context.Arguments));
-        });
 
     private static void Add(CommandRunner runner, Verb parent, Verb verb, bool needsSelection, SelectionAction run)
     {
@@ -287,14 +240,5 @@ internal static class JobsVerb
             return RunAsync(context, name, client => run(context, client, name, selection));
         });
         parent.Subcommands.Add(verb);
-    }
-
-    private static void Print(CommandContext context, IEnumerable<QueueJob> jobs, bool needsQueue = false)
-    {
-        int? width = context.Streams.IsOutputTerminal ? context.Streams.MeasureWidth() : null;
-        foreach (string line in context.IsJson ? jobs.Select(JsonLine.Of) : JobsText.ToTable(jobs, context.Palette, width, needsQueue))
-        {
-            context.Output.WriteLine(line);
-        }
     }
 }

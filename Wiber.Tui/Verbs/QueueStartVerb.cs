@@ -7,6 +7,7 @@ using Wiber.Client.Importing;
 using Wiber.Client.Publishing;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
+using Wiber.Tui.Terminal;
 
 namespace Wiber.Tui.Verbs;
 
@@ -16,8 +17,8 @@ internal static class QueueStartVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("start", "Start a job, or one job for each line of standard input.", """
-            Prints one position per job, with which wiber jobs shows, cancels or waits for it, even while it is delayed. With --json,
-            prints the results of wiber send.
+            Prints one position per job, with which wiber jobs shows, cancels or waits for it. With --json, prints the results of
+            wiber send. A delayed job is postponed until it is due. If a job already has the ID, it keeps its payload and its time.
 
             With --wait, prints the jobs' output instead, in input order except for jobs that are retried. It exits with 1 if a job does
             not succeed, or if its kept output is missing or truncated. Ctrl+C ends only the wait.
@@ -43,7 +44,7 @@ internal static class QueueStartVerb
         QueueDescription queue = await client.GetQueueAsync(name, context.CancellationToken);
         var jobs = new List<JobRange>();
         var dropped = new DroppedDuplicates();
-        await PublishAsync(context, client, queue.Topic, send, results =>
+        await PublishAsync(context, client, queue, send, results =>
         {
             dropped.Add(results);
             foreach (PublishAnswer result in results)
@@ -67,12 +68,12 @@ internal static class QueueStartVerb
     }
 
     private static async Task PublishAsync(
-        CommandContext context, WiberClient client, string topic, SendOptions send, Func<IReadOnlyList<PublishAnswer>, Task> acknowledged)
+        CommandContext context, WiberClient client, QueueDescription queue, SendOptions send, Func<IReadOnlyList<PublishAnswer>, Task> acknowledged)
     {
-        var import = new MessageImport(topic) { Template = send.Template(context.Arguments), Acks = Acks.Quorum, BinaryRemedy = "specify --content-type" };
+        var import = new MessageImport(queue.Topic) { Template = send.Template(context.Arguments), Queue = queue, BinaryRemedy = "specify --content-type" };
         if (await SendVerb.ReadSingleAsync(context, send, import) is { } single)
         {
-            await acknowledged(await client.PublishAsync(topic, [single], import.Acks, cancellationToken: context.CancellationToken));
+            await acknowledged(await client.PublishJobsAsync(queue, [single], context.CancellationToken));
             return;
         }
 
@@ -94,11 +95,13 @@ internal static class QueueStartVerb
     /// <summary>Returns whether all jobs are done, and their kept output is complete.</summary>
     private static async Task<bool> WaitAsync(CommandContext context, WiberClient client, QueueDescription queue, List<JobRange> jobs)
     {
-        var control = new JobControl(client, queue.Queue, _ => { }) { Warn = text => context.Error.WriteLine($"wiber: {text}") };
+        // On a terminal, the output shows the progress.
+        using var progress = new ProgressLine(context.Streams) { IsHidden = context.Streams.IsOutputTerminal || jobs.Count < 2 };
+        var control = new JobControl(client, queue.Queue, progress.Show) { Warn = progress.Warn };
         bool isComplete = true;
         await foreach (IReadOnlyList<QueueJob> ended in control.WaitInOrderAsync(jobs, timeout: null, context.CancellationToken))
         {
-            foreach (QueueJob job in ended.Where(job => queue.Policy.KeepOutput == true || job is not { State: "done", LastAttempt: null }))
+            foreach (QueueJob job in ended.Where(job => queue.Policy.KeepOutput == true || job is not { Status: JobStatus.Done, LastAttempt: null }))
             {
                 JobOutput? output = await control.WaitForOutputAsync(job, timeout: null, context.CancellationToken);
                 isComplete &= await JobOutputPrinter.PrintAsync(context, job, output);

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
@@ -177,7 +178,7 @@ internal static class ScheduleVerb
         await context.Output.FlushAsync(context.CancellationToken);
         foreach (Schedule schedule in context.IsJson ? [] : all)
         {
-            if (schedule.RecentRuns.FirstOrDefault(run => run.State is "dead" or "retrying") is { } failed)
+            if (schedule.RecentRuns.FirstOrDefault(run => JobStatusNames.Parse(run.State) is JobStatus.Dead or JobStatus.Retrying) is { } failed)
             {
                 context.Error.WriteLine($"wiber: a run failed; see: wiber jobs --run {ShellQuote.Sh(failed.Id)}");
             }

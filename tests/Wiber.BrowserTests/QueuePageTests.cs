@@ -46,12 +46,12 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         IPage page = await Browser.NewPageAsync();
         await Browser.GoAsync(page, $"groups?filter={Queue}&sort=-dead");
         ILocator row = page.Locator("#section-queues .sorted tbody tr");
-        await Expect(row.Locator(".jobs")).ToHaveTextAsync(["4", "3", "2", "1", "1"]);
+        await Expect(row.Locator(".jobs")).ToHaveTextAsync(["4", "3", "2", "0", "1", "1"]);
         await row.GetByRole(AriaRole.Link, new() { Name = "2" }).ClickAsync();
         await Expect(page.Locator(".job-payload")).ToHaveTextAsync(["frame 1", "frame 2"]);
         ILocator queue = page.GetByRole(AriaRole.Region, new() { Name = Queue });
         await Expect(queue.Locator(".tile")).ToHaveTextAsync(
-            ["4 Waiting", "3 Running", "2 Retrying", "1 Dead", "1 Done", "0 Cancelled", "0 Expired"]);
+            ["4 Waiting", "3 Running", "2 Retrying", "0 Postponed", "1 Dead", "1 Done", "0 Cancelled", "0 Expired"]);
         await Expect(queue.Locator(".about").First).ToContainTextAsync(
             new Regex(@"Oldest unfinished jobframes/0 @ 1, \d+ \w+ old"));
 
@@ -120,11 +120,28 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await Expect(states).ToHaveTextAsync(["cancelled"]);
         await jobs.GetByRole(AriaRole.Button, new() { Name = "ledger/0 @ 3" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Dialog).GetByText("Retry now")).ToBeDisabledAsync();
+        await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync(new Regex(@"Changed by hand.+ by \S+"));
         await page.Keyboard.PressAsync("Escape");
 
         await Cluster.Client.AlterTopicAsync("ledger", new() { DeleteFinished = true });
         await Browser.GoAsync(page, "topics/ledger");
         await Expect(page.Locator("#section-topics .about a")).ToHaveTextAsync("loader");
+        Assert.Empty(Browser.Complaints);
+    }
+
+    [BrowserFact]
+    public async Task Delayed_jobs_have_their_own_count_and_an_action_on_one_page_says_how_many_remain()
+    {
+        await Cluster.Client.CreateQueueAsync("reminders");
+        await Cluster.Client.StartJobsAsync("reminders", [.. Enumerable.Repeat(OutgoingMessage.Text("call") with { Delay = TimeSpan.FromDays(1) }, 53)]);
+
+        IPage page = await Browser.OpenAsync("queues/reminders?state=postponed");
+        await Expect(page.Locator("#section-queues .tile")).ToContainTextAsync(["0 Waiting", "53 Postponed"]);
+        ILocator jobs = page.Locator(".job-panel:visible");
+        await jobs.GetByLabel("Select all").CheckAsync();
+        await jobs.GetByText("Retry now").ClickAsync();
+
+        await page.GetByText("retried 50 jobs; 3 still postponed").WaitForAsync();
         Assert.Empty(Browser.Complaints);
     }
 

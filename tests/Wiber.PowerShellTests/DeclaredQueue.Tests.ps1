@@ -101,6 +101,20 @@ Describe 'A declared queue' {
         ($job | Get-WiberJob).State | Should -Be Done
     }
 
+    It 'counts delayed jobs, runs one early by its id, and keeps the others through a reset' {
+        $null = 1..1001 | Start-WiberJob $queue -Id { "m$_" } -Delay 1h
+        $counts = Get-WiberQueue $queue
+        $counts.Postponed, $counts.Lag | Should -Be 1001, 0
+
+        $job = Restart-WiberJob $queue -Id m7 -PassThru
+        $job.State, $job.Offset | Should -Be Waiting, 6
+        $job | Format-List | Out-String | Should -Match 'ChangedBy +: \S'
+        Reset-WiberQueue $queue -Topic $queue -To Latest -Confirm:$false 3>&1 | Should -BeLike '*1 skipped job*1000 postponed jobs*'
+
+        $null = Start-WiberJob $queue -Delay 1h
+        Get-WiberJob $queue | Stop-WiberJob -PassThru | Where-Object State -EQ Cancelled | Measure-Object | ForEach-Object Count | Should -Be 1001
+    }
+
     It 'returns output while a later job is unfinished' {
         $null = Register-WiberHandler $queue { $_.Payload }
         '0s', '1h' | Start-WiberJob $queue -Delay { $_ } | Receive-WiberJob -Wait -Timeout 60 | Select-Object -First 1 | Should -Be '0s'

@@ -103,8 +103,8 @@ public sealed partial class LayerTests
     [InlineData("Compatibility", "NodeWebServer")]
     [InlineData(
         "Legacy",
-        "DelaySchedule DelayedDeliveryJob DeliveryRound FailingJobs GroupEdit GroupHash JobLedgers JobQueue MessageBroker RetentionParts "
-            + "SqliteIdReader SqliteIdWriter SteeringApplier")]
+        "DelaySchedule DelayedDeliveryJob DeliveryRound FailingJobs GroupEdit GroupHash GroupsEndpoint JobLedgers JobQueue JobsEndpoint "
+            + "MessageBroker NodeWebServer RetentionParts SqliteIdReader SqliteIdWriter SteeringApplier")]
     public void Only_the_listed_types_use_code_that_is_kept_for_compatibility(string folder, string users)
     {
         bool IsInFolder(Type type) => (type.Namespace ?? string.Empty).Split('.').Contains(folder);

@@ -66,11 +66,11 @@ public sealed record QueueJobs
     /// <summary>Gets the number of jobs that failed and wait for their next attempt.</summary>
     public required int Retrying { get; init; }
 
-    /// <summary>Gets the number of jobs that were dead-lettered since the last reset, minus those that were sent back.</summary>
+    /// <summary>Gets the number of dead jobs that have not been retried or cancelled.</summary>
     public required long Dead { get; init; }
 
     /// <summary>
-    /// Gets a value indicating whether the queue tracks as many unfinished jobs as it can, and reads no more until some finish.
+    /// Gets a value indicating whether the queue holds as many runnable jobs in memory as it can, and reads no more until some finish.
     /// </summary>
     public bool Full { get; init; }
 
@@ -94,6 +94,9 @@ public sealed record QueueJobs
     /// <summary>Gets a value indicating whether the queue has a dead job, or a job that keeps failing.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Failing { get; init; }
+
+    /// <summary>The jobs in the state <c>waiting</c>, which front ends show beside the postponed ones.</summary>
+    internal long Ready => Waiting - Postponed;
 }
 
 /// <summary>Represents the consumer groups of a cluster.</summary>

@@ -49,5 +49,5 @@ public sealed record JobAttempt
     }
 
     /// <summary>Whether the job has since succeeded on a worker that keeps no output.</summary>
-    internal bool IsObsolete(string state) => Failed && state == "done";
+    internal bool IsObsolete(JobStatus? status) => Failed && status == JobStatus.Done;
 }

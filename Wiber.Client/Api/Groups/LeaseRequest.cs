@@ -91,11 +91,11 @@ public sealed record JobRange
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long? DelayMs { get; init; }
 
-    /// <summary>Gets the message ID of a declared queue's delayed job, which finds the job after it has left this position.</summary>
+    /// <summary>Gets the ID of a delayed message for a declared queue, which finds its job after it has left this position.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Id { get; init; }
 
-    /// <summary>Gets when that delayed job is due.</summary>
+    /// <summary>Gets when that delayed message is due.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? DeliverAt { get; init; }
 }

@@ -24,8 +24,8 @@ public sealed class QueueJob
 
     /// <summary>
     /// Gets the state. An unfinished job is <c>waiting</c>, <c>running</c>, <c>cancelling</c>, <c>retrying</c> or
-    /// <c>postponed</c>. A job ends as <c>done</c>, <c>dead</c>, <c>cancelled</c> or <c>expired</c>. The state is <c>unknown</c>
-    /// if the queue will not run the message and has no record of its outcome.
+    /// <c>postponed</c>, which includes delayed jobs. A job ends as <c>done</c>, <c>dead</c>, <c>cancelled</c> or <c>expired</c>.
+    /// The state is <c>unknown</c> if the queue will not run the message and has no record of its outcome.
     /// </summary>
     public required string State { get; init; }
 
@@ -53,7 +53,7 @@ public sealed class QueueJob
     /// <summary>Gets when a running job was leased, an unsuccessful job ended, or any other job was published.</summary>
     public DateTimeOffset? Since { get; init; }
 
-    /// <summary>Gets when a retrying or postponed job can run again.</summary>
+    /// <summary>Gets when a retrying, postponed or delayed job can run.</summary>
     public DateTimeOffset? NextRetry { get; init; }
 
     /// <summary>Gets the reason for the last failure, or null.</summary>

@@ -10,8 +10,8 @@ namespace Wiber.Client.Consuming.Queues;
 /// <summary>Cancels, retries and awaits jobs for the CLI and the module, and verifies the effect on each job.</summary>
 /// <param name="client">The client.</param>
 /// <param name="queue">The queue name.</param>
-/// <param name="progress">Receives the progress of a wait.</param>
-internal sealed class JobControl(WiberClient client, string queue, Action<ProgressReport> progress) : IProgress<IReadOnlyList<QueueJob>>
+/// <param name="progress">Receives the progress of a wait, or of reading many jobs.</param>
+internal sealed class JobControl(WiberClient client, string queue, Action<ProgressReport> progress)
 {
     private const int ReportedErrorsMax = 100;
 
@@ -19,8 +19,9 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     private static readonly TimeSpan ExpiredAgeMax = TimeSpan.FromHours(24);
 
     private readonly HashSet<string> _reportedErrors = [];
-    private Channel<IReadOnlyList<QueueJob>>? _polls;
     private string _summary = "the cluster has not responded";
+
+    private delegate void PollHandler(IReadOnlyList<QueueJob> jobs, IEnumerable<int> polled);
 
     /// <summary>Receives the cause of a wait that may not end, or of a result that includes earlier failures.</summary>
     public Action<string>? Warn { get; init; }
@@ -28,52 +29,69 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     /// <summary>Receives each new error of a job that is retried, instead of <see cref="Warn"/>.</summary>
     public Action<string>? OnFailedAttempt { get; init; }
 
-    /// <summary>Why a job was left unchanged, for each such job.</summary>
+    /// <summary>Why the last cancellation or retry left a job unchanged, for each such job.</summary>
     public Dictionary<QueueJob, string> Errors { get; } = [];
 
     public static string PositionOf(QueueJob job) => $"{job.Topic}[{job.Partition}]@{job.Offset}";
 
     /// <param name="job">A job without output.</param>
     /// <param name="option">The front end's option that keeps output.</param>
-    public static string DescribeMissingOutput(QueueJob job, string option) => job.State == "done"
+    public static string DescribeMissingOutput(QueueJob job, string option) => job.Status == JobStatus.Done
         ? $"job {PositionOf(job)} has no output: its worker ran without {option}, or retention has removed the output"
         : $"job {PositionOf(job)} has no output, because it is {job.State}{(job.LastError is { } error ? $": {error}" : "")}";
 
     /// <summary>Counts jobs by state, as in "2 dead, 40 done".</summary>
-    public static string Summarize(IEnumerable<QueueJob> jobs) => string.Join(
-        ", ", jobs.GroupBy(job => job.State).OrderBy(each => each.Key, StringComparer.Ordinal).Select(each => $"{each.Count()} {each.Key}"));
+    public static string Summarize(IEnumerable<QueueJob> jobs) =>
+        Summarize(jobs.GroupBy(job => job.State, (state, group) => KeyValuePair.Create(state, group.Count())));
 
-    public Task<IReadOnlyList<QueueJob>> ReadAsync(IReadOnlyList<JobRange> jobs, CancellationToken cancellationToken) =>
-        client.SendJobsAsync(queue, "status", jobs, cancellationToken);
-
-    public async Task<IReadOnlyList<QueueJob>> CancelAsync(IReadOnlyList<JobRange> jobs, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<QueueJob>> ReadAsync(IReadOnlyList<JobRange> jobs, CancellationToken cancellationToken)
     {
-        IReadOnlyList<QueueJob> states = await client.CancelJobsAsync(queue, jobs, cancellationToken).ConfigureAwait(false);
-        foreach (QueueJob job in states.Where(each => each.State is not ("cancelled" or "cancelling")))
+        var states = new List<QueueJob>();
+        foreach (JobRange[] page in jobs.Chunk(WiberClient.JobsPerRequest))
         {
-            Errors[job] = $"cannot cancel job {PositionOf(job)}, because "
-                + (job.State == "waiting" ? "it waits for an open transaction" : $"its state is {job.State}");
+            ReportListed(states.Count);
+            states.AddRange(await client.SendJobsAsync(queue, "status", page, cancellationToken).ConfigureAwait(false));
         }
 
         return states;
     }
 
-    public async Task<IReadOnlyList<QueueJob>> RetryAsync(IReadOnlyList<JobRange> jobs, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<QueueJob>> CancelAsync(IReadOnlyList<JobRange> jobs, CancellationToken cancellationToken)
     {
-        // A retried job can end before the response, so its state afterward does not show whether it was retried.
-        IReadOnlyList<QueueJob> before = await client.SendJobsAsync(queue, "status", jobs, cancellationToken).ConfigureAwait(false);
-        IReadOnlyList<QueueJob> states = await client.RetryJobsAsync(queue, jobs, cancellationToken).ConfigureAwait(false);
-        for (int i = 0; i < states.Count; i++)
+        Errors.Clear();
+        IReadOnlyList<QueueJob> states = await client.CancelJobsAsync(queue, jobs, cancellationToken).ConfigureAwait(false);
+        foreach (QueueJob job in states.Where(each => each.Status is not (JobStatus.Cancelled or JobStatus.Cancelling)))
         {
-            QueueJob job = states[i];
-            if (job is { Topic: PlannedDelivery.WaitingTopic, State: "postponed" })
+            Errors[job] = $"cannot cancel job {PositionOf(job)}, because "
+                + (job.Status == JobStatus.Waiting ? "it waits for an open transaction" : $"its state is {job.State}");
+        }
+
+        return states;
+    }
+
+    public async Task<IReadOnlyList<QueueJob>> RetryAsync(IReadOnlyList<JobRange> jobs, CancellationToken cancellationToken) =>
+        await RetryAsync(await ReadAsync(jobs, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
+
+    /// <summary>Retries jobs whose states were just read.</summary>
+    public async Task<IReadOnlyList<QueueJob>> RetryAsync(IReadOnlyList<QueueJob> jobs, CancellationToken cancellationToken)
+    {
+        Errors.Clear();
+        IReadOnlyList<QueueJob> states =
+            await client.RetryJobsAsync(queue, jobs.Select(job => job.ToRange()), cancellationToken).ConfigureAwait(false);
+        foreach ((QueueJob before, QueueJob job) in jobs.Zip(states))
+        {
+            // A retried job can have ended again, so its state alone does not show the effect. A copy has a new offset instead of the time.
+            bool isUnchanged = before.HasEnded && job.HasEnded && job.ChangedAt == before.ChangedAt && job.Offset == before.Offset;
+            if (job is { Topic: PlannedDelivery.WaitingTopic, Status: JobStatus.Postponed })
             {
-                Errors[job] = $"cannot retry job {PositionOf(job)}, because it is delayed; cancel it, and start it again without a delay";
+                Errors[job] = $"cannot retry job {PositionOf(job)}, because it was sent as a delayed message; "
+                    + "cancel it, and start it again without a delay";
             }
-            else if ((before[i].HasEnded && job.HasEnded && job.Offset == before[i].Offset) || job.State == "cancelling")
+            else if (isUnchanged || job.Status is JobStatus.Cancelling or JobStatus.Cancelled)
             {
                 Errors[job] = $"cannot retry job {PositionOf(job)}, because "
-                    + (job.State == "dead" ? "its dead letter was removed" : $"its state is {job.State}") + "; publish it again with a new ID";
+                    + (job.Status == JobStatus.Dead ? "its dead letter was removed" : $"its state is {job.State}")
+                    + "; publish it again with a new ID";
             }
         }
 
@@ -83,14 +101,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     /// <summary>Waits for given jobs.</summary>
     /// <exception cref="TimeoutException">A job has not ended within the timeout.</exception>
     public Task<IReadOnlyList<QueueJob>> WaitAsync(IReadOnlyList<JobRange> jobs, TimeSpan? timeout, CancellationToken cancellationToken) =>
-        LimitAsync(
-            async token =>
-            {
-                await WaitForWorkerAsync([.. jobs.Select(job => job.Topic).Distinct()], token).ConfigureAwait(false);
-                return await client.WaitForJobsAsync(queue, jobs, this, token).ConfigureAwait(false);
-            },
-            timeout,
-            cancellationToken);
+        WaitAsync(jobs, polled: null, timeout, cancellationToken);
 
     /// <summary>
     /// Waits for the first worker, and then for the jobs that match. Without a filter, these are the unfinished, dead and recently
@@ -101,38 +112,37 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         async token =>
         {
             await WaitForWorkerAsync([], token).ConfigureAwait(false);
-            List<JobRange> jobs = await ListAsync(filter, since: null, token).ConfigureAwait(false);
-            List<JobRange> failed = filter == default ? await ListFailedAsync(token).ConfigureAwait(false) : [];
-            return await client.WaitForJobsAsync(queue, jobs.Union(failed), this, token).ConfigureAwait(false);
+            var jobs = new List<QueueJob>();
+            await AddMatchesAsync(jobs, filter, since: null, token).ConfigureAwait(false);
+            if (filter == default)
+            {
+                await AddFailedAsync(jobs, token).ConfigureAwait(false);
+            }
+
+            return await WatchAsync(jobs.DistinctBy(job => job.ToRange()), polled: null, token).ConfigureAwait(false);
         },
         timeout,
         cancellationToken);
 
-    /// <summary>
-    /// Waits for given jobs, and yields each when it has ended, in order. A job that has failed loses its turn, because its attempts can
-    /// take hours. After a timeout, all jobs that have ended are yielded.
-    /// </summary>
+    /// <summary>Waits for given jobs, and yields them as <see cref="JobTurns"/> does. After a timeout, all that have ended are yielded.</summary>
     /// <exception cref="TimeoutException">A job has not ended within the timeout.</exception>
     public async IAsyncEnumerable<IReadOnlyList<QueueJob>> WaitInOrderAsync(
         IReadOnlyList<JobRange> jobs, TimeSpan? timeout, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        _polls = Channel.CreateBounded<IReadOnlyList<QueueJob>>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
+        // Polling continues while the caller is busy, so that a slow caller does not cause the timeout.
+        var released = Channel.CreateUnbounded<IReadOnlyList<QueueJob>>();
+        var turns = new JobTurns();
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task waiting = WaitAsync(jobs, timeout, ending.Token);
-        Task closing = waiting.ContinueWith(_ => _polls.Writer.Complete(), TaskScheduler.Default);
+        Task waiting = WaitAsync(jobs, (states, indexes) => released.Writer.TryWrite(turns.Release(states, indexes)), timeout, ending.Token);
+        Task closing = waiting.ContinueWith(_ => released.Writer.Complete(), TaskScheduler.Default);
         try
         {
-            var yielded = new HashSet<int>();
-            IReadOnlyList<QueueJob> last = [];
-            QueueJob[] TakeEnded(IEnumerable<QueueJob> states) => [.. states.Where((job, i) => job.HasEnded && yielded.Add(i))];
-
-            await foreach (IReadOnlyList<QueueJob> states in _polls.Reader.ReadAllAsync(cancellationToken).ConfigureAwait(false))
+            await foreach (IReadOnlyList<QueueJob> ended in released.Reader.ReadAllAsync(cancellationToken).ConfigureAwait(false))
             {
-                last = states;
-                yield return TakeEnded(states.TakeWhile(job => job.HasEnded || job.Attempts > (job.State == "running" ? 1 : 0)));
+                yield return ended;
             }
 
-            yield return TakeEnded(last);
+            yield return turns.ListUnreleased();
             await waiting.ConfigureAwait(false);
         }
         finally
@@ -160,22 +170,13 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         }
     }
 
-    public void Report(IReadOnlyList<QueueJob> value)
-    {
-        int ended = value.Count(job => job.HasEnded);
-        _summary = Summarize(value);
-        progress(new ProgressReport($"{ended} of {value.Count} jobs ended: {_summary}", (int)(100L * ended / Math.Max(1, value.Count))));
-        ReportErrors(value);
-        _polls?.Writer.TryWrite(value);
-    }
-
     /// <summary>Reports the errors that prolong the wait. The result has those of the jobs that have ended.</summary>
-    private void ReportErrors(IReadOnlyList<QueueJob> jobs)
+    public void ReportErrors(IEnumerable<QueueJob> jobs)
     {
         foreach (QueueJob job in jobs)
         {
             // Until its dead letter is stored, a job that has failed for good is still running.
-            bool isExhausted = job.State == "running" && job.FailedAt > job.Since;
+            bool isExhausted = job.Status == JobStatus.Running && job.FailedAt > job.Since;
 
             // The output often has times or counters, so only the reason makes an error new.
             if (job is { HasEnded: false, LastError: { } error } && !isExhausted
@@ -186,6 +187,42 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
                 (OnFailedAttempt ?? Warn)?.Invoke(
                     TerminalText.Escape($"job {PositionOf(job)} failed, and is retried: {JobError.Summarize(error, charsMax: 400)}{limit}"));
             }
+        }
+    }
+
+    private static string Summarize(IEnumerable<KeyValuePair<string, int>> counts) =>
+        string.Join(", ", counts.OrderBy(each => each.Key, StringComparer.Ordinal).Select(each => $"{each.Value} {each.Key}"));
+
+    private Task<IReadOnlyList<QueueJob>> WaitAsync(
+        IReadOnlyList<JobRange> jobs, PollHandler? polled, TimeSpan? timeout, CancellationToken cancellationToken) => LimitAsync(
+        async token =>
+        {
+            await WaitForWorkerAsync([.. jobs.Select(job => job.Topic).Distinct()], token).ConfigureAwait(false);
+            return await WatchAsync(await ReadAsync(jobs, token).ConfigureAwait(false), polled, token).ConfigureAwait(false);
+        },
+        timeout,
+        cancellationToken);
+
+    private async Task<IReadOnlyList<QueueJob>> WatchAsync(IEnumerable<QueueJob> jobs, PollHandler? polled, CancellationToken token)
+    {
+        var watch = new JobWatch(client, queue, jobs);
+        await watch.RunAsync(Report, token).ConfigureAwait(false);
+        return watch.Jobs;
+
+        void Report(IEnumerable<int> indexes)
+        {
+            (int ended, int count, _summary) = (watch.EndedCount, watch.Jobs.Count, Summarize(watch.Counts));
+            progress(new ProgressReport($"{ended} of {count} jobs ended: {_summary}", (int)(100L * ended / Math.Max(1, count))));
+            ReportErrors(indexes.Select(i => watch.Jobs[i]));
+            polled?.Invoke(watch.Jobs, indexes);
+        }
+    }
+
+    private void ReportListed(int count)
+    {
+        if (count >= WiberClient.JobsPerRequest)
+        {
+            progress(new ProgressReport($"read {count} jobs so far", null));
         }
     }
 
@@ -203,35 +240,32 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         _summary = "the jobs are still being listed";
     }
 
-    private async Task<List<JobRange>> ListFailedAsync(CancellationToken token)
+    private async Task AddFailedAsync(List<QueueJob> jobs, CancellationToken token)
     {
-        List<JobRange> dead = await ListAsync(new JobFilter { State = "dead" }, since: null, token).ConfigureAwait(false);
-        if (dead.Count > 0)
+        if (await AddMatchesAsync(jobs, new JobFilter { State = JobStatus.Dead.ToName() }, since: null, token).ConfigureAwait(false))
         {
             Warn?.Invoke($"queue {queue} already has dead jobs, which count until you retry or cancel them: "
                 + $"wiber jobs retry|cancel {queue} --state dead (Restart-WiberJob or Stop-WiberJob in PowerShell)");
         }
 
-        List<JobRange> expired =
-            await ListAsync(new JobFilter { State = "expired" }, client.Time.GetUtcNow() - ExpiredAgeMax, token).ConfigureAwait(false);
-        if (expired.Count > 0)
+        var expired = new JobFilter { State = JobStatus.Expired.ToName() };
+        if (await AddMatchesAsync(jobs, expired, client.Time.GetUtcNow() - ExpiredAgeMax, token).ConfigureAwait(false))
         {
             Warn?.Invoke($"queue {queue} already has expired jobs, which count for 24 hours; to exclude them, wait for specific jobs");
         }
-
-        return [.. dead, .. expired];
     }
 
-    private async Task<List<JobRange>> ListAsync(JobFilter filter, DateTimeOffset? since, CancellationToken token)
+    /// <summary>Returns whether any job matches.</summary>
+    private async Task<bool> AddMatchesAsync(List<QueueJob> jobs, JobFilter filter, DateTimeOffset? since, CancellationToken token)
     {
-        var jobs = new List<JobRange>();
-        for (JobPage? page = null; page is not { Next: null };)
+        int before = jobs.Count;
+        await foreach (IReadOnlyList<QueueJob> page in client.ListJobsAsync(queue, filter, long.MaxValue, token).ConfigureAwait(false))
         {
-            page = await client.FindJobsAsync(queue, filter, page?.Next, WiberClient.JobsPerRequest, token).ConfigureAwait(false);
-            jobs.AddRange(page.Jobs.Where(job => !(job.Since < since)).Select(job => job.ToRange()));
+            jobs.AddRange(page.Where(job => !(job.Since < since)));
+            ReportListed(jobs.Count);
         }
 
-        return jobs;
+        return jobs.Count > before;
     }
 
     private async Task<IReadOnlyList<QueueJob>> LimitAsync(

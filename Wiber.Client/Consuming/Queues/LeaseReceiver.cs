@@ -139,5 +139,21 @@ internal sealed class LeaseReceiver(WiberClient client, QueueSession session, Jo
     }
 
     private LeasedJob ToJob(LeaseResponse lease, Message message, int index) =>
-        new(DeadLetter.RestoreId(message), session, lease.TopicNumber!.Value, lease.Attempts[index], lease.Alone);
+        new(RemoveDueTime(DeadLetter.RestoreId(message)), session, lease.TopicNumber!.Value, lease.Attempts[index], lease.Alone);
+
+    /// <summary>A handler that forwards the headers of a job that was run early would otherwise delay its follow-up.</summary>
+    private static Message RemoveDueTime(Message message)
+    {
+        if (message.FindHeader(QueueJob.DueHeader) is null)
+        {
+            return message;
+        }
+
+        MessageHeader[] headers = [.. message.GetHeaders().Where(header => header.Name != QueueJob.DueHeader)];
+        return message with
+        {
+            Headers = headers.Length == 0 ? null : MessageHeader.ToTexts(headers),
+            HeaderList = message.HeaderList is null ? null : headers,
+        };
+    }
 }

@@ -2,6 +2,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups.Queues;
+using Wiber.Node.Api.Groups.Queues.Legacy;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
@@ -29,7 +30,7 @@ namespace Wiber.Node.Api.Groups;
 /// member_replaced, group_active, offset_out_of_range, too_many_in_group, 503 no_leader, overloaded, 504 outcome_unknown. A commit
 /// that counts for some partitions only is a 200 that lists the others, and those in which it was behind what is committed.
 /// </remarks>
-internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate)
+internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate, DelayedMessages delayed)
 {
     public async Task HandleListAsync(HttpContext context)
     {
@@ -205,7 +206,11 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
     {
         leadership.Require(context.Request);
         string group = GroupPath.Group(context);
-        GroupOutcome outcome = (await proposer.ProposeAsync(new DeleteGroup(group), context.Request)).Group!;
+        var deletion = new DeleteGroup(group);
+
+        // First, so that a retry after a failover completes it.
+        await delayed.DeleteAllAsync(context, deletion);
+        GroupOutcome outcome = (await proposer.ProposeAsync(deletion, context.Request)).Group!;
         if (outcome.Status != GroupStatus.Deleted)
         {
             throw new ProblemException(GroupProblems.Of(outcome.Status, group));
@@ -264,7 +269,8 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
             ?? (mayBeDeleted ? new Node.Broker.Groups.GroupDescription(group, GroupPhase.Empty, 0, [], []) : null)
             ?? throw new ProblemException(GroupProblems.Of(GroupStatus.UnknownGroup, group));
         return context.Response.WriteAsJsonAsync(
-            GroupDocuments.Of(GroupDocuments.VisibleTo(Caller.Of(context.Request), found), DeclaredQueues.Describe(broker, group)?.Policy),
+            delayed.AddToCounts(
+                GroupDocuments.Of(GroupDocuments.VisibleTo(Caller.Of(context.Request), found), DeclaredQueues.Describe(broker, group)?.Policy)),
             WiberJsonContext.Default.GroupDescription,
             cancellationToken: context.RequestAborted);
     }

@@ -1,3 +1,5 @@
+using System.Globalization;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
@@ -15,6 +17,7 @@ internal sealed class Originals(MessageBroker broker)
     private const int GapMax = 16;
 
     private readonly Dictionary<(string Topic, int Partition, long Offset), long> _timesUs = [];
+    private readonly Dictionary<(string Topic, int Partition, long Offset), DateTimeOffset> _dueTimes = [];
     private HashSet<(int Part, int Position)>? _different;
 
     /// <summary>Reads the originals of the messages that were not stored.</summary>
@@ -34,12 +37,25 @@ internal sealed class Originals(MessageBroker broker)
         : _timesUs.TryGetValue((outcome.Topic, message.Partition, message.Offset), out long timeUs) ? timeUs
         : null;
 
+    /// <summary>The due time of a duplicate's original, or null if that is gone or is not a delayed job.</summary>
+    public DateTimeOffset? FindDueTime(ApplyOutcome outcome, MessageOutcome message) =>
+        _dueTimes.TryGetValue((outcome.Topic, message.Partition, message.Offset), out DateTimeOffset due) ? due : null;
+
     /// <summary>Whether the original of a message still exists, and has another payload.</summary>
     public bool PayloadDiffers(int part, int position) => _different?.Contains((part, position)) == true;
 
     /// <summary>Reads the messages of a topic that will make delayed messages duplicates on delivery.</summary>
     public void LoadDelayed(string topic, ApplyOutcome outcome, int part, (int Partition, long Offset)?[] positions) =>
         Load(ListDuplicates(topic, outcome, part, i => positions[i]));
+
+    /// <summary>Any producer can set the header, so its value may be out of range.</summary>
+    private static DateTimeOffset? ReadDueTime(in MessageView message) =>
+        message.Has(MessageFields.Headers)
+        && MessageHeader.ToTexts(message.Headers.ToArray()).TryGetValue(QueueJob.DueHeader, out string? text)
+        && long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long us)
+        && us / 1_000 < DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+            ? DateTimeOffset.UnixEpoch.AddTicks(us * TimeSpan.TicksPerMicrosecond)
+            : null;
 
     private static List<Duplicate> ListDuplicates(ApplyOutcome outcome, int part) =>
         ListDuplicates(outcome.Topic, outcome, part, i => outcome[i] is { Duplicate: true } at ? (at.Partition, at.Offset) : null);
@@ -84,6 +100,11 @@ internal sealed class Originals(MessageBroker broker)
             foreach (StoredMessage original in broker.FindOriginals(topic, partition, through, count))
             {
                 _timesUs[(topic, partition, original.Offset)] = original.TimestampUs;
+                if (ReadDueTime(original.Open()) is { } due)
+                {
+                    _dueTimes[(topic, partition, original.Offset)] = due;
+                }
+
                 Compare(original.Open(), byOffset[original.Offset]);
                 through = original.Offset;
             }

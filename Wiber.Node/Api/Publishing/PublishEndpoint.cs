@@ -30,13 +30,16 @@ namespace Wiber.Node.Api.Publishing;
 internal sealed class PublishEndpoint(
     MessageBroker broker, Leadership leadership, NodeLimits limits, Publisher publisher)
 {
-    public Task HandleAsync(HttpContext context) => PublishAsync(context, Query.Topic(context));
+    public Task HandleAsync(HttpContext context) => PublishAsync(context, Query.Topic(context), holdsJobs: false);
 
-    public async Task PublishAsync(HttpContext context, string name)
+    /// <summary>Publishes to the topic of a declared queue. It waits for a quorum, because a job's handle is its offset.</summary>
+    public Task StartJobsAsync(HttpContext context, string topic) => PublishAsync(context, topic, holdsJobs: true);
+
+    private async Task PublishAsync(HttpContext context, string name, bool holdsJobs)
     {
         HttpRequest request = context.Request;
         Query.AllowOnly(request, "acks", "partition", "expectedOffset");
-        ProposalAcks? asked = ReadAcks(request);
+        ProposalAcks? asked = holdsJobs ? ProposalAcks.Quorum : ReadAcks(request);
         int? partition = Query.Partition(request);
         long? expectedOffset = Query.Number(request, "expectedOffset", OutgoingMessage.NoValue, long.MaxValue);
         (ulong, ulong)? identity = ReadIdentity(request);
@@ -47,7 +50,7 @@ internal sealed class PublishEndpoint(
         TopicDescription topic = expectedOffset is null
             ? await publisher.FindTopicAsync(name, Caller.Of(request))
             : await publisher.FindConditionalTopicAsync(name, context.RequestAborted);
-        RoutedBatch batch = publisher.Begin(topic, partition, identity);
+        RoutedBatch batch = publisher.Begin(topic, partition, identity, holdsJobs);
         AnswerShape shape = ReadMessages(body.Span, isEncoded, isLines, batch);
         body.ReturnBuffer();
         if (batch.Count == 0 && expectedOffset is null)
@@ -198,7 +201,8 @@ internal static class PublishAnswer
             ApplyOutcome outcome = outcomes[place.Part];
             MessageOutcome message = outcome[place.Position];
             WriteFields(json, outcome, message, ids[place.Part][place.Position], originals.FindTime(outcome, message));
-            if (place.DeliverAt is null
+            bool isWaiting = place.DeliverAt is not null && outcome.Topic == PlannedDelivery.WaitingTopic;
+            if (!isWaiting
                 ? broker.RepeatsCancelledJob(outcome.Topic, message)
                 : taken.ElementAtOrDefault(place.Position) is var (partition, offset) && broker.IsCancelledJob(destination!, partition, offset))
             {
@@ -212,7 +216,9 @@ internal static class PublishAnswer
                 json.WriteBoolean("payloadDiffers"u8, true);
             }
 
-            if (place.DeliverAt is { } deliverAt)
+            // A duplicate does not change when its job is due.
+            if (place.DeliverAt is not null
+                && (message.Duplicate && !isWaiting ? originals.FindDueTime(outcome, message) : place.DeliverAt) is { } deliverAt)
             {
                 json.WriteString("deliverAt"u8, TimestampConverter.ToText(deliverAt));
             }

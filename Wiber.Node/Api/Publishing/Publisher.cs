@@ -1,3 +1,4 @@
+using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
@@ -14,6 +15,7 @@ using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
+using QueueJob = Wiber.Client.Api.Groups.QueueJob;
 using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Publishing;
@@ -59,11 +61,13 @@ internal sealed partial class Publisher(
     /// <param name="topic">The topic.</param>
     /// <param name="partition">The partition that the client wants; none lets the node choose.</param>
     /// <param name="identity">The producer and its number of the request, or nothing.</param>
+    /// <param name="holdsJobs">Whether the messages are jobs of the topic's declared queue.</param>
     /// <exception cref="ProblemException">The topic has no such partition.</exception>
-    public RoutedBatch Begin(TopicDescription topic, int? partition, (ulong ProducerId, ulong Sequence)? identity) =>
+    public RoutedBatch Begin(TopicDescription topic, int? partition, (ulong ProducerId, ulong Sequence)? identity, bool holdsJobs = false) =>
         new(topic.Name, Route(topic, partition, identity?.Sequence), identity, topic.Config.MessageBytesMax)
         {
             Calendar = _calendar,
+            DelaysInPlace = holdsJobs && broker.Supports(ClusterFeature.JobRows),
         };
 
     /// <summary>Assigns an encoded message to its partition and admits it.</summary>
@@ -185,12 +189,13 @@ internal sealed partial class Publisher(
             throw new ProblemException(PublishProblems.MissingKey(topic.Name));
         }
 
-        TopicDescription waiting = broker.FindTopic(PlannedDelivery.WaitingTopic)
-            ?? await CreateTopicAsync(new CreateTopic(PlannedDelivery.WaitingTopic, TopicConfig.Default), caller);
+        TopicDescription? waiting = batch.DelaysInPlace ? null
+            : broker.FindTopic(PlannedDelivery.WaitingTopic)
+                ?? await CreateTopicAsync(new CreateTopic(PlannedDelivery.WaitingTopic, TopicConfig.Default), caller);
         PublishResult result = await proposer.ProposeAsync(
         [
             .. Enumerable.Range(0, batch.Parts.Count).Select(part => new PendingBatch(
-                batch.IsDelayed(part)
+                waiting is not null && batch.IsDelayed(part)
                     ? AdmittedBatch.Admit(admission, caller, waiting, batch.Seal(part), delayedFor: topic.Name)
                     : AdmittedBatch.Admit(admission, caller, topic, batch.Seal(part)))),
         ]);
@@ -253,6 +258,9 @@ internal sealed class RoutedBatch(
 
     /// <summary>Reads the time from which a delay counts.</summary>
     public Func<CalendarTime> Calendar { get; init; } = static () => default;
+
+    /// <summary>Whether a delayed message goes to its partition at once, with the time before which queues do not run it.</summary>
+    public bool DelaysInPlace { get; init; }
 
     /// <summary>Whether some of the messages wait for their time.</summary>
     public bool HasDelayed { get; private set; }
@@ -325,13 +333,18 @@ internal sealed class RoutedBatch(
         return true;
     }
 
-    /// <summary>Adds a message that is to come later: until then it waits in another topic.</summary>
+    /// <summary>Adds a delayed message. Unless <see cref="DelaysInPlace"/> is set, it waits in another topic.</summary>
     /// <param name="message">The message.</param>
     /// <param name="id">Its id as text. It counts when the message is delivered, and not while it waits.</param>
     /// <param name="time">When it is to be delivered.</param>
     /// <param name="error">Why it cannot be added; then nothing changed.</param>
     public bool TryAddDelayed(in MessageContent message, string? id, DateTimeOffset time, out MessageBatchError error)
     {
+        if (DelaysInPlace)
+        {
+            return TryAddDelayedJob(message, time, out error);
+        }
+
         // What is wrong with it is to be said now, and not when its time has come.
         var delivered = new MessageBatchWriter();
         delivered.Begin(topic);
@@ -351,6 +364,19 @@ internal sealed class RoutedBatch(
         bool isAdded = TryAdd(message with { Id = default, Headers = headers }, Waiting, time, out error);
         HasDelayed |= isAdded;
         HasDelayedWithoutKey |= isAdded && !message.Key.IsPresent;
+        return isAdded;
+    }
+
+    private bool TryAddDelayedJob(in MessageContent job, DateTimeOffset due, out MessageBatchError error)
+    {
+        long dueUs = (due - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        MessageHeader[] headers =
+        [
+            .. job.Headers.ToArray().Where(header => header.Name != QueueJob.DueHeader),
+            new(QueueJob.DueHeader, dueUs.ToString(CultureInfo.InvariantCulture)),
+        ];
+        bool isAdded = TryAdd(job with { Headers = headers }, route.Of(job.Key), due, out error);
+        HasDelayed |= isAdded;
         return isAdded;
     }
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
-using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Tokens;
@@ -147,7 +147,7 @@ internal sealed class ScheduleJsonWriter(
                 Time = clocks.FindDate(new Timestamp(timestampUs)).Date,
                 Job = new() { Topic = schedule.Definition.Topic, TopicNumber = topic, Partition = partition, Offset = job.Offset },
                 Queue = queue,
-                State = queue is null ? null : JobReader.StateNames[(int)status],
+                State = queue is null ? null : status.ToName(),
             };
 
             // Serializing into the writer would flush it synchronously, which Kestrel rejects.

@@ -49,8 +49,9 @@ internal sealed class ConsumerWatch(ConsumerGroups groups) : IJob
         return [];
     }
 
-    private bool HasJobs(string name) =>
-        groups.DescribeGroup(name) is { Jobs: not null } queue && queue.Partitions.Any(partition => partition.Lag > partition.Blocked);
+    /// <summary>Jobs that wait for a time or for a transaction need no worker yet.</summary>
+    private bool HasJobs(string name) => groups.DescribeGroup(name) is { Jobs: { } jobs } queue
+        && jobs.Waiting - jobs.Postponed + jobs.Running + jobs.Retrying > queue.Partitions.Sum(partition => partition.Blocked);
 
     /// <summary>Includes the last leave, so that a worker that comes and goes between two rounds restarts the grace period.</summary>
     private readonly record struct Absence(string Queue, (ulong Index, bool MayBePeriodic) Leave)

@@ -76,6 +76,7 @@ internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = nu
             _nextOffset = page.NextOffset;
         }
 
+        tally?.NoteCounted(topic.Number, _nextOffset);
         FindOrphans();
         if (_places.Count + _orphans.Count > (2 * partition.MessageCount) + GoneMax)
         {

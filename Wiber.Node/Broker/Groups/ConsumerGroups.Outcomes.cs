@@ -24,6 +24,10 @@ internal sealed partial class ConsumerGroups
                 .Select(group => group.FindOffset(id.Partition)?.Offset ?? 0).DefaultIfEmpty().Any(offset => offset <= id.Offset);
     });
 
+    /// <summary>Whether a group has no members, and no other group reads a topic.</summary>
+    public bool IsIdleAndOnlyReader(string group, int topic) =>
+        Read(_ => _table.Find(group)?.Members.Count == 0 && _table.ReadersOf(topic).All(each => each.Name == group));
+
     /// <summary>The state of a message's job in each queue.</summary>
     public (string Queue, JobStatus Status)[] ListStates(JobId id) =>
         Read(_ => FindQueues(id).Select(each => (each.Name, new JobFinder(each, each.Queue!).Find(id).Status)).ToArray());

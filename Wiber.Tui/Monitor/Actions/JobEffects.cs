@@ -40,7 +40,7 @@ internal static class JobEffects
             job, text.Length <= OutputCharsMax ? lines : [.. text[..OutputCharsMax].Split('\n'), "(wiber jobs show prints the rest)"]);
     }
 
-    /// <summary>Reports the resulting state, and the new position of a dead job.</summary>
+    /// <summary>Reports the resulting state, and the position of the copy if a dead job was sent back.</summary>
     /// <exception cref="WiberApiException">The request failed, or had no effect.</exception>
     public static async Task<string> SteerAsync(WiberClient client, Effect.SteerJob steer, CancellationToken cancellationToken)
     {

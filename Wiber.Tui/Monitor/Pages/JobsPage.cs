@@ -14,7 +14,7 @@ internal sealed record JobsPage(string QueueName) : FilterablePage(KeyScope.List
     public GroupDescription? Queue { get; init; }
 
     /// <summary>Null selects the unfinished jobs.</summary>
-    public string? State { get; init; }
+    public JobStatus? State { get; init; }
 
     /// <summary>The cursor of this page, or null for the first.</summary>
     public string? After { get; init; }
@@ -24,7 +24,7 @@ internal sealed record JobsPage(string QueueName) : FilterablePage(KeyScope.List
     /// <summary>The request in flight. A refresh waits for it, because a search can take longer than the refresh interval.</summary>
     public int? Pending { get; init; }
 
-    public bool IsSearch => ToFilter(DateTimeOffset.UnixEpoch) != new JobFilter { State = State };
+    public bool IsSearch => ToFilter(DateTimeOffset.UnixEpoch) != new JobFilter { State = State?.ToName() };
 
     public IReadOnlyList<QueueJob> Rows => Sort(
         Loaded.Jobs.Where(job => IsSearch
@@ -36,7 +36,7 @@ internal sealed record JobsPage(string QueueName) : FilterablePage(KeyScope.List
     public override int Count => Rows.Count;
 
     protected override string Name =>
-        $"Queue {QueueName}{(Queue is null ? "" : $" ({Queue.DisplayState})")}: {State ?? (IsSearch ? "all" : "unfinished")} jobs";
+        $"Queue {QueueName}{(Queue is null ? "" : $" ({Queue.DisplayState})")}: {State?.ToName() ?? (IsSearch ? "all" : "unfinished")} jobs";
 
     protected override string NoRowsText => "There are no such jobs. Tab selects another state.";
 
@@ -55,7 +55,7 @@ internal sealed record JobsPage(string QueueName) : FilterablePage(KeyScope.List
         ["since", var time] => new JobFilter { Since = FilterOptions.ParseTime(time, now) },
         ["until", var time] => new JobFilter { Until = FilterOptions.ParseTime(time, now) },
         _ => default,
-    } with { State = State };
+    } with { State = State?.ToName() };
 
     public JobsPage Show(GroupDescription queue, JobPage loaded)
     {

@@ -13,7 +13,11 @@ namespace Wiber.Tui.Monitor.Reducing;
 /// <summary>Lists a queue's jobs, and cancels or retries the selected one.</summary>
 internal static class JobReducer
 {
-    private static readonly string?[] States = [null, "running", "retrying", "dead", "waiting", "postponed", "cancelled", "expired", "done"];
+    private static readonly JobStatus?[] States =
+    [
+        null, JobStatus.Running, JobStatus.Retrying, JobStatus.Dead, JobStatus.Waiting, JobStatus.Postponed, JobStatus.Cancelled,
+        JobStatus.Expired, JobStatus.Done,
+    ];
 
     public static Step Do(MonitorState state, MonitorCommand command) => (command, state.Top) switch
     {
@@ -44,7 +48,7 @@ internal static class JobReducer
 
     /// <summary>A problem opens the dead jobs before the counts are known. If there are none, the unfinished jobs have the cause.</summary>
     public static Step Take(MonitorState state, MonitorEvent.JobsLoaded loaded) =>
-        state.Top is JobsPage { Queue: null, State: "dead" } first && first.Pending == loaded.Request && loaded.Queue.Jobs?.Dead == 0
+        state.Top is JobsPage { Queue: null, State: JobStatus.Dead } first && first.Pending == loaded.Request && loaded.Queue.Jobs?.Dead == 0
             ? Show(state, first with { Queue = loaded.Queue, State = null })
             : state.Update<JobsPage>(page => page.Pending == loaded.Request ? page.Show(loaded.Queue, loaded.Jobs) : page);
 
@@ -56,13 +60,13 @@ internal static class JobReducer
 
     private static Step Open(MonitorState state, GroupDescription group) => group.Jobs is null
         ? state.Tell(Tone.Warning, $"{ActionText.Line(group.Group)} is a consumer group; only a queue has a job list")
-        : Open(state, new JobsPage(group.Group) { Queue = group, State = group is { Lag: 0, Jobs.Dead: > 0 } ? "dead" : null });
+        : Open(state, new JobsPage(group.Group) { Queue = group, State = group is { Lag: 0, Jobs.Dead: > 0 } ? JobStatus.Dead : null });
 
     /// <summary>The page has no selection, so the user chooses among several queues in the list of groups.</summary>
     private static Step OpenProblems(MonitorState state) =>
         (state.Problems ?? []).Where(each => each.Subject == ProblemSubject.Queue).Select(each => each.Finding.Target).Distinct().ToArray()
             is [var queue]
-            ? Open(state, new JobsPage(queue) { State = "dead" })
+            ? Open(state, new JobsPage(queue) { State = JobStatus.Dead })
             : BrowseReducer.Open(state, MonitorCommand.BrowseGroups);
 
     private static Step ShiftState(MonitorState state, JobsPage jobs, int steps) =>

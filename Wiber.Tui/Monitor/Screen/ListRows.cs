@@ -93,8 +93,9 @@ internal static class ListRows
         if (group.Jobs is { } jobs)
         {
             string limit = jobs.MaxRunning is { } max ? $" (limit {max})" : "";
-            yield return $"jobs: {jobs.Waiting} waiting, {jobs.Running} running{limit}, {jobs.Retrying} retrying, {jobs.Dead} dead";
-            yield return $"      {jobs.Done} done, {jobs.Cancelled} cancelled, {jobs.Expired} expired";
+            yield return $"jobs: {jobs.Ready} waiting, {jobs.Running} running{limit}, {jobs.Retrying} retrying, {jobs.Dead} dead";
+            string postponed = jobs.Postponed > 0 ? $"{jobs.Postponed} postponed, " : "";
+            yield return $"      {postponed}{jobs.Done} done, {jobs.Cancelled} cancelled, {jobs.Expired} expired";
         }
         else if (group.Expired > 0)
         {
@@ -124,7 +125,7 @@ internal static class ListRows
     private static Cell[] Run(ScheduleRun run) =>
     [
         new Cell(ShortText.WholeTime(run.Time), Tone.Faint),
-        new Cell(Short(run.State), JobsText.ToneOf(run.State)),
+        new Cell(Short(run.State), JobsText.ToneOf(JobStatusNames.Parse(run.State))),
         new Cell(Short(run.Queue)),
         new Cell(run.Id),
     ];
@@ -142,7 +143,7 @@ internal static class ListRows
     private static Cell[] Job(QueueJob job, string? worker, DateTimeOffset now) =>
     [
         new Cell(JobsPage.NameOf(job)),
-        new Cell(Short(job.State), JobsText.ToneOf(job.State)),
+        new Cell(Short(job.State), JobsText.ToneOf(job.Status)),
         new Cell(ShortText.Of(now - job.Time)),
         new Cell(job.Attempts == 0 ? "-" : ShortText.Of(job.Attempts)),
         new Cell(Short(job.Key)),
@@ -203,7 +204,7 @@ internal static class ListRows
 
     private static Cell[] Jobs(QueueJobs? jobs) =>
     [
-        new Cell(ShortText.Of(jobs?.Waiting)),
+        new Cell(ShortText.Of(jobs?.Ready)),
         new Cell(ShortText.Of(jobs?.Running)),
         new Cell(ShortText.Of(jobs?.Retrying), jobs?.Retrying > 0 ? Tone.Warning : Tone.Plain),
         new Cell(ShortText.Of(jobs?.Dead), jobs?.Dead > 0 ? Tone.Bad : Tone.Plain),

@@ -30,7 +30,7 @@ internal sealed class AttemptReader(MessageBroker broker, Caller caller, string 
         string key = JobOutput.KeyOf(queue, job.Id.Partition.Topic, job.Id.Partition.Partition, job.Id.Offset);
         return broker.FindLatestOffset(topic, partition: 0, Encoding.UTF8.GetBytes(key)) is { } offset
             && JobAttempt.Parse(ReadHeader(topic, offset)) is { } attempt
-            && !attempt.IsObsolete(JobReader.StateNames[(int)job.Status])
+            && !attempt.IsObsolete(job.Status)
                 ? attempt
                 : null;
     }

@@ -1,3 +1,4 @@
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
@@ -32,7 +33,7 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
 
         JobStatus? status = Query.Text(request, "state") is null
             ? null
-            : Enum.Parse<JobStatus>(Query.Choice(request, "state", JobReader.StateNames.AsSpan(..^1)), ignoreCase: true);
+            : JobStatusNames.Parse(Query.Choice(request, "state", JobStatusNames.All.AsSpan(..^1)));
         var query = new JobQuery(status, Query.Utf8(request, "key", int.MaxValue), Query.Utf8(request, "id", MessageBatchLimits.IdBytesMax))
         {
             SinceUs = ReadTime("since"),

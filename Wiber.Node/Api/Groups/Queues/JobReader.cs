@@ -34,10 +34,6 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
     private readonly AttemptReader _attempts = new(broker, caller, queue);
     private long _readBytes;
 
-    /// <summary>The names of <see cref="JobStatus"/> in the API.</summary>
-    public static string[] StateNames { get; } =
-        ["waiting", "running", "cancelling", "retrying", "postponed", "done", "dead", "cancelled", "expired", "unknown"];
-
     public string Queue => queue;
 
     public DateTimeOffset Now => clocks.ToCalendar(clocks.Timestamp).Date;
@@ -92,7 +88,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
             TopicNumber = job.Id.Partition.Topic,
             Partition = job.Id.Partition.Partition,
             Offset = job.Id.Offset,
-            State = StateNames[(int)job.Status],
+            State = job.Status.ToName(),
             Id = message?.Id,
             Key = message?.Key is { } key ? Encoding.UTF8.GetString(key) : null,
             Preview = message?.Preview,

@@ -2,11 +2,11 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Groups.Queues.Legacy;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Api.Topics;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
@@ -24,7 +24,7 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// </summary>
 internal sealed class JobsEndpoint(
     MessageBroker broker, Leadership leadership, NodeLimits limits, ClockSynchronizer clocks,
-    ProgressTable progressTable, ReadGate gate, JobSteering steering, TopicChanges topicChanges)
+    ProgressTable progressTable, ReadGate gate, JobSteering steering, DelayedMessages delayedMessages)
 {
     private const int LimitDefault = 100;
 
@@ -36,7 +36,8 @@ internal sealed class JobsEndpoint(
         int limit = (int)(Query.Number(request, "limit", 1, WiberClient.JobsPerRequest) ?? LimitDefault);
         JobReader reader = await OpenAsync(context);
         var query = JobQuery.Parse(request, broker.Schedules, clocks);
-        await WriteAsync(context, new JobLister(broker, reader, Caller.Of(request), query).List(from, limit));
+        JobPage page = new JobLister(broker, reader, Caller.Of(request), query).List(from, limit);
+        await WriteAsync(context, new DelayedJobs(broker, delayedMessages, reader, Caller.Of(request)).Append(page, query, from, limit));
     }
 
     public Task HandleStatusAsync(HttpContext context) => HandleAsync(context, cancels: false, change: null);
@@ -61,14 +62,15 @@ internal sealed class JobsEndpoint(
         }
 
         JobReader reader = await OpenAsync(context);
-        var delayed = new DelayedJobs(broker, reader, Caller.Of(context.Request));
-        foreach (JobRange range in wanted.Jobs.Where(range => DelayedJobs.IsDelayed(range) && cancels).ToArray())
+        var delayed = new DelayedJobs(broker, delayedMessages, reader, Caller.Of(context.Request));
+        JobRange[] ranges = [.. wanted.Jobs.Select(delayed.Complete)];
+        if (cancels)
         {
-            await delayed.CancelAsync(range, topicChanges, context);
+            await delayed.CancelAsync(context, ranges);
         }
 
         (JobRange? Delivered, QueueJob? Undelivered)[] found =
-            [.. wanted.Jobs.Select(range => DelayedJobs.IsDelayed(range) ? delayed.Find(range) : (range, null))];
+            [.. ranges.Select(range => delayed.IsDelayed(range) ? delayed.Find(range) : (range, null))];
         var states = new Queue<QueueJob>(await ApplyAsync(context, reader, found.Select(each => each.Delivered).OfType<JobRange>(), change));
         await WriteAsync(context, new JobPage
         {

@@ -24,7 +24,7 @@ internal sealed class QueuesEndpoint(
     public async Task HandleStartAsync(HttpContext context)
     {
         Caller.Of(context.Request).Require(ClientAction.DescribeGroup, GroupPath.Group(context));
-        await publish.PublishAsync(context, (await FindAsync(context)).Topic);
+        await publish.StartJobsAsync(context, (await FindAsync(context)).Topic);
     }
 
     public Task HandleDeclareAsync(HttpContext context)

@@ -66,7 +66,7 @@ internal sealed class JobHistory
     public Task HandleAsync(HttpContext context) =>
         JsonAnswer.WriteAsync(context, Of(context.Request.Query["queue"]), GatewayJsonContext.Default.JobPointArray);
 
-    /// <summary>A count falls when the queue is reset or dead jobs are sent back.</summary>
+    /// <summary>A count falls when the queue is reset or dead jobs are retried.</summary>
     private static float Rate(long increase, double minutes) => (float)Math.Round(Math.Max(increase, 0) / minutes, 1);
 
     private static void Append(Queue<JobPoint> points, JobPoint point)

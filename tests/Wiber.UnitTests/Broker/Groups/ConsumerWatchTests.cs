@@ -36,6 +36,21 @@ public sealed class ConsumerWatchTests
     }
 
     [Fact]
+    public void A_postponed_job_needs_no_worker()
+    {
+        var queue = new Queues.QueueBench("a");
+        queue.Publish("a", key: 0);
+        queue.Lease("a");
+        queue.Send(queue.Command("a") with { Results = [new(new(queue.Partition, 0), 1, JobResultKind.Postponed) { DelayMs = 3_600_000 }] });
+        queue.Crash("a");
+        var watch = new ConsumerWatch(queue.Groups.Groups);
+
+        Assert.Empty(watch.Run(0).Concat(watch.Run(ConsumerWatch.GraceMs)));
+
+        Assert.Empty(watch.UnattendedQueues);
+    }
+
+    [Fact]
     public void A_Kafka_group_is_stalled_while_a_consumer_keeps_returning_to_one_offset()
     {
         const long Limit = KafkaProgress.StalledMs;

@@ -83,13 +83,14 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
     }
 
     [Fact]
-    public async Task A_sender_with_the_weakest_rights_can_await_and_cancel_its_delayed_jobs_but_not_change_the_policy()
+    public async Task A_sender_with_the_weakest_rights_can_await_and_cancel_its_delayed_jobs_but_not_change_the_retention()
     {
         await _admin.CreateQueueAsync("later");
         await _admin.CreateQueueAsync("foreign");
         using WiberClient sender = node.ClientOf(await node.AddTokenAsync("later", ApiRole.Write, TokenRights.Of(ApiRole.Write, ["later"], ["later"])));
         OutgoingMessage tomorrow = OutgoingMessage.Text("tomorrow") with { Delay = TimeSpan.FromDays(1) };
-        JobHandle foreign = await _admin.StartJobAsync("foreign", tomorrow);
+        var foreign = new JobHandle(_admin, "foreign", await _admin.PublishAsync("foreign", tomorrow));
+        var message = new JobHandle(sender, "later", await sender.PublishAsync("later", tomorrow));
         JobHandle late = await sender.StartJobAsync("later", tomorrow);
         JobHandle soon = await sender.StartJobAsync("later", OutgoingMessage.Text("soon") with { Delay = TimeSpan.FromMilliseconds(300) });
         await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(sender, "later");
@@ -99,10 +100,11 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
         Assert.Equal("soon", (await soon.GetOutputAsync())!.GetText());
         Assert.True(await late.GetAsync() is { State: "postponed", Preview: "tomorrow" });
         Assert.Equal(("cancelled", "cancelled"), ((await late.CancelAsync()).State, (await late.WaitAsync(_deadline.Token)).State));
+        Assert.Equal("cancelled", (await message.CancelAsync()).State);
 
         Assert.Null((await sender.CancelJobsAsync("later", [foreign.ToRange()]))[0].Preview);
         Assert.Equal("postponed", (await foreign.GetAsync()).State);
-        Assert.Equal("forbidden", (await Assert.ThrowsAsync<WiberApiException>(() => sender.AlterQueueAsync("later", new()))).Code);
+        Assert.Equal("forbidden", (await Assert.ThrowsAsync<WiberApiException>(() => sender.AlterQueueAsync("later", new() { RetentionMs = 60_000 }))).Code);
     }
 
     [Theory]
@@ -120,13 +122,13 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
     }
 
     [Fact]
-    public async Task Cancelling_a_delayed_job_leaves_an_earlier_job_with_its_id()
+    public async Task Cancelling_a_delayed_message_leaves_an_earlier_job_with_its_id()
     {
         await _admin.CreateQueueAsync("twin");
         OutgoingMessage message = OutgoingMessage.Text("job") with { Id = "ana" };
         JobHandle first = await _admin.StartJobAsync("twin", message);
 
-        await (await _admin.StartJobAsync("twin", message with { Delay = TimeSpan.FromDays(8) })).CancelAsync();
+        await new JobHandle(_admin, "twin", await _admin.PublishAsync("twin", message with { Delay = TimeSpan.FromDays(8) })).CancelAsync();
 
         Assert.Equal("waiting", (await first.GetAsync()).State);
     }

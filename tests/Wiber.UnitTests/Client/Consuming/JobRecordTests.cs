@@ -198,7 +198,7 @@ public sealed class JobRecordTests(SingleNode node) : IClassFixture<SingleNode>,
 
         foreach (string error in (string[])["typo\nLast output:\nat 2:00", "typo\nLast output:\nat 2:01", "offline", "offline"])
         {
-            control.Report([new QueueJob { Queue = "q", Topic = "t", State = "retrying", LastError = error }]);
+            control.ReportErrors([new QueueJob { Queue = "q", Topic = "t", State = "retrying", LastError = error }]);
         }
 
         Assert.Equal(["typo | at 2:00", "offline"], warnings.Select(warning => warning.Split(": ", 2)[1]));

@@ -14,7 +14,7 @@ import { health, problemList, sectionOf, toneOf } from '../core/problems.js';
 import { tiles } from '../core/tiles.js';
 import { spanChoice } from '../core/timeaxis.js';
 import { outcomesChart, readJobHistory } from '../queues/history.js';
-import { countTone, mainStates, titleOf } from '../queues/states.js';
+import { countOf, countTone, mainStates, titleOf } from '../queues/states.js';
 
 // Counting the schedules downloads all of them, with their messages.
 const schedulesPauseMs = 60_000;
@@ -91,7 +91,7 @@ function totalsPanel(app) {
       const queues = groups.flatMap(group => group.jobs ? [group.jobs] : []);
       frames.forEach(frame => frame.ready());
       jobs.show(mainStates.map(state => {
-        const sum = queues.reduce((all, queue) => all + queue[state], 0);
+        const sum = queues.reduce((all, queue) => all + countOf(queue, state), 0);
         return { label: titleOf(state), value: sumText(sum), tone: countTone(state, sum), href: addressOf('queues', [], { sort: `-${state}` }) };
       }));
       totals.show([

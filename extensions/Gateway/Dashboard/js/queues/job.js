@@ -13,7 +13,7 @@ import { tones } from './states.js';
  * @typedef {{ queue: string, topic: string, topicNumber: number, partition: number, offset: number, state: string, attempts?: number,
  *   id?: string, key?: string, preview?: string, longPreview?: string,
  *   workerName?: string, since?: string, nextRetry?: string, lastError?: string,
- *   time?: string, failedAt?: string, errorSummary?: string, progress?: string, lastAttempt?: Attempt,
+ *   time?: string, failedAt?: string, errorSummary?: string, progress?: string, lastAttempt?: Attempt, changedBy?: string, changedAt?: string,
  *   canRetry: boolean, canCancel: boolean }} Job
  * @typedef {(pressed: HTMLElement, action: 'retry' | 'cancel', jobs: Job[]) => unknown} Act
  */
@@ -74,6 +74,7 @@ function showDetails(job, act) {
     Key: job.key,
     Id: job.id,
     Worker: job.workerName,
+    'Changed by hand': job.changedAt && `${moment(job.changedAt)} by ${job.changedBy}`,
     Recorded: last && `attempt ${last.number} on ${last.host}, PID ${last.processId}`,
     Started: last && `${moment(last.startedAt)}, ran for ${last.durationMs < 60_000 ? ms(last.durationMs) : duration(last.durationMs)}`,
   });

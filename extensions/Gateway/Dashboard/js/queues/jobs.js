@@ -12,6 +12,7 @@ import { Poll } from '../core/poll.js';
 import { jobCommands } from '../groups/commands.js';
 import { apiTime, localTime } from '../messages/view.js';
 import { jobRow, jobTitles, nameOf } from './job.js';
+import { countOf } from './states.js';
 
 /**
  * @typedef {import('./job.js').Job} Job
@@ -116,11 +117,13 @@ export function jobsPanel(changed) {
    * @param {Job[]} jobs
    */
   async function act(pressed, action, jobs) {
-    const target = queue;
+    const [target, shown] = [queue, view];
+    const isPartial = jobs.length > 1 && Boolean(page.next || view.after);
     const what = jobs.length === 1 ? `job ${nameOf(jobs[0])}` : plural(jobs.length, 'job');
     const question = { title: `Cancel ${what}?`, text: 'A running job is stopped. A cancelled job cannot be retried.', action: 'Cancel jobs', dismiss: 'Keep' };
     if (action === 'retry' || await confirm(question)) {
-      await perform(pressed, () => send(target, action, jobs), () => `${actions[action].done} ${what}`);
+      await perform(pressed, () => send(target, action, jobs).then(() => isPartial ? describeRest(target, shown) : ''),
+        (/** @type {string} */ rest) => `${actions[action].done} ${what}${rest}`);
       choose(jobs, false);
       if (poll.isRunning) {
         poll.start();
@@ -193,6 +196,17 @@ async function read(queue, view, signal) {
 }
 
 /**
+ * An action changes only one page, so its result says how many jobs of the list remain.
+ * @param {string} queue
+ * @param {Record<string, string>} view
+ */
+async function describeRest(queue, view) {
+  const isCounted = view.state !== '' && view.state !== 'cancelling' && query({ ...view, state: '', after: '' }) === '';
+  const jobs = isCounted ? await get(path`/v1/groups/${queue}`).then(group => group.jobs, () => null) : null;
+  return jobs ? `; ${count(countOf(jobs, view.state))} still ${view.state}` : '; other pages have more jobs';
+}
+
+/**
  * @param {string} queue
  * @param {keyof actions} action
  * @param {Job[]} jobs
@@ -203,8 +217,11 @@ async function send(queue, action, jobs) {
     jobs: jobs.map(({ topic, topicNumber, partition, offset }) => ({ topic, topicNumber, partition, offset })),
   });
 
-  // A job with a new offset was sent back, even if it has already failed again.
-  const missed = result.jobs.filter((job, i) => !actions[action].to.includes(job.state) && (action === 'cancel' || job.offset === jobs[i].offset));
+  // A retried job can be dead again, and then has a new time of change or, as a copy, a new offset. A delayed message cannot run early.
+  const wasRetried = (/** @type {Job} */ job, /** @type {Job} */ before) =>
+    action === 'retry' && job.state === 'dead' && (job.offset !== before.offset || (job.changedAt ?? '') > (before.changedAt ?? ''));
+  const missed = result.jobs.filter((job, i) =>
+    actions[action].to.includes(job.state) ? action === 'retry' && job.topic === 'wiber.delayed' : !wasRetried(job, jobs[i]));
   if (missed.length > 0) {
     throw new Error(`${actions[action].done} ${count(jobs.length - missed.length)} of ${plural(jobs.length, 'job')}; ${nameOf(missed[0])} is ${missed[0].state}`);
   }

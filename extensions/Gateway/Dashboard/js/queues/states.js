@@ -3,13 +3,20 @@
 import { addressOf } from '../core/address.js';
 import { count } from '../core/format.js';
 
-export const mainStates = ['waiting', 'running', 'retrying', 'dead', 'done'];
+export const mainStates = ['waiting', 'running', 'retrying', 'postponed', 'dead', 'done'];
 
 /** @type {Record<string, string>} */
 export const tones = { retrying: 'fair', cancelling: 'fair', dead: 'bad', expired: 'bad', done: 'good' };
 
 /** @param {string} state */
 export const titleOf = state => state[0].toUpperCase() + state.slice(1);
+
+/**
+ * The API counts postponed jobs as waiting too.
+ * @param {Record<string, number>} jobs
+ * @param {string} state
+ */
+export const countOf = (jobs, state) => (jobs[state] ?? 0) - (state === 'waiting' ? jobs.postponed ?? 0 : 0);
 
 /**
  * @param {string} state
@@ -20,9 +27,9 @@ export const countTone = (state, jobs) => jobs > 0 ? tones[state] ?? '' : '';
 /** @type {import('../core/table.js').Column<any>[]} Counts that open their jobs. */
 export const jobColumns = mainStates.map(state => ({
   title: titleOf(state),
-  value: queue => queue.jobs[state],
-  text: queue => count(queue.jobs[state]),
-  tone: queue => countTone(state, queue.jobs[state]),
+  value: queue => countOf(queue.jobs, state),
+  text: queue => count(countOf(queue.jobs, state)),
+  tone: queue => countTone(state, countOf(queue.jobs, state)),
   href: queue => addressOf('queues', [queue.group], { state }),
   className: 'number jobs',
 }));
@@ -35,8 +42,8 @@ export const jobColumns = mainStates.map(state => ({
 export function jobTiles({ group, jobs }, shown) {
   return [...mainStates, 'cancelled', 'expired'].map(state => ({
     label: titleOf(state) + (state === 'running' && jobs.maxRunning ? ` (limit ${count(jobs.maxRunning)})` : ''),
-    value: count(jobs[state]),
-    tone: countTone(state, jobs[state]),
+    value: count(countOf(jobs, state)),
+    tone: countTone(state, countOf(jobs, state)),
     href: addressOf('queues', [group], { state: state === shown ? '' : state }),
     isCurrent: state === shown,
   }));

@@ -1,0 +1,51 @@
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Client.Consuming.Queues;
+
+/// <summary>Resets a group for the CLI and the module, and reports the effects on a queue that its new offsets do not show.</summary>
+internal static class QueueReset
+{
+    /// <summary>Returns the group after the reset, and a warning or null.</summary>
+    public static async Task<(GroupDescription Group, string? Warning)> RunAsync(
+        WiberClient client, string group, GroupReset reset, CancellationToken cancellationToken)
+    {
+        QueueJobs? before = (await TryReadAsync(client.GetGroupAsync(group, cancellationToken)!).ConfigureAwait(false))?.Jobs;
+        GroupDescription after = await client.ResetGroupAsync(group, reset, cancellationToken).ConfigureAwait(false);
+        if (after.Jobs is not { } jobs)
+        {
+            return (after, null);
+        }
+
+        GroupPartition[] partitions = [.. after.Partitions.Where(each => each.Topic == reset.Topic && (reset.Partition ?? each.Partition) == each.Partition)];
+        Message? oldest = reset.Time is null ? null
+            : await TryReadAsync(client.FindOldestUnfinishedAsync(after with { Partitions = partitions }, cancellationToken)).ConfigureAwait(false);
+        bool keepsEarlier = oldest?.Timestamp < reset.Time || partitions.Any(each => each.Lag > 0 && each.Offset < reset.Offset);
+        long skipped = jobs.Cancelled - (before ?? jobs).Cancelled;
+        string?[] effects =
+        [
+            skipped > 0 ? $"{Count(skipped, "skipped job counts", "skipped jobs count")} as cancelled" : null,
+            keepsEarlier ? "the unfinished jobs before the new position still run, unless you cancel them" : null,
+            jobs.Dead > 0 ? $"{Count(jobs.Dead, "job stays", "jobs stay")} dead" : null,
+            jobs.Postponed > 0 ? $"{Count(jobs.Postponed, "postponed job keeps its", "postponed jobs keep their")} due time" : null,
+            jobs.Cancelled > 0 && skipped <= 0 && reset.To != "latest" ? $"{Count(jobs.Cancelled, "job stays", "jobs stay")} cancelled" : null,
+        ];
+        return (after, string.Join("; ", effects.OfType<string>()) is [_, ..] text ? $"queue {group} is reset, but {text}" : null);
+    }
+
+    private static string Count(long count, string singular, string plural) => $"{count} {(count == 1 ? singular : plural)}";
+
+    /// <summary>A reset can create its group, and must not fail for the sake of its warning.</summary>
+    private static async Task<T?> TryReadAsync<T>(Task<T?> read)
+        where T : class
+    {
+        try
+        {
+            return await read.ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (!error.IsTransient)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,103 @@
+using Wiber.Client;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
+using Wiber.Tui.CommandLine;
+using Wiber.Tui.Terminal;
+
+namespace Wiber.Tui.Verbs;
+
+/// <summary><c>wiber jobs cancel</c> and <c>wiber jobs retry</c>. They change each page of jobs before they read the next.</summary>
+internal static class JobChangeVerbs
+{
+    private const int ErrorsMax = 100;
+
+    private delegate Task<IReadOnlyList<QueueJob>> Change(JobControl control, IReadOnlyList<QueueJob> jobs);
+
+    public static Verb CreateCancel() => new("cancel", "Cancel jobs, even while they run.", """
+        A running job is cancelling until its worker has stopped it. Other queues and groups still receive its message. The
+        command also discards dead jobs. It fails if a job that you specify by position or ID is done or expired.
+
+        Examples:
+          wiber jobs cancel render videos@41 videos@42
+          wiber jobs cancel render --state retrying
+        """);
+
+    public static Verb CreateRetry() => new("retry", "Run retrying, postponed, delayed or dead jobs now.", """
+        A dead job gets all of its attempts again. A job that is done, cancelled or expired cannot be retried.
+
+        Examples:
+          wiber jobs retry render --id intro.mp4
+          wiber jobs retry render --state dead
+        """);
+
+    public static Task<int> CancelAsync(CommandContext context, WiberClient client, string queue, JobSelection selection) => RunAsync(
+        context, client, queue, selection, "cancelled", (control, jobs) => control.CancelAsync([.. jobs.Select(job => job.ToRange())], context.CancellationToken));
+
+    public static Task<int> RetryAsync(CommandContext context, WiberClient client, string queue, JobSelection selection) =>
+        RunAsync(context, client, queue, selection, "retried", (control, jobs) => control.RetryAsync(jobs, context.CancellationToken));
+
+    private static async Task<int> RunAsync(
+        CommandContext context, WiberClient client, string queue, JobSelection selection, string effect, Change change)
+    {
+        var control = new JobControl(client, queue, _ => { });
+        var printer = new JobPrinter(context) { TerminalRowsMax = JobsVerb.TableRows };
+        (ErrorList errors, ErrorList finished) = (new(), new());
+        long matchCount = 0;
+        try
+        {
+            using var progress = new ProgressLine(context.Streams) { IsHidden = printer.IsVisible };
+            await foreach (IReadOnlyList<QueueJob> page in selection.ReadAsync(client, context, queue))
+            {
+                matchCount += page.Count;
+                IReadOnlyList<QueueJob> states = await change(control, page);
+                printer.Add(states.Where(job => !control.Errors.ContainsKey(job)));
+                foreach ((QueueJob job, string error) in control.Errors)
+                {
+                    // A key or state can also match jobs that have finished meanwhile, or long ago.
+                    (job.CanCancel || job.Status == JobStatus.Unknown || selection.IsExact(context.Arguments) ? errors : finished).Add(error);
+                }
+
+                progress.Show(new ProgressReport($"jobs {effect} so far: {printer.Count}", null));
+            }
+        }
+        finally
+        {
+            // The jobs of earlier pages stay changed after a failure.
+            if (matchCount > 0)
+            {
+                printer.Finish();
+            }
+        }
+
+        if (matchCount == 0)
+        {
+            context.Error.WriteLine($"wiber: queue {queue} has no matching job");
+        }
+        else if (printer.IsTruncated)
+        {
+            context.Error.WriteLine($"wiber: {effect} {printer.Count} jobs; these are the first {JobsVerb.TableRows}");
+        }
+
+        ErrorList reported = errors.Count == 0 && printer.Count == 0 ? finished : errors;
+        return reported.Count > 0 ? throw new CommandException(ExitCode.Failed, reported.ToString()) : ExitCode.Done;
+    }
+
+    /// <summary>Keeps the first errors, and counts the others.</summary>
+    private sealed class ErrorList
+    {
+        private readonly List<string> _first = [];
+
+        public long Count { get; private set; }
+
+        public void Add(string error)
+        {
+            if (++Count <= ErrorsMax)
+            {
+                _first.Add(error);
+            }
+        }
+
+        public override string ToString() =>
+            string.Join("\nwiber: ", Count > ErrorsMax ? _first.Append($"{Count - ErrorsMax} more jobs are unchanged") : _first);
+    }
+}
