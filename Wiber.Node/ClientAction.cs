@@ -53,9 +53,6 @@ internal enum ClientAction
     /// <summary>Resets or deletes a group or its offsets.</summary>
     ManageGroup,
 
-    /// <summary>Declares, changes, pauses or limits a declared queue; see <see cref="Api.Admission.QueueRules"/>.</summary>
-    ManageQueue,
-
     /// <summary>Reads the state of a transactional id.</summary>
     DescribeTransaction,
 

@@ -329,8 +329,7 @@ internal static class GroupErrors
     public static bool IsOfEndedSession(WiberApiException error) => IsGivenUp(error) || error.Code == WiberErrorCodes.MemberReplaced;
 
     public static string DescribeDeletion(string queue) =>
-        $"queue \"{queue}\" was deleted while this worker was disconnected; "
-        + "declare it with wiber queue create or New-WiberQueue, and start the worker again";
+        $"queue \"{queue}\" was deleted; declare it with wiber queue create or New-WiberQueue, and start the worker again";
 
     /// <summary>A node that is behind may not know what the group's assignment knows already.</summary>
     public static bool IsNotThereYet(WiberApiException error) =>

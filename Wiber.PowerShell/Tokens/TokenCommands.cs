@@ -51,7 +51,7 @@ public sealed class NewWiberTokenCommand : TokenCommand
     [ArgumentCompleter(typeof(NoCompleter))]
     public string Name { get; set; } = "";
 
-    /// <summary>Specifies the role: Monitor (no messages), Read, Write (publish, consume, declare queues) or Admin.</summary>
+    /// <summary>Specifies the role: Monitor (no messages), Read, Write (publish, and consume in groups) or Admin.</summary>
     [Parameter(Mandatory = true, Position = 1, ValueFromPipelineByPropertyName = true)]
     public ApiRole Role { get; set; }
 

@@ -1,5 +1,6 @@
 using System.Management.Automation;
 using Wiber.Client.Api;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Messages;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Completion;
@@ -309,7 +310,10 @@ public sealed class SetWiberTopicCommand : TopicSettingsCommand
 }
 
 /// <summary>Deletes topics and all their messages.</summary>
-/// <remarks>Returns when the deletion is committed. Consumer groups lose their offsets for the topic.</remarks>
+/// <remarks>
+/// Returns when the deletion is committed. Consumer groups lose their offsets for the topic, and a declared queue on it ends. A warning
+/// names each declared queue that is affected.
+/// </remarks>
 /// <example>
 /// <code>Remove-WiberTopic scratch -Confirm:$false</code>
 /// Deletes a topic without prompting for confirmation.
@@ -321,6 +325,9 @@ public sealed class SetWiberTopicCommand : TopicSettingsCommand
 [Cmdlet(VerbsCommon.Remove, "WiberTopic", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.High)]
 public sealed class RemoveWiberTopicCommand : ClusterCommand
 {
+    // The lookup takes a request for each queue, so a pipeline does it once.
+    private readonly Dictionary<ClusterConnection, List<(string Queue, string Topic)>> _queues = [];
+
     /// <summary>Specifies the topic names.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name")]
@@ -335,9 +342,18 @@ public sealed class RemoveWiberTopicCommand : ClusterCommand
         {
             Guard(name, () =>
             {
-                if (ShouldProcess($"topic {name} with all its messages, cluster of {connection.ConfigOrAddresses}", "Delete"))
+                if (!_queues.TryGetValue(connection, out List<(string Queue, string Topic)>? queues))
+                {
+                    _queues[connection] = queues = Await(token => QueueLoss.FindQueuesAsync(connection.Client, token));
+                }
+
+                string[] losses = QueueLoss.Describe(queues, name);
+                string consequences = string.Concat(losses.Select(loss => $"; {loss}"));
+                if (ShouldProcess($"topic {name} with all its messages, cluster of {connection.ConfigOrAddresses}{consequences}", "Delete"))
                 {
                     Await(token => connection.Client.DeleteTopicAsync(name, token));
+                    queues.RemoveAll(each => each.Topic == name);
+                    Array.ForEach(losses, WriteWarning);
                 }
             });
         }

@@ -89,17 +89,22 @@ internal static class Confirmation
             return;
         }
 
-        if (!context.Streams.IsInputTerminal)
-        {
-            throw new CommandException(ExitCode.Usage, "cannot ask for confirmation because standard input is not a terminal; add --yes");
-        }
-
+        RequirePossible(context, isGiven);
         context.Error.Write($"{question} [y/N] ");
         context.Error.Flush();
         using var answer = new StreamReader(context.Streams.Input, leaveOpen: true);
         if (answer.ReadLine()?.Trim().ToLowerInvariant() is not ("y" or "yes"))
         {
             throw new CommandException(ExitCode.Failed, "cancelled; nothing was deleted");
+        }
+    }
+
+    /// <exception cref="CommandException">Confirmation is needed, and standard input is not a terminal.</exception>
+    public static void RequirePossible(CommandContext context, bool isGiven)
+    {
+        if (!isGiven && !context.Streams.IsInputTerminal)
+        {
+            throw new CommandException(ExitCode.Usage, "cannot ask for confirmation because standard input is not a terminal; add --yes");
         }
     }
 }

@@ -55,8 +55,13 @@ internal sealed class NamedVerbs<T>(
     /// <param name="notes">Its help.</param>
     /// <param name="question">What is asked, for a name.</param>
     /// <param name="delete">Deletes it.</param>
+    /// <param name="findLosses">Describes what else is lost with it, for the prompt and the warnings.</param>
     public Verb CreateDelete(
-        string summary, string notes, Func<string, string> question, Func<WiberClient, string, CancellationToken, Task> delete)
+        string summary,
+        string notes,
+        Func<string, string> question,
+        Func<WiberClient, string, CancellationToken, Task> delete,
+        Func<WiberClient, string, CancellationToken, Task<string[]>>? findLosses = null)
     {
         var verb = new Verb("delete", summary, notes);
         Argument<string> name = AddName(verb);
@@ -65,9 +70,13 @@ internal sealed class NamedVerbs<T>(
         runner.Bind(verb, async context =>
         {
             string chosen = context.Arguments.GetRequiredValue(name);
-            Confirmation.Require(context, context.Arguments.GetValue(yes), question(chosen));
+            bool isConfirmed = context.Arguments.GetValue(yes);
+            Confirmation.RequirePossible(context, isConfirmed);
             using WiberClient client = await context.ConnectAsync();
+            string[] losses = findLosses is null ? [] : await findLosses(client, chosen, context.CancellationToken);
+            Confirmation.Require(context, isConfirmed, question(chosen) + string.Concat(losses.Select(loss => $" Then {loss}.")));
             await delete(client, chosen, context.CancellationToken);
+            Array.ForEach(losses, loss => context.Error.WriteLine($"wiber: warning: {loss}"));
             return ExitCode.Done;
         });
         return verb;

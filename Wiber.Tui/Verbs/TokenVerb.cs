@@ -49,7 +49,7 @@ internal static class TokenVerb
         Argument<string> name = NameArgument("The token name, which identifies it in the token list and in logs.");
         var role = new Option<ApiRole>("--role")
         {
-            Description = "The role: monitor (no messages), read, write (publish, consume, declare queues) or admin (everything).",
+            Description = "The role: monitor (no messages), read, write (publish, and consume in groups) or admin (everything).",
             HelpName = "monitor|read|write|admin",
             Required = true,
         };

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 
@@ -51,14 +52,16 @@ internal static class TopicsVerb
             verbs.CreateDelete(
                 "Delete a topic and all its messages.",
                 """
-                Asks for confirmation unless you specify --yes. Consumer groups lose their offsets for the topic.
+                Asks for confirmation unless you specify --yes. Consumer groups lose their offsets for the topic, and a declared queue
+                on it ends. A warning names each declared queue that is affected.
 
                 Examples:
                   wiber topics delete orders
                   wiber topics delete orders --yes
                 """,
                 topic => $"Delete topic {topic} and all its messages?",
-                (client, topic, cancellationToken) => client.DeleteTopicAsync(topic, cancellationToken)));
+                (client, topic, cancellationToken) => client.DeleteTopicAsync(topic, cancellationToken),
+                async (client, topic, cancellationToken) => QueueLoss.Describe(await QueueLoss.FindQueuesAsync(client, cancellationToken), topic)));
     }
 
     private static Verb CreateCreate(CommandRunner runner, NamedVerbs<TopicDescription> verbs)

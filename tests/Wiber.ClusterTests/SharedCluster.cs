@@ -7,7 +7,7 @@ namespace Wiber.ClusterTests;
 
 /// <summary>
 /// A cluster for all tests of a class, one after another: to start one takes longer than most of them. Each finds all nodes up,
-/// and no topics other than those of declared queues.
+/// and no topics.
 /// </summary>
 public abstract class SharedCluster(Func<Task<TestCluster>> start) : IAsyncLifetime
 {
@@ -44,14 +44,7 @@ public abstract class SharedCluster(Func<Task<TestCluster>> start) : IAsyncLifet
 
         foreach (TopicDescription topic in await cluster.Client.GetTopicsAsync())
         {
-            try
-            {
-                await cluster.Client.DeleteTopicAsync(topic.Topic);
-            }
-            catch (WiberApiException error) when (error.Code == "invalid_argument")
-            {
-                // A declared queue keeps its topics, and cannot be deleted until the sessions of killed workers expire.
-            }
+            await cluster.Client.DeleteTopicAsync(topic.Topic);
         }
 
         await cluster.WaitForAllToFollowAsync();

@@ -43,6 +43,11 @@ Describe 'A declared queue' {
         "$(New-WiberQueue skipped -RunExisting 3>&1)" | Should -Match 'keeps its position'
     }
 
+    It 'is named in a warning when one of its topics is deleted' {
+        "$(Remove-WiberTopic "$queue.dead" -Confirm:$false 3>&1)" | Should -BeLike "*queue `"$queue`" loses dead letters*"
+        "$(Remove-WiberTopic $queue, "$queue.job-output" -Confirm:$false 3>&1)" | Should -BeLike "*queue `"$queue`" ends*workers stop"
+    }
+
     It 'can be an existing queue on another topic' {
         $null = Register-WiberHandler videos { } -Queue render
         (Set-WiberQueue render -MaxRunning 3 -Pa -Re 30 -Time 30).Policy | Should -BeNullOrEmpty

@@ -57,8 +57,7 @@ internal sealed class AdmissionControl(
     public Problem? Admit(in Operation operation)
     {
         Problem? problem = Authorize(operation) ?? ValidateName(operation);
-        if (problem is null && operation.Caller.Grant is { } grant
-            && (RoleOf(operation.Action) == ApiRole.Admin || operation.Action == ClientAction.ManageQueue))
+        if (problem is null && operation.Caller.Grant is { } grant && RoleOf(operation.Action) == ApiRole.Admin)
         {
             Audit.Action(Describe(operation), grant.Name, isRead: operation.Caller.Request?.Method is "GET" or "HEAD");
         }
@@ -99,7 +98,7 @@ internal sealed class AdmissionControl(
         }
 
         ThrowIfRejected(CommandRules.ValidateCompaction(command) ?? _commands.ValidateSession(command));
-        ThrowIfRejected(QueueTopicRules.Check(broker, caller, command, settings.Topics.AutoCreate));
+        ThrowIfRejected(QueueTopicRules.Check(broker, caller, command));
         ThrowIfRejected(CommandRules.ValidateTopicOptions(command) ?? CommandRules.ValidateVersion(command, broker.ClusterVersion));
         limits.Require(command);
         if (command is StageOffsets stage)

@@ -49,7 +49,6 @@ internal static class Authorization
         {
             (ClientAction.AutoCreateTopic, _) => autoCreate && Admits(rights, ClientAction.Publish, name, autoCreate)
                 && (name is null || !rights.Denies(AccessOperation.Create, ResourceKind.Topic, name)),
-            (ClientAction.ManageQueue, _) => Allows(rights, ClientAction.ManageGroup, name),
             (ClientAction.ReadFiltered, null) => Admits(rights, action, ReplyAddress.RepliesTopic, autoCreate),
             (ClientAction.Publish, null) => rights.AllowsEvery(AccessOperation.IdempotentWrite, ResourceKind.Cluster),
             (ClientAction.DescribeTopic or ClientAction.ReadFiltered, ReplyAddress.RepliesTopic or PlannedDelivery.WaitingTopic)

@@ -30,12 +30,12 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         // A delayed message creates the topic that it waits in.
         CreateTopic { Name: PlannedDelivery.WaitingTopic } create when create.Config == TopicConfig.Default =>
             new(caller, ClientAction.Publish),
-        CreateTopic create => new(caller, caller.CreatesQueueTopics ? ClientAction.AutoCreateTopic : ActionOf(create), create.Name),
+        CreateTopic create => new(caller, ActionOf(create), create.Name),
         AlterTopic alter => new(caller, ActionOf(alter), alter.Name),
         DeleteTopic delete => new(caller, command.Info.Right, delete.Name),
         DeleteMessage delete => OperationOn(caller, delete),
         TrimPartitions { Beginnings: [var first, ..] } => new(caller, command.Info.Right, broker.FindTopicName(first.Topic)),
-        GroupCommand group => new(caller, QueueRules.ActionOf(broker, group), group.Group),
+        GroupCommand group => new(caller, command.Info.Right, group.Group),
         TransactionCommand transaction => new(caller, command.Info.Right, transaction.Id),
         ScheduleCommand change when change is not PutSchedule { IsNew: true } && broker.Schedules.Find(change.Name) is { } known =>
             OperationOn(caller, known),
@@ -51,8 +51,8 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         caller, caller.Grant?.Name == schedule.Definition.Owner ? ClientAction.Publish : ClientAction.ManageTopic, schedule.Definition.Topic);
 
     /// <summary>
-    /// Authorizes what a command does beyond its operation: a group command needs the right to read its topics, managing a
-    /// queue with the write role needs the right to publish its jobs, and a change of both settings and partitions needs both rights.
+    /// Authorizes what a command does beyond its operation: a group command needs the right to read its topics, and a change of
+    /// both settings and partitions needs both rights.
     /// </summary>
     /// <returns>The first action that the token may not perform, with its topic; or null.</returns>
     public (ClientAction Action, string Topic)? FindDeniedTopic(Grant grant, BrokerCommand command)
@@ -62,10 +62,6 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
             AlterTopic alter when broker.FindTopic(alter.Name) is { } known
                 && known.Config.Partitions != alter.Config.Partitions =>
                 (ClientAction.GrowTopic, [alter.Name]),
-            GroupCommand group when QueueRules.FindTopic(broker, group) is { } jobs
-                && !Authorization.Allows(grant.Rights, ClientAction.ManageGroup, group.Group)
-                && !Authorization.Allows(grant.Rights, ClientAction.Publish, jobs) =>
-                (ClientAction.Publish, [jobs]),
             PutSchedule put => (ClientAction.Publish, [put.Definition.Topic]),
             _ when grant.Rights.AllowsEvery(AccessOperation.Read, ResourceKind.Topic) => (ClientAction.ReadTopic, []),
             JoinGroup join => (ClientAction.ReadTopic, join.Topics),

@@ -26,7 +26,7 @@ internal static class ActionRules
         ClientAction.DescribeCluster or ClientAction.DescribeTopic or ClientAction.DescribeSettings or ClientAction.DescribeGroup
             or ClientAction.DescribeTransaction => ApiRole.Monitor,
         ClientAction.ReadTopic or ClientAction.ReadFiltered => ApiRole.Read,
-        ClientAction.Publish or ClientAction.Consume or ClientAction.ManageQueue or ClientAction.Transact => ApiRole.Write,
+        ClientAction.Publish or ClientAction.Consume or ClientAction.Transact => ApiRole.Write,
         ClientAction.AutoCreateTopic when autoCreate => ApiRole.Write,
         _ => ApiRole.Admin,
     };
@@ -37,7 +37,7 @@ internal static class ActionRules
         ClientAction.DescribeTopic or ClientAction.DescribeGroup or ClientAction.DescribeTransaction
             or ClientAction.DescribeRules => AccessOperation.Describe,
         ClientAction.DescribeSettings => AccessOperation.DescribeConfigs,
-        ClientAction.ReadTopic or ClientAction.ReadFiltered or ClientAction.Consume or ClientAction.ManageQueue => AccessOperation.Read,
+        ClientAction.ReadTopic or ClientAction.ReadFiltered or ClientAction.Consume => AccessOperation.Read,
         ClientAction.Publish or ClientAction.Transact => AccessOperation.Write,
         ClientAction.AutoCreateTopic or ClientAction.CreateTopic => AccessOperation.Create,
         ClientAction.ConfigureTopic => AccessOperation.AlterConfigs,
@@ -51,7 +51,7 @@ internal static class ActionRules
         ClientAction.DescribeTopic or ClientAction.DescribeSettings or ClientAction.ReadTopic or ClientAction.ReadFiltered
             or ClientAction.Publish or ClientAction.AutoCreateTopic or ClientAction.CreateTopic or ClientAction.ConfigureTopic
             or ClientAction.GrowTopic or ClientAction.ManageTopic or ClientAction.DeleteMessage => ResourceKind.Topic,
-        ClientAction.DescribeGroup or ClientAction.Consume or ClientAction.ManageGroup or ClientAction.ManageQueue => ResourceKind.Group,
+        ClientAction.DescribeGroup or ClientAction.Consume or ClientAction.ManageGroup => ResourceKind.Group,
         ClientAction.DescribeTransaction or ClientAction.Transact => ResourceKind.TransactionalId,
         _ => ResourceKind.Cluster,
     };
@@ -85,9 +85,6 @@ internal readonly record struct Caller
 
     /// <summary>Whether its messages are records of jobs that the node has already fitted to the quota of stored bytes.</summary>
     public bool StoresRecords { get; init; }
-
-    /// <summary>Whether the node chose the settings of the topics that it creates, as those of a declared queue.</summary>
-    public bool CreatesQueueTopics { get; init; }
 
     /// <summary>The sender of an HTTP request that has passed the access gate.</summary>
     public static Caller Of(HttpRequest request) => new() { Grant = request.HttpContext.Features.Get<Grant>(), Request = request };

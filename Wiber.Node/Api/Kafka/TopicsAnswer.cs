@@ -1,4 +1,3 @@
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
@@ -13,8 +12,7 @@ namespace Wiber.Node.Api.Kafka;
 
 /// <summary>Creates, grows and deletes topics, and deletes their first messages, on the leader.</summary>
 internal sealed class TopicsAnswer(
-    LiveSettings settings, MessageBroker broker, ReplicaLoop loop, KafkaCluster cluster, TopicChanges topics,
-    LogProposer proposer)
+    LiveSettings settings, MessageBroker broker, ReplicaLoop loop, KafkaCluster cluster, TopicChanges topics)
 {
     private const int ByDefault = -1;
     private const long ToTheEnd = -1;
@@ -160,13 +158,7 @@ internal sealed class TopicsAnswer(
             return bounds.FirstOffset;
         }
 
-        var trim = new TrimPartitions([new PartitionBeginning(known.Number, partition, first)]);
-        if (QueueTopicRules.Check(broker, call.Access.Caller, trim, settings.Topics.AutoCreate) is { } damage)
-        {
-            throw new KafkaException(KafkaError.PolicyViolation, damage.Detail);
-        }
-
-        await proposer.ProposeAsync(trim, call.Access.Caller);
+        await topics.TrimAsync(call.Access.Caller, topic, [new PartitionBeginning(known.Number, partition, first)]);
         return broker.FindBounds(topic, partition)?.FirstOffset ?? first;
     }
 

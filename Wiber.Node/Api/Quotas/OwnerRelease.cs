@@ -28,8 +28,7 @@ internal sealed class OwnerRelease(
     /// <exception cref="ProblemException">A deletion failed, or its outcome is unknown.</exception>
     public async Task RunAsync(OwnedResource[] selected, CancellationToken aborted)
     {
-        // The topics of a declared queue can be deleted only after the queue.
-        foreach (OwnedResource resource in Resources.Intersect(selected).OrderBy(each => each == OwnedResource.Topics))
+        foreach (OwnedResource resource in Resources.Intersect(selected))
         {
             await (resource switch
             {

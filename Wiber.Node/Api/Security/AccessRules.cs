@@ -116,10 +116,6 @@ internal static class AccessRules
         [
             "DELETE /v1/groups/{group}",
             "POST /v1/groups/{group}/reset",
-        ],
-        [ClientAction.ManageQueue] =
-        [
-            // Unless the group is a declared queue, the command needs ManageGroup as well.
             "POST /v1/groups/{group}/pause",
             "POST /v1/groups/{group}/resume",
             "POST /v1/groups/{group}/limit",

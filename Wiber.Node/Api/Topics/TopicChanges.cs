@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
@@ -22,6 +23,7 @@ internal sealed class TopicChanges(
     LogProposer proposer,
     ReadGate gate,
     DelayedDelivery delays,
+    ILogger logger,
     CancellationToken stopping) : IDisposable
 {
     // What an alteration leaves out is taken from the topic as it is, so they come one after the other.
@@ -117,13 +119,14 @@ internal sealed class TopicChanges(
 
         // A delivery in flight names its topic only by name, and must not reach a recreated one.
         using IDisposable held = await delays.HoldAsync(stopping);
-
-        // Admission must see every declaration of a queue on this topic.
-        ApplyOutcome outcome = await RunExclusiveAsync(() => proposer.ProposeAsync(new DeleteTopic(topic), caller), stopping);
+        string[] losses = QueueLoss.Describe(broker.Groups.ListDeclared(), topic);
+        ApplyOutcome outcome = await proposer.ProposeAsync(new DeleteTopic(topic), caller);
         if (outcome.Status != ApplyStatus.TopicDeleted)
         {
             throw new ProblemException(TopicProblems.Of(outcome, topic));
         }
+
+        LogLosses("deleted topic", topic, losses);
     }
 
     /// <summary>Deletes the messages that a topic has now; those that come meanwhile stay.</summary>
@@ -139,10 +142,16 @@ internal sealed class TopicChanges(
                 $"topic \"{topic}\" has an open transaction, so nothing was deleted; retry, or abort it with wiber transactions"));
         }
 
-        await proposer.ProposeAsync(
-            new TrimPartitions([.. known.Partitions.Select(
-                partition => new PartitionBeginning(known.Number, partition.Partition, partition.EndOffset))]),
-            caller);
+        await TrimAsync(
+            caller, topic, [.. known.Partitions.Select(partition => new PartitionBeginning(known.Number, partition.Partition, partition.EndOffset))]);
+    }
+
+    /// <summary>Deletes the first messages of some partitions of a topic.</summary>
+    /// <exception cref="ProblemException">The command was rejected, or its outcome is unknown.</exception>
+    public async Task TrimAsync(Caller caller, string topic, PartitionBeginning[] beginnings)
+    {
+        await proposer.ProposeAsync(new TrimPartitions(beginnings), caller);
+        LogLosses("deleted messages of topic", topic, QueueLoss.Describe(broker.Groups.ListDeclared(), topic, isDeleted: false));
     }
 
     /// <summary>Deletes a message.</summary>
@@ -167,6 +176,9 @@ internal sealed class TopicChanges(
     }
 
     public void Dispose() => _altering.Dispose();
+
+    private void LogLosses(string action, string topic, string[] losses) =>
+        Array.ForEach(losses, loss => logger.LogWarning("JOBS -> {Action} {Topic}; {Loss}", action, topic, loss));
 
     private bool Exists(string topic, int partition, long offset)
     {

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Topics;
@@ -107,6 +108,7 @@ internal sealed class TopicApplier(AppliedState state)
             return ApplyOutcome.OfCommand(entry, ApplyStatus.UnknownTopic, command.Name);
         }
 
+        ulong? workerDigest = EndDeclaredQueues(entry, topic.Name);
         state.Groups.CancelJobs(topic.Number, entry.Index, state.Changes.Groups);
         new TransactionApplier(state, entry).RemoveTopic(topic);
         state.Owners.Forget(OwnedResource.Topics, topic.Name);
@@ -116,6 +118,7 @@ internal sealed class TopicApplier(AppliedState state)
         state.Changes.Delete(topic);
         ulong groupDigest =
             state.Groups.ApplyTopicDeletion(topic.Number, entry.Index, state.Changes.Groups);
+        groupDigest = workerDigest is { } workers ? LogHash.Mix(workers, groupDigest) : groupDigest;
         long count = topic.Partitions.Sum(partition => partition.Describe().MessageCount);
         return ApplyOutcome.OfCommand(entry, ApplyStatus.TopicDeleted, topic.Name, removedCount: count, groupDigest: groupDigest);
     }
@@ -130,6 +133,27 @@ internal sealed class TopicApplier(AppliedState state)
         return topic.FindPartition(command.Partition) is { } partition
             ? Delete(entry, partition, command.Offset)
             : ApplyOutcome.OfCommand(entry, ApplyStatus.UnknownPartition, topic.Name, command.Partition);
+    }
+
+    /// <summary>Removes the workers of a topic's declared queues. They would otherwise run a recreated topic's jobs without a policy.</summary>
+    /// <returns>A digest of the changes, or null if there are none.</returns>
+    private ulong? EndDeclaredQueues(LogEntry entry, string topic)
+    {
+        string[] queues = [.. state.Groups.ListDeclared().Where(each => each.Topic == topic).Select(each => each.Queue)];
+        if (queues.Length == 0 || !ClusterFeature.JobRows.IsIn(state.ClusterVersion))
+        {
+            return null;
+        }
+
+        Array.ForEach(queues, queue => state.Groups.NoteQueueDeletion(queue, entry.Index));
+        ulong? digest = null;
+        foreach (SessionMember worker in state.Groups.ListSessions().Where(member => queues.Contains(member.Group)))
+        {
+            var leave = new LeaveGroup(worker.Group, worker.Member, worker.JoinedAt, LeaveReason.Left);
+            digest = LogHash.Mix(digest ?? 0, state.Groups.Apply(leave, entry.Index, state.Changes.Groups, entry.Header.TimestampUs).Digest);
+        }
+
+        return digest;
     }
 
     private ApplyOutcome Delete(LogEntry entry, PartitionState partition, long offset)

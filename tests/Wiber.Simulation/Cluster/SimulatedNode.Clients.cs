@@ -70,8 +70,8 @@ internal sealed partial class SimulatedNode
         }
         catch (ProblemException exception)
         {
-            // A client may try a change that would damage a declared queue.
-            bool mayBeInvalid = QueueTopicRules.Check(Broker, default, command!, autoCreate: true) is not null;
+            // A client may try settings that would break a declared queue.
+            bool mayBeInvalid = QueueTopicRules.Check(Broker, default, command!) is not null;
             return mayBeInvalid ? exception.Problem : RequireTransient(exception.Problem);
         }
     }

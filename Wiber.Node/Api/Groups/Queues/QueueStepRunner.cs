@@ -15,7 +15,6 @@ internal sealed class QueueStepRunner(
     /// <exception cref="ProblemException">A step was rejected, or its outcome is unknown.</exception>
     public async Task RunAsync(IEnumerable<QueueStep> steps, HttpRequest request)
     {
-        Caller caller = Caller.Of(request) with { CreatesQueueTopics = true };
         foreach (QueueStep step in steps)
         {
             switch (step)
@@ -26,10 +25,10 @@ internal sealed class QueueStepRunner(
                     await Task.WhenAll(fork.Sequences.Select(sequence => RunAsync(sequence, request)));
                     break;
                 case QueueStep.Validate validate:
-                    proposer.Validate(validate.Command, caller);
+                    proposer.Validate(validate.Command, Caller.Of(request));
                     break;
                 case QueueStep.Propose propose:
-                    propose.Outcome = await proposer.ProposeAsync(propose.Command, caller);
+                    propose.Outcome = await proposer.ProposeAsync(propose.Command, request);
                     break;
                 case QueueStep.Store store:
                     await StoreAsync(store, request);

@@ -211,9 +211,7 @@ internal sealed class GroupsAnswer(
 
     private async Task<KafkaError> DeleteAsync(string group, KafkaCall call)
     {
-        // To a Kafka tool, a declared queue without workers looks like an abandoned group.
-        if ((coordinator.TryAsk(group, (running, _) => running.MemberCount, out int members) && members > 0)
-            || groups.FindPolicy(group) is not null)
+        if (coordinator.TryAsk(group, (running, _) => running.MemberCount, out int members) && members > 0)
         {
             return KafkaError.NonEmptyGroup;
         }

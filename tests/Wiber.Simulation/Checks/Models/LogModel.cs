@@ -239,6 +239,7 @@ internal sealed class LogModel
     private Expectation Raise(RaiseVersion raise)
     {
         _groups.KeepsEmptyKafkaGroups |= ClusterFeature.EmptyKafkaGroups.IsIn(raise.Version);
+        Queue.EndsWithTopic |= ClusterFeature.JobRows.IsIn(raise.Version);
         return Offsets.Apply(raise);
     }
 

@@ -52,6 +52,9 @@ internal sealed partial class QueueModel(ModelTopics topics)
     /// <summary>The jobs that have died, until a client sends them back.</summary>
     public Queue<JobId> Letters { get; } = new();
 
+    /// <summary>Whether deleting the topic of the declared queue removes its members.</summary>
+    public bool EndsWithTopic { get; set; }
+
     public bool HasDelayedJobs => _jobs.Exists(job => job.DelayedUntilUs is not null);
 
     public bool Owns(ModelTopic? topic) => topic is not null && topic.Name == _policy?.Topic;
@@ -102,7 +105,12 @@ internal sealed partial class QueueModel(ModelTopics topics)
     {
         IReadOnlyDictionary<TopicPartition, CommittedOffset>? offsets = Groups.FindOffsets(Name);
         _exists = offsets is not null;
-        _policy = _policy is null || topics.Find(_policy.Topic) is null ? null : _policy;
+        if (_policy is not null && topics.Find(_policy.Topic) is null)
+        {
+            _policy = null;
+            Array.ForEach(EndsWithTopic ? [.. _members.Keys] : Array.Empty<string>(), member => Leave(member, hasCrashed: false));
+        }
+
         Check.That(Groups.FindPolicy(Name) == _policy, $"the queue does not have its declared policy after entry {index}");
         _jobs.RemoveAll(job => topics.Find(job.Id.Partition.Topic) is null);
         _jobs.FindAll(job => job is { IsCancelled: true, Holder: null }).ForEach(job => Finish(index, job, JobEnd.Cancelled));

@@ -5,10 +5,7 @@ using Wiber.Client.Consuming;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Raft;
-using Wiber.Node.Replica;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.Security;
@@ -32,17 +29,42 @@ public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNod
         _admin.Dispose();
     }
 
-    [Theory]
-    [InlineData("a", "")]
-    [InlineData("b", ".job-output")]
-    public async Task A_topic_that_the_queue_needs_is_deleted_only_after_the_queue(string queue, string suffix)
+    [Fact]
+    public async Task Deleting_the_topic_ends_the_queue_and_stops_its_workers()
     {
-        await _admin.CreateQueueAsync(queue);
+        await _admin.CreateQueueAsync("ended");
+        await _admin.StartJobAsync("ended", "held");
+        GroupAssignment joined = await _admin.JoinGroupAsync("ended", "old", new GroupJoin { Topics = ["ended"], Queue = true, SessionTimeoutMs = 300_000 });
+        await _admin.LeaseAsync("ended", "old", new LeaseRequest { JoinedAt = joined.JoinedAt, After = 0, Max = 1 }, TimeSpan.FromSeconds(60));
+        await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(_admin, "ended");
+        Task working = worker.HandleAsync((_, _) => Task.CompletedTask, _deadline.Token);
 
-        await RejectAsync($"wiber groups delete {queue}", _admin.DeleteTopicAsync(queue + suffix));
+        await _admin.DeleteTopicAsync("ended");
+        await _admin.PublishAsync("ended", "later");
 
-        await _admin.DeleteGroupAsync(queue);
-        await _admin.DeleteTopicAsync(queue + suffix);
+        Task beat = _admin.HeartbeatAsync("ended", "old", new() { JoinedAt = joined.JoinedAt, Generation = joined.Generation }, TimeSpan.Zero);
+        Assert.Equal("queue_deleted", (await Assert.ThrowsAsync<WiberApiException>(() => beat)).Code);
+        Assert.Equal("queue_deleted", (await Assert.ThrowsAsync<WiberApiException>(() => working)).Code);
+        Assert.False(node.Broker.Groups.HasGroup("ended"));
+    }
+
+    [Fact]
+    public async Task Workers_finish_jobs_after_the_topics_of_letters_and_records_are_deleted()
+    {
+        await _admin.CreateQueueAsync("bare", new QueuePolicy { Attempts = 1 });
+        await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(_admin, "bare");
+        Task working = worker.HandleAsync(
+            (message, _) => message.Offset == 0 ? Task.CompletedTask : throw new InvalidOperationException("bad"), _deadline.Token);
+
+        await _admin.DeleteTopicAsync("bare.dead");
+        await _admin.DeleteTopicAsync("bare.job-output");
+
+        Assert.Equal("done", (await (await _admin.StartJobAsync("bare", "good")).WaitAsync().WaitAsync(_deadline.Token)).State);
+        Assert.Equal("dead", (await (await _admin.StartJobAsync("bare", "bad")).WaitAsync().WaitAsync(_deadline.Token)).State);
+        Assert.Equal(1, (await _admin.GetTopicAsync("bare.dead")).MessageCount);
+        Assert.NotNull(node.Broker.FindConfig("bare.job-output")!.Compaction);
+        await _deadline.CancelAsync();
+        await working.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
     }
 
     [Fact]
@@ -64,7 +86,7 @@ public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNod
     [Theory]
     [InlineData("deleted")]
     [InlineData("expired")]
-    public async Task A_dead_job_outlives_its_letter_and_keeps_its_topic_from_being_emptied(string queue)
+    public async Task A_dead_job_outlives_its_letter(string queue)
     {
         await _admin.CreateQueueAsync(queue, new() { Attempts = 1 });
         JobHandle job = await _admin.StartJobAsync(queue, "job");
@@ -76,38 +98,47 @@ public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNod
         await (queue == "deleted" ? _admin.DeleteTopicAsync("deleted.dead") : _admin.AlterTopicAsync("expired.dead", new() { RetentionMs = 1 }));
         await TestCluster.WaitUntilAsync(
             () => Task.FromResult(node.Broker.FindTopic(queue + ".dead") is null or { Partitions: [{ MessageCount: 0 }] }), "the letter to go");
-        using var empty = new HttpRequestMessage(HttpMethod.Delete, $"/v1/topics/{queue}/messages")
-        {
-            Headers = { Authorization = new("Bearer", node.TokenOf(ApiRole.Admin)) },
-        };
-        using HttpResponseMessage emptied = await node.Http.SendAsync(empty);
 
-        Assert.Contains("wiber jobs cancel", await emptied.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         Assert.True(await job.GetAsync() is { State: "dead", Preview: "job" });
         await _admin.RetryJobsAsync(queue, [job.ToRange()]);
         Assert.Equal("done", (await job.WaitAsync(_deadline.Token)).State);
     }
 
     [Fact]
-    public async Task Kafka_clients_delete_neither_the_queue_nor_its_unfinished_jobs()
+    public async Task Emptying_the_topic_leaves_a_dead_job_its_letter()
+    {
+        await _admin.CreateQueueAsync("emptied", new() { Attempts = 1 });
+        JobHandle job = await _admin.StartJobAsync("emptied", "job");
+        await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(_admin, "emptied");
+        int runs = 0;
+        _ = worker.HandleAsync((_, _) => Interlocked.Increment(ref runs) == 1 ? throw new InvalidDataException() : Task.CompletedTask, _deadline.Token);
+        Assert.Equal("dead", (await job.WaitAsync(_deadline.Token)).State);
+
+        using HttpResponseMessage emptied = await node.Http.DeleteAsync(new Uri("/v1/topics/emptied/messages", UriKind.Relative));
+
+        Assert.True(emptied.IsSuccessStatusCode);
+        Assert.Equal(0, (await _admin.GetTopicAsync("emptied")).MessageCount);
+        await _admin.RetryJobsAsync("emptied", [job.ToRange()]);
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(Volatile.Read(ref runs) == 2), "the letter's copy to run");
+    }
+
+    [Fact]
+    public async Task Kafka_clients_delete_the_jobs_the_group_and_the_topics_of_a_queue()
     {
         await _admin.CreateQueueAsync("wire");
         JobHandle job = await _admin.StartJobAsync("wire", "job");
         using KafkaWire wire = await KafkaWire.ConnectAsync(node, node.TokenOf(ApiRole.Admin));
         var trim = new DeleteRecordsRequest { Topics = [new() { Name = "wire", Partitions = [new() { Offset = 1 }] }] };
-        async Task<short> TrimAsync() =>
-            (await wire.CallAsync<DeleteRecordsResponse>(DeleteRecordsRequest.ApiKey, 2, trim.Write)).Topics[0].Partitions[0].ErrorCode;
 
-        var topics = await wire.CallAsync<DeleteTopicsResponse>(DeleteTopicsRequest.ApiKey, 5, new DeleteTopicsRequest { TopicNames = ["wire"] }.Write);
+        var trimmed = await wire.CallAsync<DeleteRecordsResponse>(DeleteRecordsRequest.ApiKey, 2, trim.Write);
+        Assert.Equal(0, trimmed.Topics[0].Partitions[0].ErrorCode);
+        Assert.Equal("expired", (await job.GetAsync()).State);
+
+        var topics = await wire.CallAsync<DeleteTopicsResponse>(
+            DeleteTopicsRequest.ApiKey, 5, new DeleteTopicsRequest { TopicNames = ["wire.job-output"] }.Write);
         var groups = await wire.CallAsync<DeleteGroupsResponse>(DeleteGroupsRequest.ApiKey, 2, new DeleteGroupsRequest { GroupsNames = ["wire"] }.Write);
-
-        Assert.Contains("declared queue", topics.Responses[0].ErrorMessage, StringComparison.Ordinal);
-        Assert.Equal(KafkaError.NonEmptyGroup, (KafkaError)groups.Results[0].ErrorCode);
-        Assert.Equal(KafkaError.PolicyViolation, (KafkaError)await TrimAsync());
-        Assert.Equal("waiting", (await job.GetAsync()).State);
-
-        await job.CancelAsync();
-        Assert.Equal(0, await TrimAsync());
+        Assert.Equal(0, topics.Responses[0].ErrorCode);
+        Assert.Equal(0, groups.Results[0].ErrorCode);
     }
 
     [Fact]
@@ -157,16 +188,11 @@ public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNod
     [Fact]
     public async Task A_worker_does_not_rejoin_a_queue_that_has_lost_its_policy()
     {
-        await _admin.CreateQueueAsync("lost");
-        await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(_admin, "lost", options => options with { Member = "m" });
-        Task working = worker.HandleAsync((_, _) => Task.CompletedTask, _deadline.Token);
-        LogIndex joinedAt = node.Broker.Groups.FindAssignment("lost", "m")!.Member.JoinedAt;
+        // A node that has restarted since the deletion responds with unknown_member, after which a worker joins again.
+        var requests = new MemberRequests(_admin, "lost", new GroupConsumerOptions { Topics = ["lost"], Queue = true });
 
-        // An older leader admits the deletion of the topic, of which the node keeps no note.
-        BrokerCommand[] commands = [new DeleteTopic("lost"), new LeaveGroup("lost", "m", joinedAt, LeaveReason.Expired)];
-        Assert.True(node.Get<ReplicaLoop>().TryPropose([.. commands.Select(each => new PendingProposal(Proposal.Of(EntryKind.Command, each.Encode())))]));
+        await RejectAsync("was deleted", requests.RejoinDeclaredAsync(_deadline.Token));
 
-        await RejectAsync("was deleted", working);
         Assert.False(node.Broker.Groups.HasGroup("lost"));
     }
 

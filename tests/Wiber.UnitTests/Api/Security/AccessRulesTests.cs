@@ -123,8 +123,6 @@ public sealed partial class AccessRulesTests(GuardedNode node) : IClassFixture<G
             ApiRole.Write,
         "POST /v1/groups/{group}/commits" or "POST /v1/groups/{group}/attempts" => ApiRole.Write,
         "POST /v1/groups/{group}/jobs/cancel" or "POST /v1/groups/{group}/jobs/retry" => ApiRole.Write,
-        "PUT /v1/queues/{group}" or "PATCH /v1/queues/{group}" or "POST /v1/groups/{group}/limit" => ApiRole.Write,
-        "POST /v1/groups/{group}/pause" or "POST /v1/groups/{group}/resume" => ApiRole.Write,
         "POST /v1/groups/{group}/jobs/status" => ApiRole.Monitor,
         "GET /v1/backup" or "GET /v1/tokens" or "GET /v1/clients" or "GET /v1/nodes/{id}/log" => ApiRole.Admin,
         _ when route.StartsWith("GET ", StringComparison.Ordinal) => ApiRole.Monitor,

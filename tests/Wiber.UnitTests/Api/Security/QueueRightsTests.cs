@@ -9,7 +9,7 @@ using Wiber.UnitTests.Api.Kafka;
 
 namespace Wiber.UnitTests.Api.Security;
 
-/// <summary>Goal: the write role manages its team's declared queues and nothing else, and a denial names what is missing.</summary>
+/// <summary>Goal: the write role works with its team's jobs, only the admin role manages queues, and a denial names what is missing.</summary>
 public sealed class QueueRightsTests(GuardedNode node) : IClassFixture<GuardedNode>, IAsyncLifetime
 {
     private readonly List<WiberClient> _clients = [];
@@ -26,16 +26,18 @@ public sealed class QueueRightsTests(GuardedNode node) : IClassFixture<GuardedNo
     }
 
     [Fact]
-    public async Task A_team_declares_changes_pauses_runs_and_retries_its_queue()
+    public async Task A_team_manages_its_queue_with_its_admin_token_and_runs_jobs_with_its_write_token()
     {
         const string Queue = "mill.import";
-        WiberClient team = await AddTeamAsync("mill");
-        await team.CreateQueueAsync(Queue, new QueuePolicy { RetentionMs = 3_600_000 });
-        Assert.Equal(1, (await team.AlterQueueAsync(Queue, new QueuePolicy { Attempts = 1 })).Policy.Attempts);
-        Assert.Equal(2, (await team.LimitQueueAsync(Queue, 2)).Jobs!.MaxRunning);
-        Assert.True((await team.PauseGroupAsync(Queue)).Paused);
-        Assert.False((await team.ResumeGroupAsync(Queue)).Paused);
+        WiberClient admin = await AddTeamAsync("mill", ApiRole.Admin);
+        await admin.CreateQueueAsync(Queue, new QueuePolicy { RetentionMs = 3_600_000 });
+        Assert.Equal(1, (await admin.AlterQueueAsync(Queue, new QueuePolicy { Attempts = 1, RetentionMs = 7_200_000 })).Policy.Attempts);
+        Assert.Equal(2, (await admin.LimitQueueAsync(Queue, 2)).Jobs!.MaxRunning);
+        Assert.True((await admin.PauseGroupAsync(Queue)).Paused);
+        Assert.False((await admin.ResumeGroupAsync(Queue)).Paused);
+        await AssertLacksAsync("the right", admin.CreateQueueAsync("foreign.import"));
 
+        WiberClient team = await AddTeamAsync("mill", ApiRole.Write);
         JobHandle job = await team.StartJobAsync(Queue, "row");
         var join = new GroupJoin { Topics = [Queue], Queue = true, SessionTimeoutMs = 300_000 };
         var poll = new LeaseRequest { JoinedAt = (await team.JoinGroupAsync(Queue, "m", join)).JoinedAt, After = 0 };
@@ -45,41 +47,33 @@ public sealed class QueueRightsTests(GuardedNode node) : IClassFixture<GuardedNo
 
         Assert.Equal("dead", (await job.WaitAsync()).State);
         Assert.Equal("waiting", Assert.Single(await team.RetryJobsAsync(Queue, [job.ToRange()])).State);
+        Assert.Equal("cancelled", (await job.CancelAsync()).State);
     }
 
     [Fact]
-    public async Task Whatever_deletes_messages_or_affects_another_kind_of_group_needs_the_admin_role()
+    public async Task The_write_role_manages_no_queue()
     {
-        WiberClient team = await AddTeamAsync("farm");
-        await team.CreateQueueAsync("farm.jobs");
-        await team.CommitAsync("farm.readers", new GroupCommit { Offsets = [new() { Topic = "farm.jobs", Partition = 0, Offset = 0 }] });
-        await Admin.CreateTopicAsync(new NewTopic { Topic = "farm.events", RetentionMs = 3_600_000 });
+        const string Queue = "farm.jobs";
+        const string Missing = "the admin role (as an ACL, the right \"delete\") on group \"farm.";
+        WiberClient team = await AddTeamAsync("farm", ApiRole.Write);
+        await Admin.CreateQueueAsync(Queue);
+        await Admin.PauseGroupAsync(Queue);
 
-        await AssertLacksAsync("the admin role (as an ACL, the right \"delete\") on group \"farm.jobs\"", team.DeleteGroupAsync("farm.jobs"));
-        await AssertLacksAsync("the admin role", team.AlterQueueAsync("farm.jobs", new QueuePolicy { RetentionMs = 1 }));
-        await AssertLacksAsync("the admin role", team.CreateQueueAsync("farm.events"));
-        await AssertLacksAsync("the admin role", team.CreateTopicAsync(new NewTopic { Topic = "farm.short", RetentionMs = 1 }));
-        await AssertLacksAsync("the admin role", team.PauseGroupAsync("farm.readers"));
-        await AssertLacksAsync("the admin role", team.CreateQueueAsync("farm.readers"));
-        await AssertLacksAsync("the admin role", team.LimitQueueAsync("farm.missing", 1));
-        Assert.Equal(
-            WiberErrorCodes.UnknownGroup, (await Assert.ThrowsAsync<WiberApiException>(() => team.PauseGroupAsync("farm.typo"))).Code);
+        await AssertLacksAsync(Missing, team.ResumeGroupAsync(Queue));
+        await AssertLacksAsync(Missing, team.PauseGroupAsync(Queue));
+        await AssertLacksAsync(Missing, team.LimitQueueAsync(Queue, 1));
+        await AssertLacksAsync(Missing, team.AlterQueueAsync(Queue, new QueuePolicy { Attempts = 1 }));
+        await AssertLacksAsync(Missing, team.DeleteGroupAsync(Queue));
+        await AssertLacksAsync(Missing, team.CreateQueueAsync("farm.new"));
     }
 
-    [Theory]
-    [InlineData("a", "allow:read:topic:a allow:write:topic:a allow:describe:group:a", "the right \"read\" on group \"a\"")]
-    [InlineData("b", "allow:read:topic:b allow:read:group:b", "the right \"write\" on topic \"b\"")]
-    [InlineData("c", "allow:all:topic:c allow:read:group:c deny:write:topic:c", "the right \"write\" on topic \"c\", because a rule denies it")]
-    public async Task Managing_a_queue_needs_the_rights_to_publish_and_to_consume_its_jobs(string queue, string rules, string missing)
+    [Fact]
+    public async Task A_denial_names_a_denying_rule()
     {
-        WiberClient client = Connect(await node.AddTokenAsync(queue, ApiRole.Write, TokenRights.Parse(rules)));
+        await Admin.CreateQueueAsync("c");
+        WiberClient client = Connect(await node.AddTokenAsync("c", ApiRole.Write, TokenRights.Parse("allow:all:topic:c deny:write:topic:c")));
 
-        await AssertLacksAsync(missing, client.CreateQueueAsync(queue));
-        Assert.Null(node.Broker.FindConfig(queue));
-        await Admin.CreateQueueAsync(queue);
-        await AssertLacksAsync(missing, client.PauseGroupAsync(queue));
-        await AssertLacksAsync(missing, client.LimitQueueAsync(queue, 1));
-        await AssertLacksAsync(missing, client.AlterQueueAsync(queue, new QueuePolicy { Attempts = 1 }));
+        await AssertLacksAsync("the right \"write\" on topic \"c\", because a rule denies it", client.PublishAsync("c", "job"));
     }
 
     [Fact]
@@ -127,8 +121,8 @@ public sealed class QueueRightsTests(GuardedNode node) : IClassFixture<GuardedNo
         Assert.Contains($"lacks {missing}", error.Detail, StringComparison.Ordinal);
     }
 
-    private async Task<WiberClient> AddTeamAsync(string name) =>
-        Connect(await node.AddTokenAsync(name, ApiRole.Write, TokenRights.Of(ApiRole.Write, [$"{name}.*"], [$"{name}.*"])));
+    private async Task<WiberClient> AddTeamAsync(string name, ApiRole role) =>
+        Connect(await node.AddTokenAsync($"{name}-{role}", role, TokenRights.Of(role, [$"{name}.*"], [$"{name}.*"])));
 
     private WiberClient Connect(string token)
     {

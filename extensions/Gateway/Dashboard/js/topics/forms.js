@@ -52,7 +52,7 @@ export function askSettings(topic, changed) {
 export async function emptyTopic(button, topic, changed) {
   const isSure = await confirm({
     title: `Empty ${topic.topic}?`,
-    text: `Its ${count(topic.messageCount)} messages are deleted permanently. The settings and consumer groups remain.`,
+    text: `Its ${count(topic.messageCount)} messages are deleted permanently. The settings and consumer groups remain. Unfinished jobs expire.`,
     action: 'Delete all messages',
   });
   if (isSure) {
@@ -73,7 +73,7 @@ async function removeMessages(topic) {
 export async function deleteTopic(button, topic) {
   const isSure = await confirm({
     title: `Delete ${topic.topic}?`,
-    text: `This deletes the topic, its ${count(topic.messageCount)} messages and its consumer group offsets.`,
+    text: `This deletes the topic, its ${count(topic.messageCount)} messages and its consumer group offsets. A declared queue on it ends.`,
     action: 'Delete topic',
   });
   if (isSure) {

@@ -102,7 +102,7 @@ internal sealed class ModelOperator(ModelWorld world)
         CreateQueue(Model.Policy.IsDeclared);
     }
 
-    /// <summary>Deletes the topic of an undeclared queue while a worker waits for it. That of a declared queue is protected.</summary>
+    /// <summary>Deletes the topic of an undeclared queue while a worker waits for it. A declared queue would end.</summary>
     public void RecreateTopic()
     {
         if (Model is { HasRows: true, Policy.IsDeclared: false })
