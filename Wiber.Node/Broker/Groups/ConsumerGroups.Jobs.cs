@@ -107,15 +107,18 @@ internal sealed partial class ConsumerGroups
     });
 
     /// <summary>Moves the front of the records up to an offset, and returns those that it passes and that jobs keep.</summary>
-    public KeptMessages AdvanceRecordFront(PartitionState records, long from, long to) => Read(_ =>
+    public KeptMessages AdvanceRecordFront(PartitionState records, long from, long to)
     {
-        long scope = ScopeOf(records);
-        JobRows[] holders = FindRecordHolders(records);
-        KeptMessages kept = Keep(
-            from, to, holders.Select(rows => rows.List(JobList.ByRecord, scope, from).Select(record => new KeptMessage(record.Order, 0))));
-        Array.ForEach(holders, rows => rows[JobMark.RecordFront, scope] = Math.Max(kept.To, rows[JobMark.RecordFront, scope]));
-        return kept;
-    });
+        lock (_gate)
+        {
+            long scope = ScopeOf(records);
+            JobRows[] holders = FindRecordHolders(records);
+            KeptMessages kept = Keep(
+                from, to, holders.Select(rows => rows.List(JobList.ByRecord, scope, from).Select(each => new KeptMessage(each.Order, 0))));
+            Array.ForEach(holders, rows => rows[JobMark.RecordFront, scope] = Math.Max(kept.To, rows[JobMark.RecordFront, scope]));
+            return kept;
+        }
+    }
 
     private static long ScopeOf(PartitionState partition) => JobRows.ScopeOf(new TopicPartition(partition.Topic, partition.Partition));
 

@@ -37,7 +37,17 @@ internal sealed record CompactionConfig(bool HasRetention, long TombstoneRetenti
 /// <param name="ExpiringBefore">The tombstones before this offset are the next to be removed.</param>
 /// <param name="ExpiringSinceUs">The time of the compaction that removed the values before those tombstones.</param>
 internal readonly record struct CompactionProgress(
-    long CompactedBefore, long ExpiredBefore, long ExpiringBefore, long ExpiringSinceUs);
+    long CompactedBefore, long ExpiredBefore, long ExpiringBefore, long ExpiringSinceUs)
+{
+    /// <summary>A time that no compaction has. It marks a partition that retention has thinned instead.</summary>
+    private const long ThinnedUs = -1;
+
+    /// <summary>The offset up to which retention has thinned the partition, or 0.</summary>
+    public long Front => ExpiringSinceUs == ThinnedUs ? ExpiringBefore : 0;
+
+    /// <summary>The ids of removed messages expire like those of tombstones.</summary>
+    public CompactionProgress WithFront(long front) => new(CompactedBefore, Math.Max(ExpiredBefore, front), front, ThinnedUs);
+}
 
 /// <summary>The last messages of a partition, which were stored without compaction and are not in the key index.</summary>
 /// <param name="From">The first offset. Only earlier ones are in <see cref="Indexes.LiveOffsets"/>.</param>

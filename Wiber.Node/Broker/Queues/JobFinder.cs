@@ -42,7 +42,7 @@ internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
     /// <summary>The next jobs before an offset that have a dead letter or a copy.</summary>
     public JobId[] ListLinked(JobId from, long to, int count) =>
     [
-        .. queue.List(from, [JobList.Dead, JobList.Cancelled, JobList.Finished, JobList.Outcomes]).TakeWhile(job => job.Id.Offset < to)
+        .. queue.List(from, [JobList.Dead, JobList.Cancelled, JobList.Finished]).TakeWhile(job => job.Id.Offset < to)
             .Where(job => job.State.Details.Link is not null).Take(count).Select(job => job.Id),
     ];
 
@@ -50,7 +50,10 @@ internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
     public JobId[] ListKnown(JobId from, long to, int count) =>
         [.. queue.List(from, JobRows.All).Where(job => job.Id.Offset >= from.Offset).TakeWhile(job => job.Id.Offset < to).Take(count).Select(job => job.Id)];
 
-    /// <summary>The next jobs of a topic in a state other than waiting and done.</summary>
+    /// <summary>
+    /// The next jobs of a topic in a state other than waiting and done. It includes one job of each other outcome that it passes, so
+    /// that its work is bounded.
+    /// </summary>
     public JobId[] ListInState(JobId from, int partitionCount, JobStatus status, int count) =>
         [.. ListInState(from, partitionCount, status).Take(count)];
 
@@ -81,9 +84,10 @@ internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
         };
         for (; from.Partition.Partition < partitionCount; from = from.StartOfNextPartition())
         {
-            foreach (JobSpan span in queue.List(from, lists).Where(span => StatusOf(span.State.Phase) == status))
+            foreach (JobSpan span in queue.List(from, lists).Where(span => span.State.IsRecord || StatusOf(span.State.Phase) == status))
             {
-                for (long offset = Math.Max(span.Id.Offset, from.Offset); offset < span.End; offset++)
+                long first = StatusOf(span.State.Phase) == status ? Math.Max(span.Id.Offset, from.Offset) : span.End - 1;
+                for (long offset = first; offset < span.End; offset++)
                 {
                     yield return span.Id with { Offset = offset };
                 }

@@ -17,7 +17,7 @@ internal sealed partial class JobTransitions
         HashSet<int> haveRows = [.. scan.Ranges.Where(range => ScanTo(new(scan.Topic, range.Partition), range.To)).Select(range => range.Partition)];
         foreach (JobRun run in scan.Runs)
         {
-            bool mayHaveRow = haveRows.Contains(run.Partition);
+            bool mayHaveRow = haveRows.Contains(run.Partition) || scan.SentBack.Count > 0;
             for (int i = 0; i < run.Count; i++)
             {
                 var id = new JobId(new TopicPartition(scan.Topic, run.Partition), run.Offset + i);
@@ -48,7 +48,7 @@ internal sealed partial class JobTransitions
 
     /// <summary>
     /// Continues a dead job as the copy of its letter. A letter can be sent back twice, or while its job is retried in place, so
-    /// the copy is cancelled if the job continues elsewhere. A copy that has ended continues no job, even if that one dies again.
+    /// the copy is cancelled if the job continues elsewhere. A copy that has an outcome continues no job, even if that one dies again.
     /// </summary>
     private void LinkCopy(SentBackJob sent)
     {
@@ -60,9 +60,11 @@ internal sealed partial class JobTransitions
             return;
         }
 
-        if (original.State is { Phase: JobPhase.Dead } or { Phase: JobPhase.Cancelled or JobPhase.Expired, Details.Link: not null })
+        // A letter can be read, and sent back, before the entry that ends its job.
+        bool hasFailed = original.State is { Phase: JobPhase.Dead or JobPhase.Exhausted } or { Details: { IsFinal: true, MustRun: false } };
+        if (hasFailed || original.State is { Phase: JobPhase.Cancelled or JobPhase.Expired, Details.Link: not null })
         {
-            Count(original.State.Phase, original.State.Phase == JobPhase.Dead ? 0 : -1);
+            Count(original.State.Phase, hasFailed ? 0 : -1);
             Move(original, new JobState { Phase = JobPhase.SentBack, TimeUs = Step.TimestampUs, Note = new JobNote { Link = copy } });
         }
         else if (new JobFinder(Edit.Group, Queue).Find(sent.Original) is { Status: <= JobStatus.Dead and not JobStatus.Cancelling } current

@@ -79,12 +79,17 @@ internal sealed partial class JobTransitions
         }
     }
 
-    /// <summary>A dead job from before cluster version 8 has neither key nor size, so only its letter can be sent back.</summary>
-    private bool CanRevive(JobSpan dead) => dead.State.Kibibytes > 0 && FindRemoval(dead.Id) is null;
+    /// <summary>
+    /// A dead job from before cluster version 8 has neither key nor size. Outside a declared queue's topic, retention could remove the
+    /// old message before the job runs. In both cases only its letter can be sent back.
+    /// </summary>
+    private bool CanRevive(JobSpan dead) => dead.State.Kibibytes > 0 && Owns(dead.Id) && FindRemoval(dead.Id) is null;
+
+    private bool Owns(JobId id) => Queue.Policy is { } policy && policy.Topic == Step.Topics.FindName(id.Partition.Topic);
 
     private void RemoveLetter(JobSpan dead)
     {
-        if (dead.State.Details.Link is { } letter)
+        if (dead.State.Details.Link is { } letter && Owns(dead.Id))
         {
             Step.Topics.Remove(letter);
         }

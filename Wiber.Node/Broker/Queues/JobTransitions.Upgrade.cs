@@ -21,6 +21,7 @@ internal sealed partial class JobTransitions
             JobState row = state.Phase switch
             {
                 JobPhase.Dead or JobPhase.SentBack => state with { Note = state.Details with { End = 0 } },
+                JobPhase.Cancelled when state.Details.Link is not null => state with { Note = state.Details with { End = 0 } },
                 JobPhase.CancelledAhead => state with { Phase = JobPhase.Cancelled },
                 _ => state,
             };

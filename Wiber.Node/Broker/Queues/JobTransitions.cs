@@ -116,7 +116,8 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
             Count(phase, 1);
         }
 
-        bool hasOwnRow = phase == JobPhase.Dead || (phase == JobPhase.Cancelled && FindRemoval(job.Id) is null);
+        bool hasOwnRow = phase == JobPhase.Dead
+            || (phase == JobPhase.Cancelled && (job.State.Phase == JobPhase.Dead || FindRemoval(job.Id) is null));
 
         // The signature of a cancelled job is that of its cancellation, never of an earlier retry.
         JobNote note = isByHand || phase == JobPhase.Dead ? job.State.Details : job.State.Details with { ChangedBy = "", ChangedUs = 0 };

@@ -53,9 +53,14 @@ internal sealed class QueueUpkeep(ITopicPartitions topics, JobBounds bounds, Con
         }
     }
 
-    private IEnumerable<(Chore, JobId)> ListAged(JobRows rows, long expiredUs) => rows.List(JobList.ByEnd, through: expiredUs)
-        .TakeWhile(ended => ended.Id.Offset < topics.FindFront(ended.Id.Partition))
-        .Select(ended => (Chore.FreeMessage, ended.Id));
+    /// <summary>In another topic of a declared queue the front does not pass a row, so the row must not wait for it.</summary>
+    private IEnumerable<(Chore, JobId)> ListAged(JobRows rows, long expiredUs)
+    {
+        bool isForeign = group.Queue!.Policy is { } policy && policy.Topic != topics.FindName(rows.Topic);
+        return rows.List(JobList.ByEnd, through: expiredUs)
+            .TakeWhile(ended => isForeign || ended.Id.Offset < topics.FindFront(ended.Id.Partition))
+            .Select(ended => (Chore.FreeMessage, ended.Id));
+    }
 
     /// <summary>Forgetting an outcome makes all earlier done jobs unknown, so a declared queue waits until retention has passed them.</summary>
     private IEnumerable<(Chore, JobId)> ListExcess(JobRows rows) =>

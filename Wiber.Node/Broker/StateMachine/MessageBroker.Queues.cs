@@ -115,8 +115,8 @@ internal sealed partial class MessageBroker
             : null;
 
     public bool IsCancelledJob(string topic, int partition, long offset) =>
-        _state.Topics.Find(topic)?.FindPartition(partition) is { } found
-        && !(found.IsCompacted && found.IsHole(offset))
+        _state.Topics.Find(topic) is { } known && known.FindPartition(partition) is { } found
+        && !(known.Config.Compaction is not null && found.IsHole(offset))
         && Groups.IsCancelled(new JobId(new(found.Topic, partition), offset));
 
     private static void AddToRuns(List<JobRun> runs, JobRun job)

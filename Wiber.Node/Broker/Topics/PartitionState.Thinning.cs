@@ -14,15 +14,13 @@ internal sealed partial class PartitionState
         {
             lock (_gate)
             {
-                return _row is { Unindexed.From: var from, Compaction.ExpiredBefore: var expired } && from == expired
-                    ? Math.Max(from, _row.FirstOffset)
-                    : _row.FirstOffset;
+                return Math.Max(_row.Compaction?.Front ?? 0, _row.FirstOffset);
             }
         }
     }
 
     /// <summary>Whether <see cref="AdvanceFront"/> can move the front to an offset.</summary>
-    public bool CanAdvanceFront(long to) => to > Front && to >= PlainFrom && !TracksKeys;
+    public bool CanAdvanceFront(long to) => to > Front && !TracksKeys;
 
     /// <summary>Removes the messages from the front up to an offset, and their ids, except for those that are kept.</summary>
     public void AdvanceFront(KeptMessages kept, IPartitionContext state)
@@ -30,8 +28,8 @@ internal sealed partial class PartitionState
         lock (_gate)
         {
             long front = Front;
-            RecordLive(kept.To, kept.Messages, state);
-            _row = _row with { Compaction = _row.Compaction!.Value with { ExpiredBefore = kept.To } };
+            RecordLive(Math.Max(kept.To, PlainFrom), kept.Messages, state);
+            _row = _row with { Compaction = _row.Compaction!.Value.WithFront(kept.To) };
             Thin(kept with { From = front }, state.Changes);
         }
     }

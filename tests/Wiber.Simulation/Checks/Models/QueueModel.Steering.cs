@@ -38,7 +38,7 @@ internal sealed partial class QueueModel
 
         foreach (ModelJob job in FindJobs(command.Retried))
         {
-            bool isRevived = job.End == JobEnd.Dead && !IsRemoved(job.Id);
+            bool isRevived = job.End == JobEnd.Dead && !IsRemoved(job.Id) && Owns(job);
             RevivedCount += isRevived ? 1 : 0;
             if (isRevived)
             {
@@ -96,10 +96,12 @@ internal sealed partial class QueueModel
         return GroupStatus.Reset;
     }
 
-    /// <summary>The same entry removes the letter of a dead job.</summary>
+    private bool Owns(ModelJob job) => _policy is not null && _policy.Topic == topics.Find(job.Id.Partition.Topic)?.Name;
+
+    /// <summary>In a declared queue, the same entry removes the letter of a dead job.</summary>
     private void RunAgain(LogIndex index, ModelJob job)
     {
-        if (job is { End: JobEnd.Dead, Letter: { } letter } && !IsRemoved(letter))
+        if (job is { End: JobEnd.Dead, Letter: { } letter } && !IsRemoved(letter) && Owns(job))
         {
             PartitionOf(letter).Delete(index, letter.Offset);
         }

@@ -120,10 +120,8 @@ public sealed partial class LeaseTests
         DeadLetter letter = await FindLetterAsync("cities.dead");
 
         Assert.Equal("invalid_message", (await Assert.ThrowsAsync<WiberApiException>(() => _client.SendBackAsync(letter))).Code);
+        await Assert.ThrowsAsync<WiberApiException>(() => _client.RetryJobsAsync("cities", [At("cities", 0)]));
         await FindLetterAsync("cities.dead");
-
-        // A retry in place writes nothing to the topic, so it replaces no value.
-        Assert.True((await _client.RetryJobsAsync("cities", [At("cities", 0)]))[0] is { State: "waiting", Offset: 0 });
     }
 
     [Fact]

@@ -22,7 +22,8 @@ internal sealed partial class ModelQueue
     /// <summary>In an undeclared queue, a dead job ends with its letter.</summary>
     public void DeleteLetter(ModelJob job)
     {
-        RemoveLetter(job);
+        Letters.Remove(job.Letter!.Value);
+        job.Letter = null;
         if (job.State == JobStatus.Dead && !Policy.IsDeclared)
         {
             job.Change = null;

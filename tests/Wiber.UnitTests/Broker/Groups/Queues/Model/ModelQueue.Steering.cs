@@ -19,10 +19,10 @@ internal sealed partial class ModelQueue
         }
     }
 
-    /// <summary>A dead job stays dead if it has no message or died before cluster version 8. Its letter must be sent back.</summary>
+    /// <summary>A dead job stays dead in an undeclared queue, without its message, or if it died before cluster version 8.</summary>
     public void Retry(ModelJob job, string by)
     {
-        if (job is { IsDelayed: true } or { State: JobStatus.Dead, Removal: null, EndedUs: not null })
+        if (job.IsDelayed || (Policy.IsDeclared && job is { State: JobStatus.Dead, Removal: null, EndedUs: not null }))
         {
             RemoveLetter(job);
             Enqueue(job);
@@ -44,7 +44,12 @@ internal sealed partial class ModelQueue
     {
         var copy = new ModelJob(position, job.Message, NowUs) { Original = job };
         Jobs.Add(position, copy);
-        if (job.Letter is null)
+        if (job is { IsUnfinished: true, HasFailedForGood: true, MustRun: false, Copy: null })
+        {
+            End(job, JobStatus.Dead);
+            (job.Copy, job.KeepsRecord) = (copy, false);
+        }
+        else if (job.Letter is null)
         {
             End(copy, JobStatus.Cancelled);
         }
@@ -119,7 +124,11 @@ internal sealed partial class ModelQueue
     {
         if (job.Letter is { } letter)
         {
-            Letters.Remove(letter);
+            if (Policy.IsDeclared)
+            {
+                Letters.Remove(letter);
+            }
+
             job.Letter = null;
         }
     }
