@@ -214,7 +214,7 @@ internal sealed class QueueSession
             }
 
             // While the node reads jobs for another request, a request that does not wait can return none.
-            TimeSpan wait = queue is { Paused: false, Jobs.Waiting: > 0 } ? PollWait : TimeSpan.Zero;
+            TimeSpan wait = queue is { Paused: false, Jobs.Ready: > 0 } ? PollWait : TimeSpan.Zero;
             await SendAsync(request, wait, cancellationToken).ConfigureAwait(false);
             lock (_gate)
             {
