@@ -131,7 +131,8 @@ public sealed partial class WiberClient
         Dictionary<(string, int), long>? ends = null;
         for (JobPage? page = null; max > 0 && page is not { Next: null };)
         {
-            page = await FindJobsAsync(queue, filter, page?.Next, (int)Math.Min(max, JobsPerRequest), cancellationToken).ConfigureAwait(false);
+            page = await FindJobsAsync(queue, filter, page?.Next, (int)Math.Min(max, JobsPerRequest), cancellationToken)
+                .ConfigureAwait(false);
             QueueJob[] jobs = [.. page.Jobs.Where(job => !IsNew(job))];
             max -= jobs.Length;
             if (mayBeDead && ends is null && page.Next is not null && max > 0)

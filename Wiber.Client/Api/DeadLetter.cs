@@ -96,7 +96,8 @@ public sealed record DeadLetter
         MessageHeader[] own = [.. OwnOf(headers)];
         var marked = headers.Take(headers.Count - own.Length)
             .Where(header => header.Name is not (
-                DeadLetterHeaders.SentBackTo or DeadLetterHeaders.SentBackTopic or DeadLetterHeaders.SentBackId or Groups.QueueJob.DueHeader))
+                DeadLetterHeaders.SentBackTo or DeadLetterHeaders.SentBackTopic or DeadLetterHeaders.SentBackId
+                or Groups.QueueJob.DueHeader))
             .ToList();
         if (MessageHeader.ToTexts(own).TryGetValue(DeadLetterHeaders.Id, out string? id))
         {

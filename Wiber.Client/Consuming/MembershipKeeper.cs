@@ -94,7 +94,8 @@ internal sealed class MembershipKeeper(
                 if (_mustJoin)
                 {
                     // The generation of a recreated cluster is not comparable with the previous one.
-                    _assignment = await (_isDeclared ? requests.RejoinDeclaredAsync(stopping) : requests.JoinAsync(stopping)).ConfigureAwait(false);
+                    _assignment = await (_isDeclared ? requests.RejoinDeclaredAsync(stopping) : requests.JoinAsync(stopping))
+                        .ConfigureAwait(false);
                     Take(_assignment, stopping);
                     _mustJoin = false;
                 }

@@ -22,7 +22,8 @@ internal static class QueueLosses
             (jobs.Dead > 0, "dead jobs, which the target would forget"),
             (jobs.Running + jobs.Retrying > 0, "running or retrying jobs, which would run at once and lose their attempts"),
             (hasPostponed, "postponed or delayed jobs, which would not keep their time"),
-            (afterOffsets > jobs.Waiting + jobs.Running + jobs.Retrying, "finished jobs after its oldest unfinished one, which would run again"),
+            (afterOffsets > jobs.Waiting + jobs.Running + jobs.Retrying,
+                "finished jobs after its oldest unfinished one, which would run again"),
         ];
         return losses.Where(each => each.Applies).Select(each => each.Text).ToArray() is [_, ..] found
             ? $"queue {queue.Group} has {string.Join(", and ", found)}. Drain the queue on the source and retry or cancel its dead jobs, "

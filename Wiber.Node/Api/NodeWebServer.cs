@@ -62,7 +62,8 @@ internal sealed class NodeWebServer(
     private static IServiceCollection AddSharedServices(IServiceCollection services) => services
         .AddSingleton<LogProposer>().AddSingleton<Publisher>().AddSingleton<RelayPublisher>().AddSingleton<ProducerIds>()
         .AddSingleton<TopicChanges>().AddSingleton<MemberChanges>().AddSingleton<TokenChanges>()
-        .AddSingleton<QueueStepRunner>().AddSingleton<DeadJobSender>().AddSingleton<Groups.Queues.Legacy.DelayedMessages>().AddSingleton<JobSteering>()
+        .AddSingleton<QueueStepRunner>().AddSingleton<DeadJobSender>().AddSingleton<Groups.Queues.Legacy.DelayedMessages>()
+        .AddSingleton<JobSteering>()
         .AddSingleton<StorageStatusWriter>().AddSingleton<WorkStatusWriter>().AddSingleton<InjectedFaults>().AddSingleton<RetiredPeers>()
         .AddSingleton<ClusterGate>().AddSingleton<LeaderForwarder>().AddSingleton<RequestKinds>().AddSingleton<SessionServices>()
         .AddSingleton<Func<Caller, ScheduleJsonWriter>>(provider => caller => provider.Create<ScheduleJsonWriter>(caller))

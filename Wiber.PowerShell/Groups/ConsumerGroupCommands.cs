@@ -111,7 +111,9 @@ public sealed class RemoveWiberConsumerGroupCommand : ClusterCommand
         {
             Guard(name, () =>
             {
-                if (ShouldProcess($"group {name} with its offsets and any queue policy and job states, cluster of {connection.ConfigOrAddresses}", "Delete"))
+                if (ShouldProcess(
+                    $"group {name} with its offsets and any queue policy and job states, "
+                        + $"cluster of {connection.ConfigOrAddresses}", "Delete"))
                 {
                     Await(token => connection.Client.DeleteGroupAsync(name, token));
                 }

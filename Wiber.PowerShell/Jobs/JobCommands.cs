@@ -193,7 +193,9 @@ public abstract class JobCommand : ClusterCommand
         if (Piped?.Find("DeliverAt") is not null)
         {
             throw CommandException.InvalidArgument(
-                "a delayed message is not a job until it is delivered", "Select it with -Id, or cancel it with Remove-WiberMessage.", Piped.Current);
+                "a delayed message is not a job until it is delivered",
+                "Select it with -Id, or cancel it with Remove-WiberMessage.",
+                Piped.Current);
         }
 
         _check.Run(this, Topic, Partition, Offset);

@@ -31,7 +31,8 @@ internal static class JobChangeVerbs
         """);
 
     public static Task<int> CancelAsync(CommandContext context, WiberClient client, string queue, JobSelection selection) => RunAsync(
-        context, client, queue, selection, "cancelled", (control, jobs) => control.CancelAsync([.. jobs.Select(job => job.ToRange())], context.CancellationToken));
+        context, client, queue, selection, "cancelled",
+        (control, jobs) => control.CancelAsync([.. jobs.Select(job => job.ToRange())], context.CancellationToken));
 
     public static Task<int> RetryAsync(CommandContext context, WiberClient client, string queue, JobSelection selection) =>
         RunAsync(context, client, queue, selection, "retried", (control, jobs) => control.RetryAsync(jobs, context.CancellationToken));
@@ -54,7 +55,8 @@ internal static class JobChangeVerbs
                 foreach ((QueueJob job, string error) in control.Errors)
                 {
                     // A key or state can also match jobs that have finished meanwhile, or long ago.
-                    (job.CanCancel || job.Status == JobStatus.Unknown || selection.IsExact(context.Arguments) ? errors : finished).Add(error);
+                    (job.CanCancel || job.Status == JobStatus.Unknown || selection.IsExact(context.Arguments) ? errors : finished)
+                        .Add(error);
                 }
 
                 progress.Show(new ProgressReport($"jobs {effect} so far: {printer.Count}", null));

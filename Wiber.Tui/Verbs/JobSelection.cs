@@ -70,7 +70,8 @@ internal sealed class JobSelection
     {
         if (context.Arguments.GetValue(_positions) is [_, ..] positions)
         {
-            yield return await client.SendJobsAsync(queue, "status", [.. positions.Select(JobPosition.Parse).Distinct()], context.CancellationToken);
+            yield return await client.SendJobsAsync(
+                queue, "status", [.. positions.Select(JobPosition.Parse).Distinct()], context.CancellationToken);
             yield break;
         }
 

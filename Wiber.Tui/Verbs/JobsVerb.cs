@@ -195,7 +195,8 @@ internal static class JobsVerb
             IReadOnlyList<QueueJob> ended;
             using (var progress = new ProgressLine(context.Streams))
             {
-                ended = await selection.WaitAsync(new JobControl(client, queue, progress.Show) { Warn = progress.Warn }, context, queue, timeout);
+                ended = await selection.WaitAsync(
+                    new JobControl(client, queue, progress.Show) { Warn = progress.Warn }, context, queue, timeout);
             }
 
             QueueJob[] unsuccessful = [.. ended.Where(job => job.Status != JobStatus.Done)];

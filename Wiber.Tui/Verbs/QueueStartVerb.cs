@@ -68,9 +68,13 @@ internal static class QueueStartVerb
     }
 
     private static async Task PublishAsync(
-        CommandContext context, WiberClient client, QueueDescription queue, SendOptions send, Func<IReadOnlyList<PublishAnswer>, Task> acknowledged)
+        CommandContext context, WiberClient client, QueueDescription queue, SendOptions send,
+        Func<IReadOnlyList<PublishAnswer>, Task> acknowledged)
     {
-        var import = new MessageImport(queue.Topic) { Template = send.Template(context.Arguments), Queue = queue, BinaryRemedy = "specify --content-type" };
+        var import = new MessageImport(queue.Topic)
+        {
+            Template = send.Template(context.Arguments), Queue = queue, BinaryRemedy = "specify --content-type"
+        };
         if (await SendVerb.ReadSingleAsync(context, send, import) is { } single)
         {
             await acknowledged(await client.PublishJobsAsync(queue, [single], context.CancellationToken));
@@ -101,7 +105,8 @@ internal static class QueueStartVerb
         bool isComplete = true;
         await foreach (IReadOnlyList<QueueJob> ended in control.WaitInOrderAsync(jobs, timeout: null, context.CancellationToken))
         {
-            foreach (QueueJob job in ended.Where(job => queue.Policy.KeepOutput == true || job is not { Status: JobStatus.Done, LastAttempt: null }))
+            foreach (QueueJob job in ended.Where(
+                job => queue.Policy.KeepOutput == true || job is not { Status: JobStatus.Done, LastAttempt: null }))
             {
                 JobOutput? output = await control.WaitForOutputAsync(job, timeout: null, context.CancellationToken);
                 isComplete &= await JobOutputPrinter.PrintAsync(context, job, output);

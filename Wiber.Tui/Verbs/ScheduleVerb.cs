@@ -178,7 +178,8 @@ internal static class ScheduleVerb
         await context.Output.FlushAsync(context.CancellationToken);
         foreach (Schedule schedule in context.IsJson ? [] : all)
         {
-            if (schedule.RecentRuns.FirstOrDefault(run => JobStatusNames.Parse(run.State) is JobStatus.Dead or JobStatus.Retrying) is { } failed)
+            if (schedule.RecentRuns.FirstOrDefault(
+                run => JobStatusNames.Parse(run.State) is JobStatus.Dead or JobStatus.Retrying) is { } failed)
             {
                 context.Error.WriteLine($"wiber: a run failed; see: wiber jobs --run {ShellQuote.Sh(failed.Id)}");
             }

@@ -133,7 +133,8 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
     public async Task Delayed_jobs_have_their_own_count_and_an_action_on_one_page_says_how_many_remain()
     {
         await Cluster.Client.CreateQueueAsync("reminders");
-        await Cluster.Client.StartJobsAsync("reminders", [.. Enumerable.Repeat(OutgoingMessage.Text("call") with { Delay = TimeSpan.FromDays(1) }, 53)]);
+        await Cluster.Client.StartJobsAsync(
+            "reminders", [.. Enumerable.Repeat(OutgoingMessage.Text("call") with { Delay = TimeSpan.FromDays(1) }, 53)]);
 
         IPage page = await Browser.OpenAsync("queues/reminders?state=postponed");
         await Expect(page.Locator("#section-queues .tile")).ToContainTextAsync(["0 Waiting", "53 Postponed"]);

@@ -110,7 +110,8 @@ public sealed class DeclaredQueueTests(ThreeStrictNodes shared) : IClassFixture<
         await Client.CreateQueueAsync("invalid", new() { PauseMs = 10, PauseMsMax = 20 });
         string leader = await _cluster.WaitForLeaderAsync();
         JobHandle job = await Client.StartJobAsync("invalid", "job");
-        await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(Client, "invalid", options => options with { SessionTimeout = Deadline });
+        await using GroupConsumer worker =
+            await GroupConsumer.JoinQueueAsync(Client, "invalid", options => options with { SessionTimeout = Deadline });
         int runs = 0;
 
         _ = worker.HandleAsync(

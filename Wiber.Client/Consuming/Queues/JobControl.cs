@@ -124,7 +124,9 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         timeout,
         cancellationToken);
 
-    /// <summary>Waits for given jobs, and yields them as <see cref="JobTurns"/> does. After a timeout, all that have ended are yielded.</summary>
+    /// <summary>
+    /// Waits for given jobs, and yields them as <see cref="JobTurns"/> does. After a timeout, all that have ended are yielded.
+    /// </summary>
     /// <exception cref="TimeoutException">A job has not ended within the timeout.</exception>
     public async IAsyncEnumerable<IReadOnlyList<QueueJob>> WaitInOrderAsync(
         IReadOnlyList<JobRange> jobs, TimeSpan? timeout, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -133,7 +135,8 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         var released = Channel.CreateUnbounded<IReadOnlyList<QueueJob>>();
         var turns = new JobTurns();
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task waiting = WaitAsync(jobs, (states, indexes) => released.Writer.TryWrite(turns.Release(states, indexes)), timeout, ending.Token);
+        Task waiting = WaitAsync(
+            jobs, (states, indexes) => released.Writer.TryWrite(turns.Release(states, indexes)), timeout, ending.Token);
         Task closing = waiting.ContinueWith(_ => released.Writer.Complete(), TaskScheduler.Default);
         try
         {

@@ -13,7 +13,9 @@ internal static class QueueLoss
 
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Lists the declared queues that the client can find in time. A failure is ignored, so that it prevents no deletion.</summary>
+    /// <summary>
+    /// Lists the declared queues that the client can find in time. A failure is ignored, so that it prevents no deletion.
+    /// </summary>
     public static async Task<List<(string Queue, string Topic)>> FindQueuesAsync(WiberClient client, CancellationToken cancellationToken)
     {
         var found = new ConcurrentBag<(string Queue, string Topic)>();

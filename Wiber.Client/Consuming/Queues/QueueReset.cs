@@ -17,9 +17,11 @@ internal static class QueueReset
             return (after, null);
         }
 
-        GroupPartition[] partitions = [.. after.Partitions.Where(each => each.Topic == reset.Topic && (reset.Partition ?? each.Partition) == each.Partition)];
+        GroupPartition[] partitions = [.. after.Partitions.Where(
+            each => each.Topic == reset.Topic && (reset.Partition ?? each.Partition) == each.Partition)];
         Message? oldest = reset.Time is null ? null
-            : await TryReadAsync(client.FindOldestUnfinishedAsync(after with { Partitions = partitions }, cancellationToken)).ConfigureAwait(false);
+            : await TryReadAsync(client.FindOldestUnfinishedAsync(after with { Partitions = partitions }, cancellationToken))
+                .ConfigureAwait(false);
         bool keepsEarlier = oldest?.Timestamp < reset.Time || partitions.Any(each => each.Lag > 0 && each.Offset < reset.Offset);
         long skipped = jobs.Cancelled - (before ?? jobs).Cancelled;
         string?[] effects =
@@ -28,7 +30,9 @@ internal static class QueueReset
             keepsEarlier ? "the unfinished jobs before the new position still run, unless you cancel them" : null,
             jobs.Dead > 0 ? $"{Count(jobs.Dead, "job stays", "jobs stay")} dead" : null,
             jobs.Postponed > 0 ? $"{Count(jobs.Postponed, "postponed job keeps its", "postponed jobs keep their")} due time" : null,
-            jobs.Cancelled > 0 && skipped <= 0 && reset.To != "latest" ? $"{Count(jobs.Cancelled, "job stays", "jobs stay")} cancelled" : null,
+            jobs.Cancelled > 0 && skipped <= 0 && reset.To != "latest"
+                ? $"{Count(jobs.Cancelled, "job stays", "jobs stay")} cancelled"
+                : null,
         ];
         return (after, string.Join("; ", effects.OfType<string>()) is [_, ..] text ? $"queue {group} is reset, but {text}" : null);
     }

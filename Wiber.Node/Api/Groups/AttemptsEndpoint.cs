@@ -53,7 +53,8 @@ internal sealed class AttemptsEndpoint(
 
         // The consumer is warned at the first failure, and not only after the last attempt.
         string? letterError = null;
-        await steps.RunAsync(deadTopic is null ? [] : DeadLetterWrite.Check(broker, deadTopic, error => letterError = error), context.Request);
+        await steps.RunAsync(
+            deadTopic is null ? [] : DeadLetterWrite.Check(broker, deadTopic, error => letterError = error), context.Request);
         CommittedOffset? committed = broker.Groups.FindOffsets(group)?.TryGetValue(partition, out CommittedOffset found) == true
             ? found
             : null;

@@ -30,7 +30,8 @@ namespace Wiber.Node.Api.Groups;
 /// member_replaced, group_active, offset_out_of_range, too_many_in_group, 503 no_leader, overloaded, 504 outcome_unknown. A commit
 /// that counts for some partitions only is a 200 that lists the others, and those in which it was behind what is committed.
 /// </remarks>
-internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate, DelayedMessages delayed)
+internal sealed class GroupsEndpoint(
+    MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate, DelayedMessages delayed)
 {
     public async Task HandleListAsync(HttpContext context)
     {
@@ -270,7 +271,8 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
             ?? throw new ProblemException(GroupProblems.Of(GroupStatus.UnknownGroup, group));
         return context.Response.WriteAsJsonAsync(
             delayed.AddToCounts(
-                GroupDocuments.Of(GroupDocuments.VisibleTo(Caller.Of(context.Request), found), DeclaredQueues.Describe(broker, group)?.Policy)),
+                GroupDocuments.Of(
+                    GroupDocuments.VisibleTo(Caller.Of(context.Request), found), DeclaredQueues.Describe(broker, group)?.Policy)),
             WiberJsonContext.Default.GroupDescription,
             cancellationToken: context.RequestAborted);
     }

@@ -63,7 +63,8 @@ internal sealed partial class Publisher(
     /// <param name="identity">The producer and its number of the request, or nothing.</param>
     /// <param name="holdsJobs">Whether the messages are jobs of the topic's declared queue.</param>
     /// <exception cref="ProblemException">The topic has no such partition.</exception>
-    public RoutedBatch Begin(TopicDescription topic, int? partition, (ulong ProducerId, ulong Sequence)? identity, bool holdsJobs = false) =>
+    public RoutedBatch Begin(
+        TopicDescription topic, int? partition, (ulong ProducerId, ulong Sequence)? identity, bool holdsJobs = false) =>
         new(topic.Name, Route(topic, partition, identity?.Sequence), identity, topic.Config.MessageBytesMax)
         {
             Calendar = _calendar,

@@ -10,7 +10,8 @@ namespace Wiber.Node.Api.Topics;
 internal static class QueueTopicRules
 {
     /// <summary>The reason to reject a command, or null.</summary>
-    public static Problem? Check(MessageBroker broker, Caller caller, BrokerCommand command) => command is not TopicConfigCommand change ? null : (
+    public static Problem? Check(MessageBroker broker, Caller caller, BrokerCommand command) =>
+        command is not TopicConfigCommand change ? null : (
         from each in broker.Groups.ListDeclared()
         let topics = new QueueTopics(each.Topic)
         where topics.Contains(change.Name)

@@ -143,7 +143,9 @@ internal sealed class TopicChanges(
         }
 
         await TrimAsync(
-            caller, topic, [.. known.Partitions.Select(partition => new PartitionBeginning(known.Number, partition.Partition, partition.EndOffset))]);
+            caller, topic,
+            [.. known.Partitions.Select(
+                partition => new PartitionBeginning(known.Number, partition.Partition, partition.EndOffset))]);
     }
 
     /// <summary>Deletes the first messages of some partitions of a topic.</summary>

@@ -6,7 +6,9 @@ using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Background.Delays;
 
-/// <summary>Counts the waiting messages by target topic, for quotas and job lists. The delivery job changes it, and any thread reads it.</summary>
+/// <summary>
+/// Counts the waiting messages by target topic, for quotas and job lists. The delivery job changes it, and any thread reads it.
+/// </summary>
 internal sealed class DelayTally
 {
     /// <summary>A topic's messages are checked this slowly, which keeps pruning near 1 % of a core for each large topic.</summary>
@@ -29,7 +31,9 @@ internal sealed class DelayTally
     {
         // Read first, because the messages before it are then in their lists.
         Position counted = _counted;
-        return counted.Topic != waitingTopic ? offset : _targets.GetValueOrDefault(topic)?.FindNext(offset) ?? Math.Max(offset, counted.Offset);
+        return counted.Topic != waitingTopic
+            ? offset
+            : _targets.GetValueOrDefault(topic)?.FindNext(offset) ?? Math.Max(offset, counted.Offset);
     }
 
     public void Add(string topic, StoredMessage message)

@@ -69,7 +69,9 @@ internal sealed class DelayedDeliveryJob(
 
             // Checked first, so that the schedule includes every entry that the check waits for.
             isReady = status().Role == Role.Leader
-                && (broker.FindTopic(PlannedDelivery.WaitingTopic) is not null || _recurring.NextDueUs is not null || _delayedJobs.Length > 0)
+                && (broker.FindTopic(PlannedDelivery.WaitingTopic) is not null
+                    || _recurring.NextDueUs is not null
+                    || _delayedJobs.Length > 0)
                 && IsReady();
 
             // This can take long after a restart, so it runs outside the hold.

@@ -198,7 +198,9 @@ internal sealed class LeaseExchange
             (JobId id, int attemptsMax) = command.Failures[i];
             JobState? state = outcome.Failed[i];
             FailedMessage failed = Describe(failures[i].Topic, id, failures[i].Reason, state?.Attempts ?? attemptsMax);
-            if (state is { Phase: JobPhase.Exhausted } && state.Value.Holder == _poll.Member && (attemptsMax > 0 || state.Value.Details.IsFinal))
+            if (state is { Phase: JobPhase.Exhausted }
+                && state.Value.Holder == _poll.Member
+                && (attemptsMax > 0 || state.Value.Details.IsFinal))
             {
                 exhausted.Add(failed);
             }
@@ -272,7 +274,8 @@ internal sealed class LeaseExchange
     private IEnumerable<LeaseStep> Finish(List<JobResult> results, List<FailedMessage> exhausted, LogIndex lease)
     {
         foreach (DeadLetterWrite[] chunk in exhausted
-            .Select(failed => new DeadLetterWrite(_broker, failed, _caller.FindDeadTopic(failed.Attempt.Topic) ?? failed.Attempt.Topic + DeadLetter.TopicSuffix))
+            .Select(failed => new DeadLetterWrite(
+                _broker, failed, _caller.FindDeadTopic(failed.Attempt.Topic) ?? failed.Attempt.Topic + DeadLetter.TopicSuffix))
             .Chunk(ConcurrentLettersMax))
         {
             yield return new LeaseStep.Write([new QueueStep.Fork(chunk.Select(write => write.Run()))]);

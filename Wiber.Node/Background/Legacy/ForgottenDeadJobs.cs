@@ -50,7 +50,8 @@ internal sealed class ForgottenDeadJobs(MessageBroker broker, Func<bool> isLeade
         }
     }
 
-    private static int ParseNumber(string? text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : 0;
+    private static int ParseNumber(string? text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : 0;
 
     private IEnumerable<RestoreDeadJobs> Plan(string queue, OldLetters letters, bool areDead)
     {
@@ -101,7 +102,8 @@ internal sealed class ForgottenDeadJobs(MessageBroker broker, Func<bool> isLeade
         IReadOnlyDictionary<string, string> headers = MessageHeader.ToTexts(message.Headers.ToArray());
         int partition = ParseNumber(headers.GetValueOrDefault(DeadLetterHeaders.Partition));
         return headers.GetValueOrDefault(DeadLetterHeaders.Group) == queue
-            && message.Headers.ToArray().Last(header => header.Name is DeadLetterHeaders.Group or MirrorCopy.OffsetHeader).Name == DeadLetterHeaders.Group
+            && message.Headers.ToArray().Last(header => header.Name is DeadLetterHeaders.Group or MirrorCopy.OffsetHeader).Name
+                == DeadLetterHeaders.Group
             && SentBackMark.FindOriginal(message, topic, partition) is { } offset
             ? new ForgottenJob(
                 new JobId(new TopicPartition(topic, partition), offset),

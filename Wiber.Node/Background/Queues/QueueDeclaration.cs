@@ -171,6 +171,8 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
             each => each.Value.Offset - broker.FindBounds(topic, each.Key.Partition)?.FirstOffset);
         return declared.Start == QueueStart.Earliest || !(skipped > 0) ? null
             : $"the existing messages of topic {topic} ({skipped}) will not run; to run them, reset the queue to earliest"
-                + (declared.Start == QueueStart.Latest ? "" : ". Until you reset it to earliest or latest, they can keep done jobs from being deleted");
+                + (declared.Start == QueueStart.Latest
+                    ? ""
+                    : ". Until you reset it to earliest or latest, they can keep done jobs from being deleted");
     }
 }

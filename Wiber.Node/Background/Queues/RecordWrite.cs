@@ -25,12 +25,14 @@ internal static class RecordWrite
         bool IsHeld(JobId id) =>
             broker.Groups.TryFindJobs(poll.Group, jobs => jobs.Find(id), out FoundJob found) && found.State?.Holder == poll.Member;
 
-        return outputs.GroupBy(output => output.Job.Topic).SelectMany(ofTopic => broker.FindDestination(ofTopic.Key) is not { } topic ? [] : Store(
+        return outputs.GroupBy(output => output.Job.Topic)
+            .SelectMany(ofTopic => broker.FindDestination(ofTopic.Key) is not { } topic ? [] : Store(
             new QueueTopics(topic.Name).Records,
             [
                 .. from output in ofTopic
                    let job = output.Job
-                   where (job.TopicNumber ?? topic.Number) == topic.Number && IsHeld(new JobId(new(topic.Number, job.Partition), job.Offset))
+                   where (job.TopicNumber ?? topic.Number) == topic.Number
+                       && IsHeld(new JobId(new(topic.Number, job.Partition), job.Offset))
                    select (JobOutput.KeyOf(poll.Group, topic.Number, job.Partition, job.Offset), output),
             ]));
     }

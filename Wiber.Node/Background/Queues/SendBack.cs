@@ -29,7 +29,8 @@ internal sealed class SendBack(MessageBroker broker, string queue, Func<string?,
         {
             Copy[] copies = [.. chunk.Select(Plan).OfType<Copy>()];
             yield return new QueueStep.Fork(copies.Select(copy => new[] { copy.Step }));
-            copies = Array.FindAll(copies, copy => copy.Step is QueueStep.Publish step && step.Stored.Partition == copy.Job.Partition.Partition);
+            copies = Array.FindAll(
+                copies, copy => copy.Step is QueueStep.Publish step && step.Stored.Partition == copy.Job.Partition.Partition);
             if (copies.Length > 0)
             {
                 yield return new QueueStep.Propose(new SteerJobs(queue)

@@ -18,7 +18,8 @@ internal sealed class QueueUpkeepJob(RetentionParts parts) : IJob
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         MessageBroker broker = parts.Broker;
-        foreach ((string queue, int[] topics) in parts.IsLeader && broker.Supports(ClusterFeature.JobRows) ? broker.Groups.ListWithRows() : [])
+        foreach ((string queue, int[] topics)
+            in parts.IsLeader && broker.Supports(ClusterFeature.JobRows) ? broker.Groups.ListWithRows() : [])
         {
             long retentionMs = broker.Groups.FindPolicy(queue) is { } policy ? broker.FindConfig(policy.Topic)?.RetentionMs ?? 0 : 0;
             var command = new MaintainQueue(queue) { ExpiredUs = Math.Max(1, parts.Ages.FindExpired(Math.Max(AgeMsMin, retentionMs)).Us) };

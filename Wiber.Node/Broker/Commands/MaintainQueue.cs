@@ -15,9 +15,11 @@ internal sealed record MaintainQueue(string Group) : GroupCommand(Group)
     /// <summary>The jobs that ended up to this timestamp are older than the retention; 0 to do no work of retention.</summary>
     public long ExpiredUs { get; init; }
 
-    public override CommandInfo Info => new(BrokerCommandType.MaintainQueue, ClusterFeature.JobRows, ClientAction.None, RunsOnFullDisk: true);
+    public override CommandInfo Info =>
+        new(BrokerCommandType.MaintainQueue, ClusterFeature.JobRows, ClientAction.None, RunsOnFullDisk: true);
 
-    public static MaintainQueue Read(ref FieldReader reader) => new(reader.ReadText()) { CalendarUs = reader.ReadInt64(), ExpiredUs = reader.ReadInt64() };
+    public static MaintainQueue Read(ref FieldReader reader) =>
+        new(reader.ReadText()) { CalendarUs = reader.ReadInt64(), ExpiredUs = reader.ReadInt64() };
 
     private protected override void WriteRest(ref FieldWriter writer)
     {

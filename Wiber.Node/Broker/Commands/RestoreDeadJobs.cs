@@ -25,15 +25,20 @@ internal sealed record RestoreDeadJobs(string Group, int Topic, JobId Letters) :
         base.IsValid && UnclearCount >= 0 && Jobs.Count <= JobsMax
         && Jobs.All(job => job.Id.Partition.Topic == Topic && job.Id.Offset >= 0 && JobNote.IsError(job.Error));
 
-    public override CommandInfo Info => new(BrokerCommandType.RestoreDeadJobs, ClusterFeature.JobRows, ClientAction.None, RunsOnFullDisk: false);
+    public override CommandInfo Info =>
+        new(BrokerCommandType.RestoreDeadJobs, ClusterFeature.JobRows, ClientAction.None, RunsOnFullDisk: false);
 
     public static RestoreDeadJobs Read(ref FieldReader reader)
     {
-        var command = new RestoreDeadJobs(reader.ReadText(), reader.ReadInt32(), JobId.Read(ref reader)) { UnclearCount = reader.ReadInt64() };
+        var command = new RestoreDeadJobs(reader.ReadText(), reader.ReadInt32(), JobId.Read(ref reader))
+        {
+            UnclearCount = reader.ReadInt64()
+        };
         var jobs = new ForgottenJob[reader.ReadCount(JobsMax, JobId.Bytes)];
         for (int i = 0; i < jobs.Length; i++)
         {
-            jobs[i] = new ForgottenJob(JobId.Read(ref reader), reader.ReadInt64(), reader.ReadInt32(), reader.ReadInt64(), reader.ReadText());
+            jobs[i] = new ForgottenJob(
+                JobId.Read(ref reader), reader.ReadInt64(), reader.ReadInt32(), reader.ReadInt64(), reader.ReadText());
         }
 
         return command with { Jobs = jobs };

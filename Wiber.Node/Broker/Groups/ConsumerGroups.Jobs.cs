@@ -103,7 +103,8 @@ internal sealed partial class ConsumerGroups
         JobRows[] holders = FindRecordHolders(records);
         return holders.Length == 0
             ? null
-            : (holders.Min(rows => rows.FindFirst(JobList.ByRecord, scope)!.Value.Order), holders.Min(rows => rows[JobMark.RecordFront, scope]));
+            : (holders.Min(rows => rows.FindFirst(JobList.ByRecord, scope)!.Value.Order),
+                holders.Min(rows => rows[JobMark.RecordFront, scope]));
     });
 
     /// <summary>Moves the front of the records up to an offset, and returns those that it passes and that jobs keep.</summary>

@@ -30,10 +30,14 @@ internal sealed partial class ConsumerGroups
     private QueueFailures DescribeFailures(string name, JobQueue queue)
     {
         FailedJobs Describe(long count, JobSpan? latest) =>
-            latest is { } job ? new FailedJobs((int)Math.Min(count, int.MaxValue), _topics.FindName(job.Id.Partition.Topic), job.State.Note) : default;
+            latest is { } job
+                ? new FailedJobs((int)Math.Min(count, int.MaxValue), _topics.FindName(job.Id.Partition.Topic), job.State.Note)
+                : default;
 
         return new QueueFailures(
-            name, Describe(queue.KnownDeadCount, queue.FindLastFailure(isDead: true)), Describe(queue.FailingCount, queue.FindLastFailure(isDead: false)));
+            name,
+            Describe(queue.KnownDeadCount, queue.FindLastFailure(isDead: true)),
+            Describe(queue.FailingCount, queue.FindLastFailure(isDead: false)));
     }
 }
 

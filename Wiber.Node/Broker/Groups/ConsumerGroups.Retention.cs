@@ -109,7 +109,9 @@ internal sealed partial class ConsumerGroups
     {
         var first = new JobId(new TopicPartition(partition.Topic, partition.Partition), partition.Bounds.FirstOffset);
         long committed = OffsetOf(group, partition).Offset;
-        return group.Queue is { Rows.Count: > 0 } queue ? Math.Min(committed, queue.ListKept(first).Select(job => job.Id.Offset).FirstOrDefault(committed)) : committed;
+        return group.Queue is { Rows.Count: > 0 } queue
+            ? Math.Min(committed, queue.ListKept(first).Select(job => job.Id.Offset).FirstOrDefault(committed))
+            : committed;
     }
 
     private static long CountHeld(PartitionState partition, ConsumerGroup group) =>

@@ -159,7 +159,8 @@ internal sealed class MembershipApplier(GroupStep step)
             return group.Queue is not null && (group.IsActive || group.MustStayQueue) ? GroupStatus.QueueInUse : null;
         }
 
-        int added = newPartitions + new OffsetApplier(step).ListPartitions(subscription).Count(partition => group.FindOffset(partition) is null);
+        int added = newPartitions
+            + new OffsetApplier(step).ListPartitions(subscription).Count(partition => group.FindOffset(partition) is null);
         return group.Queue is null && group.IsActive ? GroupStatus.PartitionsAssigned
             : added > 0 && added > GroupLimits.OffsetsMax - step.Table.OffsetCount ? GroupStatus.TooManyOffsets
             : null;

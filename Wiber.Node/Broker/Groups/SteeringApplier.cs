@@ -82,7 +82,9 @@ internal sealed class SteeringApplier(GroupStep step)
                     .OrderBy(record => record.Id, JobId.Order).ToLookup(record => record.Id.Offset == EndedJobs.HorizonOffset);
                 jobs.Edit.SetDeadCount(Math.Max(0, group.Queue.DeadCount - group.Queue.Ended.CountRecords(JobPhase.Dead)));
                 jobs.Edit.RemoveRecords(byHorizon.SelectMany(records => records).Select(record => record.Id));
-                jobs.Adopt([.. byHorizon[false]], byHorizon[true].ToDictionary(record => record.Id.Partition, record => record.State.Details.End));
+                jobs.Adopt(
+                    [.. byHorizon[false]],
+                    byHorizon[true].ToDictionary(record => record.Id.Partition, record => record.State.Details.End));
             });
         }
     }
@@ -103,7 +105,8 @@ internal sealed class SteeringApplier(GroupStep step)
         if (deleted is { } letter && step.Topics.FindName(topic) != PlannedDelivery.WaitingTopic)
         {
             bool HasLetters(JobRows rows) => rows.Count(JobList.ByLetter, JobRows.ScopeOf(letter.Partition)) > 0;
-            foreach (ConsumerGroup group in Sort(step.Table.Queues.Where(each => each.Queue!.Policy is null && each.Queue.Rows.Values.Any(HasLetters))))
+            foreach (ConsumerGroup group in Sort(
+                step.Table.Queues.Where(each => each.Queue!.Policy is null && each.Queue.Rows.Values.Any(HasLetters))))
             {
                 Change(group, jobs => jobs.EndWithLetter(letter));
             }
@@ -129,7 +132,8 @@ internal sealed class SteeringApplier(GroupStep step)
         }
     }
 
-    private static ConsumerGroup[] Sort(IEnumerable<ConsumerGroup> groups) => [.. groups.OrderBy(group => group.Name, StringComparer.Ordinal)];
+    private static ConsumerGroup[] Sort(IEnumerable<ConsumerGroup> groups) =>
+        [.. groups.OrderBy(group => group.Name, StringComparer.Ordinal)];
 
     private ConsumerGroup[] FindQueues(int topic) =>
         step.Table.Supports(ClusterFeature.JobControl) ? Sort(step.Table.ReadersOf(topic).Where(group => group.Queue is not null)) : [];

@@ -29,7 +29,8 @@ internal sealed class TopicPartitions(TopicTable topics, IPartitionContext? stat
     public long FindFront(TopicPartition partition) => topics.Find(partition.Topic)?.FindPartition(partition.Partition)?.Front ?? 0;
 
     public JobId? FindLatest(string topic, string key) =>
-        topics.Find(topic)?.Partitions[0] is { HasKeyIndex: true } partition && state!.Keys.FindLatest(partition, Encoding.UTF8.GetBytes(key)) is { } offset
+        topics.Find(topic)?.Partitions[0] is { HasKeyIndex: true } partition
+            && state!.Keys.FindLatest(partition, Encoding.UTF8.GetBytes(key)) is { } offset
             ? new JobId(new TopicPartition(partition.Topic, 0), offset)
             : null;
 

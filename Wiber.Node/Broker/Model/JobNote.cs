@@ -39,7 +39,10 @@ internal sealed record JobNote
     /// <summary>Whether the job was retried by hand, so that it runs even if it has no attempts left.</summary>
     public bool MustRun { get; init; }
 
-    /// <summary>Whether the job has failed for good, so that a lease only stores its letter. Requires <see cref="ClusterFeature.JobRows"/>.</summary>
+    /// <summary>
+    /// Whether the job has failed for good, so that a lease only stores its letter. Requires
+    /// <see cref="ClusterFeature.JobRows"/>.
+    /// </summary>
     public bool IsFinal { get; init; }
 
     /// <summary>Who last cancelled or retried the job by hand, or empty. Requires <see cref="ClusterFeature.JobRows"/>.</summary>
@@ -48,7 +51,9 @@ internal sealed record JobNote
     /// <summary>The timestamp of that change, or 0.</summary>
     public long ChangedUs { get; init; }
 
-    /// <summary>The record of the last attempt, which retention keeps for this job. Requires <see cref="ClusterFeature.JobRows"/>.</summary>
+    /// <summary>
+    /// The record of the last attempt, which retention keeps for this job. Requires <see cref="ClusterFeature.JobRows"/>.
+    /// </summary>
     public JobId? Record { get; init; }
 
     /// <summary>The error for users, or empty. It includes a crash that did not count as an attempt.</summary>

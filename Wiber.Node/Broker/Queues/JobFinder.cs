@@ -33,7 +33,8 @@ internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
     public long FindScanOffset(TopicPartition partition) => group.FindOffset(partition)?.NextToScan ?? 0;
 
     /// <summary>Skips the outcome that covers a job, so that a million expired jobs are not read one by one.</summary>
-    public long SkipEnded(JobId id) => queue.FindSpan(id) is { State: { IsRecord: true, Phase: not JobPhase.Done } } span ? span.End : id.Offset;
+    public long SkipEnded(JobId id) =>
+        queue.FindSpan(id) is { State: { IsRecord: true, Phase: not JobPhase.Done } } span ? span.End : id.Offset;
 
     /// <summary>The next unfinished jobs of a partition that the queue has read or given a row.</summary>
     public JobId[] ListUnfinished(JobId from, bool isWaitingOnly, int count) =>
@@ -48,7 +49,8 @@ internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
 
     /// <summary>The next jobs before an offset that can have failed. It visits only those in memory and those with a row.</summary>
     public JobId[] ListKnown(JobId from, long to, int count) =>
-        [.. queue.List(from, JobRows.All).Where(job => job.Id.Offset >= from.Offset).TakeWhile(job => job.Id.Offset < to).Take(count).Select(job => job.Id)];
+        [.. queue.List(from, JobRows.All).Where(job => job.Id.Offset >= from.Offset)
+            .TakeWhile(job => job.Id.Offset < to).Take(count).Select(job => job.Id)];
 
     /// <summary>
     /// The next jobs of a topic in a state other than waiting and done. It includes one job of each other outcome that it passes, so

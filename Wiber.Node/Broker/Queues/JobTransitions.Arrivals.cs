@@ -14,7 +14,8 @@ internal sealed partial class JobTransitions
             LinkCopy(copy);
         }
 
-        HashSet<int> haveRows = [.. scan.Ranges.Where(range => ScanTo(new(scan.Topic, range.Partition), range.To)).Select(range => range.Partition)];
+        HashSet<int> haveRows =
+            [.. scan.Ranges.Where(range => ScanTo(new(scan.Topic, range.Partition), range.To)).Select(range => range.Partition)];
         foreach (JobRun run in scan.Runs)
         {
             bool mayHaveRow = haveRows.Contains(run.Partition) || scan.SentBack.Count > 0;
@@ -114,7 +115,9 @@ internal sealed partial class JobTransitions
         AddAhead(new JobSpan(id, new JobState { Phase = JobPhase.Cancelled, TimeUs = Step.TimestampUs, Note = note }));
     }
 
-    /// <summary>Adds the row of an unread job. At the scan offset, the scan passes it now, so that a million such jobs delay no other.</summary>
+    /// <summary>
+    /// Adds the row of an unread job. At the scan offset, the scan passes it now, so that a million such jobs delay no other.
+    /// </summary>
     private void AddAhead(JobSpan row)
     {
         if (Touch(row.Id.Partition) == row.Id.Offset)
@@ -130,7 +133,9 @@ internal sealed partial class JobTransitions
     {
         long from = Touch(partition);
         ScanOffsets[partition] = to;
-        long passed = Queue.CountAhead(partition) > 0 ? ListRows(new JobId(partition, from), to, JobRows.All).Sum(row => row.CountBetween(from, to)) : 0;
+        long passed = Queue.CountAhead(partition) > 0
+            ? ListRows(new JobId(partition, from), to, JobRows.All).Sum(row => row.CountBetween(from, to))
+            : 0;
         RowsOf(partition)[JobMark.Ahead, partition.Partition] -= passed;
         return passed > 0;
     }

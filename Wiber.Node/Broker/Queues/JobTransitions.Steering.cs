@@ -64,7 +64,8 @@ internal sealed partial class JobTransitions
         {
             case { Phase: JobPhase.Dead } when CanRevive(job):
                 RemoveLetter(job);
-                Move(job, Enqueue(id, new JobState(0, state.Key, state.Kibibytes) { TimeUs = Step.TimestampUs, Note = sign(JobNote.None) }));
+                Move(job, Enqueue(
+                    id, new JobState(0, state.Key, state.Kibibytes) { TimeUs = Step.TimestampUs, Note = sign(JobNote.None) }));
                 return true;
             case { Phase: JobPhase.Delayed }:
                 Wake(job, sign(state.Details));
@@ -129,7 +130,11 @@ internal sealed partial class JobTransitions
     private void Wake(JobSpan job, JobNote? note)
     {
         JobState state = job.State with { TimeUs = Step.TimestampUs, Note = note };
-        Move(job, job.Id.Offset < Touch(job.Id.Partition) ? Enqueue(job.Id, state) : note is null ? null : state with { Phase = JobPhase.Unscanned });
+        Move(
+            job,
+            job.Id.Offset < Touch(job.Id.Partition) ? Enqueue(job.Id, state)
+                : note is null ? null
+                : state with { Phase = JobPhase.Unscanned });
     }
 
     /// <summary>Rewinds in windows from the scan offset down, so that the state is consistent after each of them.</summary>
@@ -139,13 +144,15 @@ internal sealed partial class JobTransitions
         {
             bool hasRows = ListRows(new JobId(partition, offset), end, JobRows.All).Any();
             var first = new JobId(partition, hasRows ? Math.Max(offset, end - Bounds.RowsPerEntry) : offset);
-            JobId[] rows = [.. ListRows(first, end, JobRows.All).Select(row => row.Id with { Offset = Math.Max(row.Id.Offset, first.Offset) })];
+            JobId[] rows = [.. ListRows(first, end, JobRows.All).Select(
+                row => row.Id with { Offset = Math.Max(row.Id.Offset, first.Offset) })];
             foreach (JobId id in rows.Concat(ListInMemory(partition, first.Offset, end)))
             {
                 Forget(Queue.FindSpan(id)!.Value, first.Offset);
             }
 
-            RowsOf(partition)[JobMark.Ahead, partition.Partition] += ListRows(first, end, JobRows.All).Sum(row => row.CountBetween(first.Offset, end));
+            RowsOf(partition)[JobMark.Ahead, partition.Partition] +=
+                ListRows(first, end, JobRows.All).Sum(row => row.CountBetween(first.Offset, end));
             ScanOffsets[partition] = first.Offset;
             SetHorizon(partition, Math.Min(first.Offset, Queue.FindHorizon(partition)!.Value));
             budget -= rows.Length + 1;
@@ -154,7 +161,9 @@ internal sealed partial class JobTransitions
         return budget;
     }
 
-    /// <summary>Lets the scan find a job again, unless it is delayed or cancelled, continues as a copy, or has only its letter left.</summary>
+    /// <summary>
+    /// Lets the scan find a job again, unless it is delayed or cancelled, continues as a copy, or has only its letter left.
+    /// </summary>
     private void Forget(JobSpan job, long from)
     {
         switch (job.State.Phase)

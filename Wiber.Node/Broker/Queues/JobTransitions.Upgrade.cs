@@ -56,7 +56,8 @@ internal sealed partial class JobTransitions
             return;
         }
 
-        foreach (ForgottenJob job in command.Jobs.Where(job => job.Id.Offset < Queue.FindHorizon(job.Id.Partition) && Queue.FindSpan(job.Id) is null))
+        foreach (ForgottenJob job in command.Jobs.Where(
+            job => job.Id.Offset < Queue.FindHorizon(job.Id.Partition) && Queue.FindSpan(job.Id) is null))
         {
             var note = new JobNote { Error = job.Error, Link = command.Letters with { Offset = job.LetterOffset } };
             var state = new JobState { Phase = JobPhase.Dead, Attempts = job.Attempts, TimeUs = job.TimeUs, Note = note };

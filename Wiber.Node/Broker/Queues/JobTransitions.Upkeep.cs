@@ -38,7 +38,8 @@ internal sealed partial class JobTransitions
     /// <summary>A job that was sent back keeps its message, which has its id, until its copy has ended.</summary>
     private void FreeMessage(JobSpan job)
     {
-        if (job.State.Phase == JobPhase.SentBack && new JobFinder(Edit.Group, Queue).Find(job.Id).Status is < JobStatus.Done or JobStatus.Dead)
+        if (job.State.Phase == JobPhase.SentBack
+            && new JobFinder(Edit.Group, Queue).Find(job.Id).Status is < JobStatus.Done or JobStatus.Dead)
         {
             Move(job, job.State with { TimeUs = Step.TimestampUs + RecheckUs });
             return;

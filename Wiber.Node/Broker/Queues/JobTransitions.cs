@@ -240,7 +240,9 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
     /// <summary>Reads memory when the enumeration starts.</summary>
     private IEnumerable<JobId> ListInMemory(TopicPartition partition, long from, long to)
     {
-        foreach (Job job in Queue.FindInPartition(partition)?.TakeWhile(job => job.Id.Offset < to).Where(job => job.Id.Offset >= from).ToArray() ?? [])
+        foreach (Job job in Queue.FindInPartition(partition)?
+            .TakeWhile(job => job.Id.Offset < to)
+            .Where(job => job.Id.Offset >= from).ToArray() ?? [])
         {
             yield return job.Id;
         }
@@ -261,7 +263,8 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
     }
 
     private void CountAhead(JobSpan row, int sign) =>
-        RowsOf(row.Id.Partition)[JobMark.Ahead, row.Id.Partition.Partition] += sign * row.CountBetween(Touch(row.Id.Partition), long.MaxValue);
+        RowsOf(row.Id.Partition)[JobMark.Ahead, row.Id.Partition.Partition] +=
+            sign * row.CountBetween(Touch(row.Id.Partition), long.MaxValue);
 
     private void SetHorizon(TopicPartition partition, long offset)
     {
@@ -269,7 +272,8 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
         _doneNeedsRowBefore = null;
     }
 
-    private void RaiseHorizon(TopicPartition partition, long offset) => SetHorizon(partition, Math.Max(offset, Queue.FindHorizon(partition) ?? 0));
+    private void RaiseHorizon(TopicPartition partition, long offset) =>
+        SetHorizon(partition, Math.Max(offset, Queue.FindHorizon(partition) ?? 0));
 
     /// <summary>Returns the scan offset. The queue knows the outcomes of a partition from where it first changes a job.</summary>
     private long Touch(TopicPartition partition)

@@ -169,7 +169,9 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
         {
             Attempts = attempts,
             IsSuspect = false,
-            Note = ledger.HasJobControl ? Attribute(job.State.Details.KeepChange() with { Error = Fit(failure.Error) }, step, edit, command.Member) : null,
+            Note = ledger.HasJobControl
+                ? Attribute(job.State.Details.KeepChange() with { Error = Fit(failure.Error) }, step, edit, command.Member)
+                : null,
         };
         ledger.CountFailure();
         int attemptsMax = Policy?.Attempts ?? failure.AttemptsMax;

@@ -14,7 +14,8 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
     {
         long next = Math.Max(group.FindOffset(partition)?.NextToScan ?? 0, firstOffset);
         long front = Math.Max(next, topics.FindFront(partition));
-        long unscanned = topics.CountRetained(partition, next, front) + endOffset - front - topics.CountAborted(partition, front, endOffset);
+        long unscanned = topics.CountRetained(partition, next, front)
+            + endOffset - front - topics.CountAborted(partition, front, endOffset);
         long parked = queue.FindRows(partition.Topic) is { } rows
             ? JobRows.Unfinished.Where(list => list != JobList.Delayed).Sum(list => rows.Count(list, partition.Partition))
             : 0;
@@ -27,7 +28,8 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
     {
         (int running, long retrying) = (queue.RunningCount, queue.RetryingCount);
         long waiting = Math.Max(0, unfinished - running - retrying) + queue.CountRows(JobList.Delayed);
-        return new QueueCounts(waiting, running, retrying, queue.DeadCount + queue.CountRows(JobList.Dead), table.FindJobCapacity(queue) == 0)
+        return new QueueCounts(
+            waiting, running, retrying, queue.DeadCount + queue.CountRows(JobList.Dead), table.FindJobCapacity(queue) == 0)
         {
             Postponed = queue.PostponedCount,
             OldestLeaseUs = queue.OldestLeaseUs,
@@ -56,7 +58,9 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
         List<AvailableJobs> available = member.FindAvailable();
         LeaseMode mode = member.FindMode(available, command.IsolatesSuspects);
         long? rowUs = table.FindLoadCapacity(queue) > 0 ? member.FindRows().Min(rows => rows.FindFirst(JobList.ByDueTime)?.Order) : null;
-        Timestamp? due = available.Select(topic => topic.Retrying.Min?.State.TimeUs).Append(rowUs).Min() is { } us ? new Timestamp(us) : null;
+        Timestamp? due = available.Select(topic => topic.Retrying.Min?.State.TimeUs).Append(rowUs).Min() is { } us
+            ? new Timestamp(us)
+            : null;
         int suspects = command.IsolatesSuspects ? 0 : available.Sum(topic => topic.Suspects.Count + topic.Isolated.Count);
         return outlook with
         {

@@ -62,7 +62,9 @@ internal sealed class QueueUpkeep(ITopicPartitions topics, JobBounds bounds, Con
             .Select(ended => (Chore.FreeMessage, ended.Id));
     }
 
-    /// <summary>Forgetting an outcome makes all earlier done jobs unknown, so a declared queue waits until retention has passed them.</summary>
+    /// <summary>
+    /// Forgetting an outcome makes all earlier done jobs unknown, so a declared queue waits until retention has passed them.
+    /// </summary>
     private IEnumerable<(Chore, JobId)> ListExcess(JobRows rows) =>
         from partition in rows.Count(JobList.Outcomes) > bounds.OutcomesKept ? rows.ListPartitions(JobList.Outcomes) : []
         from row in rows.List(new JobId(partition, 0), JobList.Outcomes).TakeWhile(row =>

@@ -39,7 +39,8 @@ internal sealed class RetentionPlanner(TopicTable topics)
     /// <remarks>What is over <see cref="BrokerLimits.PartitionsPerTrim"/> is found the next time.</remarks>
     public TrimPartitions? Plan(ConsumerGroups groups, Func<long, Timestamp> findExpired, KeyExpiry keys) => TrimTo(topics.ToArray()
         .Where(ExpiresUnfinished)
-        .SelectMany(topic => topic.Partitions.Select(partition => (partition, first: FindRetained(partition, topic.Config, findExpired, keys))))
+        .SelectMany(topic => topic.Partitions.Select(
+            partition => (partition, first: FindRetained(partition, topic.Config, findExpired, keys))))
         .Where(each => each.first <= each.partition.Bounds.FirstOffset
             || groups.FindKeptRecords(each.partition) is not var (kept, front)
             || kept > each.partition.Bounds.FirstOffset

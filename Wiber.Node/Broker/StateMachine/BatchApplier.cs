@@ -208,7 +208,8 @@ internal sealed partial class BatchApplier(AppliedState state)
         while (batch.MoveNext())
         {
             int bytes = batch.CurrentRange.GetOffsetAndLength(step.Entry.Body.Length).Length;
-            if (skipped?.Contains(batch.Position) != true && JobArrival.Read(batch.Current, step.Topic.Name, new JobId(partition, offset++), bytes) is { } arrival)
+            if (skipped?.Contains(batch.Position) != true
+                && JobArrival.Read(batch.Current, step.Topic.Name, new JobId(partition, offset++), bytes) is { } arrival)
             {
                 arrivals.Add(arrival);
             }

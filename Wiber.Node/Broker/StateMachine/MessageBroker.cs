@@ -217,7 +217,8 @@ internal sealed partial class MessageBroker
     /// may go.
     /// </summary>
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
-    public TrimPartitions? PlanRetention(Func<long, Timestamp> findExpired) => new RetentionPlanner(_state.Topics).Plan(Groups, findExpired, _keyExpiry);
+    public TrimPartitions? PlanRetention(Func<long, Timestamp> findExpired) =>
+        new RetentionPlanner(_state.Topics).Plan(Groups, findExpired, _keyExpiry);
 
     /// <summary>The messages that the limits of the whole log remove, as a command; null if there are none.</summary>
     /// <param name="limits">The limits.</param>

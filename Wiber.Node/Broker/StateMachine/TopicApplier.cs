@@ -76,7 +76,8 @@ internal sealed class TopicApplier(AppliedState state)
             ApplyStatus? problem = change is CreateTopic && known is not null ? ApplyStatus.TopicExists
                 : change is AlterTopic && known is null ? ApplyStatus.UnknownTopic
                 : added < 0 ? ApplyStatus.FewerPartitions
-                : newTopics > Math.Min(BrokerLimits.TopicsMax - state.Topics.Count, int.MaxValue - state.Topics.NextNumber) ? ApplyStatus.TooManyTopics
+                : newTopics > Math.Min(BrokerLimits.TopicsMax - state.Topics.Count, int.MaxValue - state.Topics.NextNumber)
+                    ? ApplyStatus.TooManyTopics
                 : newPartitions > BrokerLimits.PartitionsMax - state.Topics.PartitionCount ? ApplyStatus.TooManyPartitions
                 : null;
             if (problem is { } status)
@@ -135,7 +136,9 @@ internal sealed class TopicApplier(AppliedState state)
             : ApplyOutcome.OfCommand(entry, ApplyStatus.UnknownPartition, topic.Name, command.Partition);
     }
 
-    /// <summary>Removes the workers of a topic's declared queues. They would otherwise run a recreated topic's jobs without a policy.</summary>
+    /// <summary>
+    /// Removes the workers of a topic's declared queues. They would otherwise run a recreated topic's jobs without a policy.
+    /// </summary>
     /// <returns>A digest of the changes, or null if there are none.</returns>
     private ulong? EndDeclaredQueues(LogEntry entry, string topic)
     {
@@ -150,7 +153,8 @@ internal sealed class TopicApplier(AppliedState state)
         foreach (SessionMember worker in state.Groups.ListSessions().Where(member => queues.Contains(member.Group)))
         {
             var leave = new LeaveGroup(worker.Group, worker.Member, worker.JoinedAt, LeaveReason.Left);
-            digest = LogHash.Mix(digest ?? 0, state.Groups.Apply(leave, entry.Index, state.Changes.Groups, entry.Header.TimestampUs).Digest);
+            digest = LogHash.Mix(
+                digest ?? 0, state.Groups.Apply(leave, entry.Index, state.Changes.Groups, entry.Header.TimestampUs).Digest);
         }
 
         return digest;

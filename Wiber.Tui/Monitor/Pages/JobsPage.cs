@@ -36,7 +36,8 @@ internal sealed record JobsPage(string QueueName) : FilterablePage(KeyScope.List
     public override int Count => Rows.Count;
 
     protected override string Name =>
-        $"Queue {QueueName}{(Queue is null ? "" : $" ({Queue.DisplayState})")}: {State?.ToName() ?? (IsSearch ? "all" : "unfinished")} jobs";
+        $"Queue {QueueName}{(Queue is null ? "" : $" ({Queue.DisplayState})")}: "
+            + $"{State?.ToName() ?? (IsSearch ? "all" : "unfinished")} jobs";
 
     protected override string NoRowsText => "There are no such jobs. Tab selects another state.";
 

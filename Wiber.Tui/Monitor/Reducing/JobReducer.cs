@@ -48,7 +48,8 @@ internal static class JobReducer
 
     /// <summary>A problem opens the dead jobs before the counts are known. If there are none, the unfinished jobs have the cause.</summary>
     public static Step Take(MonitorState state, MonitorEvent.JobsLoaded loaded) =>
-        state.Top is JobsPage { Queue: null, State: JobStatus.Dead } first && first.Pending == loaded.Request && loaded.Queue.Jobs?.Dead == 0
+        state.Top is JobsPage { Queue: null, State: JobStatus.Dead } first
+            && first.Pending == loaded.Request && loaded.Queue.Jobs?.Dead == 0
             ? Show(state, first with { Queue = loaded.Queue, State = null })
             : state.Update<JobsPage>(page => page.Pending == loaded.Request ? page.Show(loaded.Queue, loaded.Jobs) : page);
 

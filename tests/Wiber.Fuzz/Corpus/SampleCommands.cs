@@ -71,7 +71,11 @@ internal static class SampleCommands
         new DeclareQueue("jobs", StoredPolicy.CreateDefault("jobs"), QueueStart.Latest),
         new DeclareQueue("jobs", StoredPolicy.CreateDefault("jobs"))
         {
-            Topics = [new AlterTopic("jobs", TopicConfig.Default), new CreateTopic("jobs.job-output", TopicDefaults.Of("jobs.job-output", 1))],
+            Topics =
+            [
+                new AlterTopic("jobs", TopicConfig.Default),
+                new CreateTopic("jobs.job-output", TopicDefaults.Of("jobs.job-output", 1))
+            ],
         },
         new LimitQueue("jobs", 4),
         new MaintainQueue("jobs") { CalendarUs = 5, ExpiredUs = 3 },

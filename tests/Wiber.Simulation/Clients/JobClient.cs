@@ -71,7 +71,9 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
     {
         if (StopsWorkers)
         {
-            _reset ??= _call.Leader.Broker.Groups.DescribeGroup(QueueModel.Name) is { Members.Count: 0, Partitions: [_, ..] } ? CreateReset() : null;
+            _reset ??= _call.Leader.Broker.Groups.DescribeGroup(QueueModel.Name) is { Members.Count: 0, Partitions: [_, ..] }
+                ? CreateReset()
+                : null;
             return _reset is null ? null : Proposal.Of(EntryKind.Command, JobMutants.Change(world.Mutant, _reset).Encode());
         }
 
@@ -100,7 +102,10 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
         {
             Id = number.ToString("x", CultureInfo.InvariantCulture),
             Key = $"{world.Random.Next(3)}",
-            Headers = new MessageHeader[] { new(QueueJob.DueHeader, (NowUs + world.Random.Next(1, 5_000_000)).ToString(CultureInfo.InvariantCulture)) },
+            Headers = new MessageHeader[]
+            {
+                new(QueueJob.DueHeader, (NowUs + world.Random.Next(1, 5_000_000)).ToString(CultureInfo.InvariantCulture))
+            },
             Payload = BitConverter.GetBytes(number),
         };
         var writer = new MessageBatchWriter();

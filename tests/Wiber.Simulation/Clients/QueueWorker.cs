@@ -131,7 +131,10 @@ internal sealed class QueueWorker
         .. from id in exchange.Results.Select(result => result.First).Concat(exchange.Failures.Select(failure => failure.Job)).Take(3)
            select new JobOutput
            {
-               Job = new() { Topic = broker.FindTopicName(id.Partition.Topic) ?? "", Partition = id.Partition.Partition, Offset = id.Offset },
+               Job = new()
+               {
+                   Topic = broker.FindTopicName(id.Partition.Topic) ?? "", Partition = id.Partition.Partition, Offset = id.Offset
+               },
                Payload = BitConverter.GetBytes(ClientOracle.NumberOf(_number, ++_records, 0)),
            },
     ];
@@ -152,7 +155,8 @@ internal sealed class QueueWorker
 
         _world.Oracle.Queue.NoteLimit(_member, _attemptsMax);
         bool skipsLostLease = _attempts++ > 0 && _world.Mutant == Mutant.LostLeaseNotRepeated;
-        var request = new SimulatedLease(_world, node, skipsLostLease ? exchange with { After = node.AppliedIndex } : exchange, _attemptsMax)
+        var request = new SimulatedLease(
+            _world, node, skipsLostLease ? exchange with { After = node.AppliedIndex } : exchange, _attemptsMax)
         {
             Outputs = ListOutputs(node.Broker, exchange),
         };

@@ -91,7 +91,8 @@ internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJo
                 After(world.Random.Next(500, 1_001) * wait.TimeoutMs, () => StepIf(node.Core.Role == Role.Leader));
                 break;
             case LeaseStep.Write write:
-                new SimulatedSteps(world, node, $"{request.Member} of {request.Group}").Run(write.Steps, isDone => After(0, () => StepIf(isDone)));
+                new SimulatedSteps(world, node, $"{request.Member} of {request.Group}")
+                    .Run(write.Steps, isDone => After(0, () => StepIf(isDone)));
                 break;
         }
     }

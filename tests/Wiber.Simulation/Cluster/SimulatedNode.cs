@@ -226,7 +226,8 @@ internal sealed partial class SimulatedNode
         int life = Life;
         var disk = new ArchiveDisk(LyingDisk.Over(_owned!, _world.Mutant), _world.Mutant, () => life != Life);
         LogIndex stored = StoredIndex;
-        _data = new NodeData(disk, CreateLogOptions(), OpenState, _world.Random, NullLogger.Instance, DigestRowsPerSlice, _world.Load.JobBounds);
+        _data = new NodeData(
+            disk, CreateLogOptions(), OpenState, _world.Random, NullLogger.Instance, DigestRowsPerSlice, _world.Load.JobBounds);
         _world.Tally.Add("state stores restored from a checkpoint", Broker.AppliedIndex > stored ? 1 : 0);
         CheckRecovered(_data);
         _storage = new SimulatedStorage(_world, this, _disk, Log, Record);

@@ -109,12 +109,14 @@ internal sealed class SimulatedSteps(World world, SimulatedNode node, string cli
         });
     }
 
-    private void Propose(BrokerCommand command, Action<ApplyOutcome?> onEnd) => Propose(Proposal.Of(EntryKind.Command, command.Encode()), onEnd);
+    private void Propose(BrokerCommand command, Action<ApplyOutcome?> onEnd) =>
+        Propose(Proposal.Of(EntryKind.Command, command.Encode()), onEnd);
 
     private void Propose(Proposal proposal, Action<ApplyOutcome?> onEnd)
     {
         var batch = new ProposalBatch(proposal);
-        batch.Submit(group => node.Propose(group[0]), () => world.Events.After(world.Random.Next(world.Plan.ApplyDelayUsMax), () => node.Do(_life, () =>
+        batch.Submit(group => node.Propose(group[0]), () => world.Events.After(
+            world.Random.Next(world.Plan.ApplyDelayUsMax), () => node.Do(_life, () =>
         {
             ApplyOutcome? outcome = batch.Results[0].Outcome;
             if (outcome is not null)

@@ -165,7 +165,8 @@ public sealed partial class SimulationRun
         for (int number = 0; _jobClient is not null && number < 3; number++)
         {
             // Only a queue that reads one topic can be declared while it has workers.
-            _workers.Add(new QueueWorker(_world, FirstWorker + number, [.. oracle.Topics.Take(options.Seed % 9 == 0 ? 2 : 1)], _nodes, _jobClient));
+            _workers.Add(new QueueWorker(
+                _world, FirstWorker + number, [.. oracle.Topics.Take(options.Seed % 9 == 0 ? 2 : 1)], _nodes, _jobClient));
         }
 
         for (int number = 0; options.Seed % 3 == 1 && number < 3; number++)

@@ -52,7 +52,8 @@ public sealed class ManyJobsTests(SingleNode node) : IClassFixture<SingleNode>, 
         await _client.DeleteMessageAsync(_queue, 0, 0);
 
         int listed = 0;
-        await foreach (IReadOnlyList<QueueJob> page in _client.ListJobsAsync(_queue, new() { State = "dead" }, long.MaxValue, _deadline.Token))
+        await foreach (IReadOnlyList<QueueJob> page
+            in _client.ListJobsAsync(_queue, new() { State = "dead" }, long.MaxValue, _deadline.Token))
         {
             if (listed == 0)
             {
@@ -105,25 +106,31 @@ public sealed class ManyJobsTests(SingleNode node) : IClassFixture<SingleNode>, 
         Assert.Contains("before the new position still run", await ResetAsync("--to 3"), StringComparison.Ordinal);
         Assert.Contains("before the new position still run", await ResetAsync("--since 2100-01-01T00:00:00Z"), StringComparison.Ordinal);
         Assert.EndsWith(
-            "but 2 skipped jobs count as cancelled; 1 job stays dead; 1 postponed job keeps its due time\n", await ResetAsync("--to latest"), StringComparison.Ordinal);
+            "but 2 skipped jobs count as cancelled; 1 job stays dead; 1 postponed job keeps its due time\n",
+            await ResetAsync("--to latest"),
+            StringComparison.Ordinal);
         Assert.EndsWith("but 1 postponed job keeps its due time\n", await ResetAsync("--to earliest"), StringComparison.Ordinal);
     }
 
     private async Task<JobRange[]> StartAsync(int count)
     {
         await _client.CreateQueueAsync(_queue, new() { Attempts = 1 });
-        return [.. (await _client.StartJobsAsync(_queue, [.. Enumerable.Repeat(OutgoingMessage.Text("job"), count)])).Select(job => job.ToRange())];
+        return [.. (await _client.StartJobsAsync(_queue, [.. Enumerable.Repeat(OutgoingMessage.Text("job"), count)]))
+            .Select(job => job.ToRange())];
     }
 
     private async Task FailAsync(int count)
     {
-        GroupAssignment joined = await _client.JoinGroupAsync(_queue, "w", new GroupJoin { Topics = [_queue], Queue = true, SessionTimeoutMs = 120_000 });
+        GroupAssignment joined = await _client.JoinGroupAsync(
+            _queue, "w", new GroupJoin { Topics = [_queue], Queue = true, SessionTimeoutMs = 120_000 });
         var request = new LeaseRequest { JoinedAt = joined.JoinedAt, After = 0 };
         while (count > 0)
         {
-            LeaseResponse lease = await _client.LeaseAsync(_queue, "w", request with { Max = 100 }, TimeSpan.FromSeconds(1), _deadline.Token);
+            LeaseResponse lease =
+                await _client.LeaseAsync(_queue, "w", request with { Max = 100 }, TimeSpan.FromSeconds(1), _deadline.Token);
             request = request with { After = lease.Lease };
-            JobFailure[] failures = [.. lease.Messages.Select(job => new JobFailure { Topic = _queue, Partition = 0, Offset = job.Offset, Reason = "no" })];
+            JobFailure[] failures = [.. lease.Messages.Select(
+                job => new JobFailure { Topic = _queue, Partition = 0, Offset = job.Offset, Reason = "no" })];
             await _client.LeaseAsync(_queue, "w", request with { Failed = failures }, cancellationToken: _deadline.Token);
             count -= failures.Length;
         }

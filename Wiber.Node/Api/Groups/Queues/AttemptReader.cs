@@ -9,7 +9,9 @@ using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Groups.Queues;
 
-/// <summary>Reads the attempts that <see cref="Background.Queues.RecordWrite"/> has stored, through the key index, for one request.</summary>
+/// <summary>
+/// Reads the attempts that <see cref="Background.Queues.RecordWrite"/> has stored, through the key index, for one request.
+/// </summary>
 internal sealed class AttemptReader(MessageBroker broker, Caller caller, string queue)
 {
     private readonly Dictionary<(string Topic, long Offset), string?> _headers = [];

@@ -97,8 +97,13 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
                 ? attempt?.Number ?? 0
                 : state.Attempts + (state is { Holder: not null, Phase: not JobPhase.Exhausted } ? 1 : 0),
             Worker = state.Holder ?? (note.Worker.Length > 0 ? note.Worker : null),
-            Since = ToTime(state is { Holder: not null } or { IsRecord: true, Phase: not JobPhase.Done } ? state.TimeUs : message?.TimestampUs),
-            NextRetry = state.Phase == JobPhase.Delayed ? new CalendarTime(state.TimeUs).Date : isDelayed ? clocks.ToCalendar(state.Time).Date : null,
+            Since = ToTime(
+                state is { Holder: not null } or { IsRecord: true, Phase: not JobPhase.Done }
+                    ? state.TimeUs
+                    : message?.TimestampUs),
+            NextRetry = state.Phase == JobPhase.Delayed
+                ? new CalendarTime(state.TimeUs).Date
+                : isDelayed ? clocks.ToCalendar(state.Time).Date : null,
             ChangedBy = note.ChangedBy.Length > 0 ? note.ChangedBy : null,
             ChangedAt = ToTime(note.ChangedUs),
             LastError = note.LastError is [_, ..] error ? JobError.Append(error, progress.FindBeforeCrash(queue, job)) : null,

@@ -15,7 +15,10 @@ internal sealed class JobSteering(MessageBroker broker, LogProposer proposer, De
 {
     /// <summary>Returns the jobs that were changed.</summary>
     public Task<JobSpan[]> CancelAsync(HttpRequest request, string queue, FoundJob[] jobs) =>
-        SteerAsync(request, "cancelled", new SteerJobs(queue) { Cancelled = Select(jobs, status => status is < JobStatus.Done or JobStatus.Dead) });
+        SteerAsync(
+            request,
+            "cancelled",
+            new SteerJobs(queue) { Cancelled = Select(jobs, status => status is < JobStatus.Done or JobStatus.Dead) });
 
     /// <summary>Returns the jobs that were retried in place. The other dead jobs are sent back from their letters.</summary>
     public async Task<JobSpan[]> RetryAsync(HttpRequest request, string queue, FoundJob[] jobs)
@@ -35,7 +38,11 @@ internal sealed class JobSteering(MessageBroker broker, LogProposer proposer, De
 
         // Another request may have retried a job meanwhile, so only a job that is still in the same dead state gets a copy.
         bool IsUnchanged(FoundJob job) => broker.Groups.TryFindJobs(queue, found => found.Find(job.Id), out FoundJob now) && now == job;
-        await sender.SendBackAsync(request, queue, [.. dead.Where(IsUnchanged)], sent => SteerAsync(request, "retried", command with { SentBack = sent }));
+        await sender.SendBackAsync(
+            request,
+            queue,
+            [.. dead.Where(IsUnchanged)],
+            sent => SteerAsync(request, "retried", command with { SentBack = sent }));
         return retried;
     }
 
@@ -51,7 +58,8 @@ internal sealed class JobSteering(MessageBroker broker, LogProposer proposer, De
         }
 
         string by = Caller.Of(request).Grant?.Name ?? request.HttpContext.Connection.RemoteIpAddress?.ToString() ?? "unknown";
-        GroupOutcome outcome = (await proposer.ProposeAsync(broker.Supports(ClusterFeature.JobRows) ? command with { By = by } : command, request)).Group!;
+        GroupOutcome outcome = (await proposer.ProposeAsync(
+            broker.Supports(ClusterFeature.JobRows) ? command with { By = by } : command, request)).Group!;
         if (outcome.Status != GroupStatus.Steered)
         {
             throw new ProblemException(GroupProblems.Of(outcome.Status, command.Group));
@@ -61,7 +69,8 @@ internal sealed class JobSteering(MessageBroker broker, LogProposer proposer, De
         {
             logger.LogInformation(
                 "JOBS -> {By} {Action} {Count} of the jobs of queue {Queue}: {Positions}",
-                by, action, steered.Count, command.Group, Describe(first.Id) + (steered.Count > 1 ? $" to {Describe(steered[^1].Id)}" : ""));
+                by, action, steered.Count, command.Group,
+                Describe(first.Id) + (steered.Count > 1 ? $" to {Describe(steered[^1].Id)}" : ""));
         }
 
         return [.. outcome.Steered];

@@ -95,11 +95,14 @@ internal sealed class JobsEndpoint(
                from i in Enumerable.Range(0, range.Count ?? 1)
                select (range.Topic, new JobId(partition, range.Offset + i)),
         ];
-        JobSpan[] changed = change is null ? [] : await change(reader.Queue, [.. jobs.Select(job => reader.Find(job.Topic, job.Id)).DistinctBy(job => job.Id)]);
+        JobSpan[] changed = change is null
+            ? []
+            : await change(reader.Queue, [.. jobs.Select(job => reader.Find(job.Topic, job.Id)).DistinctBy(job => job.Id)]);
 
         // A retried job can be dead again by now, which a client could not tell from a retry without effect.
         var states = changed.ToDictionary(job => job.Id, job => new FoundJob(job.Id, JobFinder.StatusOf(job.State.Phase), job.State));
-        FoundJob Find(string topic, JobId id) => reader.Find(topic, id) is var now && states.TryGetValue(now.Id, out FoundJob then) ? then : now;
+        FoundJob Find(string topic, JobId id) =>
+            reader.Find(topic, id) is var now && states.TryGetValue(now.Id, out FoundJob then) ? then : now;
 
         // Reading in offset order takes the fewest reads.
         var described = jobs.Distinct().OrderBy(job => job.Id, JobId.Order)

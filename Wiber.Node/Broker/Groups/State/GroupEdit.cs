@@ -131,7 +131,8 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
     }
 
     /// <summary>The queue's rows in a topic, which are created if they are missing.</summary>
-    public JobRows OpenRows(int topic) => Group.Queue!.FindRows(topic) ?? (Group.Queue.Rows[topic] = Group.Table!.JobRows.Create(Group.Name, topic));
+    public JobRows OpenRows(int topic) =>
+        Group.Queue!.FindRows(topic) ?? (Group.Queue.Rows[topic] = Group.Table!.JobRows.Create(Group.Name, topic));
 
     public void AddRow(JobSpan row)
     {

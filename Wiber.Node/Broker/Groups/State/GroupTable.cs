@@ -84,7 +84,9 @@ internal sealed class GroupTable(JobRowTable jobRows, JobBounds bounds)
         return Math.Clamp(Math.Max(shared, QueueLimits.JobsPerQueueMin - queue.Count), 0, Math.Max(0, bounds.WorkingSet - queue.Count));
     }
 
-    /// <summary>The number of due jobs that a queue can bring into memory. Some always fit, so that new jobs cannot starve retries.</summary>
+    /// <summary>
+    /// The number of due jobs that a queue can bring into memory. Some always fit, so that new jobs cannot starve retries.
+    /// </summary>
     public int FindLoadCapacity(JobQueue queue) => bounds.WorkingSet + bounds.RowsPerEntry - queue.Count;
 
     /// <summary>Why nothing can be done for a member; nothing if it can.</summary>

@@ -38,7 +38,10 @@ internal sealed partial class InMemoryLedger(GroupStep step, GroupEdit edit) : J
             if (Step.Table.Supports(ClusterFeature.FailureDetails) && Ended.CountErrorChars(phase) > QueueLimits.ErrorCharsPerQueue / 2)
             {
                 // Otherwise long errors would evict records long before their number reaches its limit.
-                note = note with { Error = JobNote.Shorten(note.Error, QueueLimits.ErrorCharsPerQueue / 2 / QueueLimits.RecordsPerOutcome) };
+                note = note with
+                {
+                    Error = JobNote.Shorten(note.Error, QueueLimits.ErrorCharsPerQueue / 2 / QueueLimits.RecordsPerOutcome)
+                };
             }
 
             Record(job.Id, new JobState { Phase = phase, Attempts = job.State.Attempts, TimeUs = Step.TimestampUs, Note = note });

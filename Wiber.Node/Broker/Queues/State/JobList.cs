@@ -56,7 +56,9 @@ internal enum JobMark
     /// <summary>For each topic of records, the offset before which retention has left only <see cref="JobList.ByRecord"/>.</summary>
     RecordFront = 102,
 
-    /// <summary>For each partition of letters, the offset before which they may be of jobs that were forgotten before cluster version 8.</summary>
+    /// <summary>
+    /// For each partition of letters, the offset before which they may be of jobs that were forgotten before cluster version 8.
+    /// </summary>
     OldLetters = 103,
 
     /// <summary>For each of those partitions, the letters of which it is not known whether their jobs are dead.</summary>

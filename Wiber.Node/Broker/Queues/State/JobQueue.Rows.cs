@@ -13,7 +13,9 @@ internal sealed partial class JobQueue
 
     public long FailingCount => CountRows(JobList.ByFailure) + Failing.Count;
 
-    /// <summary>Whether resuming from the committed offsets would run a job that has ended, or ignore what an unfinished one waits for.</summary>
+    /// <summary>
+    /// Whether resuming from the committed offsets would run a job that has ended, or ignore what an unfinished one waits for.
+    /// </summary>
     public bool HasJobs =>
         Count + Ended.CountRecords(JobPhase.CancelledAhead) + JobRows.Unfinished.Sum(CountRows) > 0
         || Rows.Values.Any(rows => rows.ListScopes(JobMark.Ahead).Any());
@@ -23,7 +25,8 @@ internal sealed partial class JobQueue
     public long CountRows(JobList list) => Rows.Count == 0 ? 0 : Rows.Values.Sum(rows => rows.Count(list));
 
     /// <summary>The number of offsets past the scan offset that the queue knows already.</summary>
-    public long CountAhead(TopicPartition partition) => FindRows(partition.Topic)?[JobMark.Ahead, partition.Partition] ?? Ended.CountAhead(partition);
+    public long CountAhead(TopicPartition partition) =>
+        FindRows(partition.Topic)?[JobMark.Ahead, partition.Partition] ?? Ended.CountAhead(partition);
 
     /// <summary>The offset from which all outcomes are known, or null if none is.</summary>
     public long? FindHorizon(TopicPartition partition) =>
@@ -37,12 +40,15 @@ internal sealed partial class JobQueue
         : null;
 
     /// <summary>Whether a key has a job in its line.</summary>
-    public bool HasUnfinished(int topic, long key) => _lastOfKey.ContainsKey((topic, key)) || FindRows(topic)?.FindFirst(JobList.ByKey, key) is not null;
+    public bool HasUnfinished(int topic, long key) =>
+        _lastOfKey.ContainsKey((topic, key)) || FindRows(topic)?.FindFirst(JobList.ByKey, key) is not null;
 
     public long? FindFirstUnfinished(TopicPartition partition)
     {
         long? first = FindInPartition(partition)?.First!.Value.Id.Offset;
-        return FindRows(partition.Topic)?.FindFirstOffset(partition.Partition, JobRows.Unfinished) is { } row && !(first < row) ? row : first;
+        return FindRows(partition.Topic)?.FindFirstOffset(partition.Partition, JobRows.Unfinished) is { } row && !(first < row)
+            ? row
+            : first;
     }
 
     /// <summary>The job that failed last among the dead ones, or among those that keep failing.</summary>
@@ -53,16 +59,21 @@ internal sealed partial class JobQueue
         .MaxBy(job => job?.State.FailedUs ?? (job is null ? -1 : 0));
 
     /// <summary>The jobs of a partition from an offset on whose messages must stay, in order.</summary>
-    public IEnumerable<JobSpan> ListKept(JobId from) => List(from, Policy is null || Rows.Count == 0 ? JobRows.Unfinished : JobRows.OfOneJob);
+    public IEnumerable<JobSpan> ListKept(JobId from) =>
+        List(from, Policy is null || Rows.Count == 0 ? JobRows.Unfinished : JobRows.OfOneJob);
 
     public IEnumerable<OldLetters> ListOldLetters() =>
         from rows in Rows.Values
         from scope in rows.ListScopes(JobMark.OldLetters)
-        select new OldLetters(rows.Topic, new JobId(JobRows.PartitionOf(scope), rows[JobMark.OldLetters, scope]), rows[JobMark.UnclearLetters, scope]);
+        select new OldLetters(
+            rows.Topic,
+            new JobId(JobRows.PartitionOf(scope), rows[JobMark.OldLetters, scope]),
+            rows[JobMark.UnclearLetters, scope]);
 
     /// <summary>The retrying and postponed jobs of a topic.</summary>
     public IEnumerable<JobId> ListInBackoff(int topic) =>
-        (FindAvailable(topic)?.Retrying.Select(job => job.Id) ?? []).Concat(FindRows(topic)?.List(JobList.ByDueTime).Select(due => due.Id) ?? []);
+        (FindAvailable(topic)?.Retrying.Select(job => job.Id) ?? [])
+            .Concat(FindRows(topic)?.List(JobList.ByDueTime).Select(due => due.Id) ?? []);
 
     /// <summary>
     /// The rows of some lists from an offset of a partition on, in order. With a list of unfinished jobs, or without any, it
@@ -73,7 +84,8 @@ internal sealed partial class JobQueue
         IEnumerable<JobSpan> stored = lists.Length == 0 ? []
             : FindRows(from.Partition.Topic) is { } rows ? rows.List(from, lists)
             : lists[^1] < JobList.Dead ? []
-            : Ended.FindStarts(from.Partition, (Ended.FindStart(from) ?? from).Offset, long.MaxValue).Select(id => new JobSpan(id, Ended.Records[id]));
+            : Ended.FindStarts(from.Partition, (Ended.FindStart(from) ?? from).Offset, long.MaxValue)
+                .Select(id => new JobSpan(id, Ended.Records[id]));
         LinkedListNode<Job>? node = lists is [>= JobList.Dead, ..] ? null : Seek(from);
         foreach (JobSpan row in stored)
         {
@@ -98,7 +110,9 @@ internal sealed partial class JobQueue
     private LinkedListNode<Job>? Seek(JobId from)
     {
         LinkedList<Job>? jobs = FindInPartition(from.Partition);
-        for ((LinkedListNode<Job>? front, LinkedListNode<Job>? back) = (jobs?.First, jobs?.Last); back is not null; (front, back) = (front.Next, back.Previous))
+        for ((LinkedListNode<Job>? front, LinkedListNode<Job>? back) = (jobs?.First, jobs?.Last);
+            back is not null;
+            (front, back) = (front.Next, back.Previous))
         {
             if (back.Value.Id.Offset < from.Offset)
             {

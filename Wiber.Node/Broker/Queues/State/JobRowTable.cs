@@ -109,7 +109,8 @@ internal sealed class JobRowTable(Func<JobRowKey, JobRowEntry?> seekStored)
 
     /// <summary>Of two entries with the same key, the change is newer.</summary>
     private static JobRowEntry? Min(JobRowEntry? older, SortedSet<Change>? changes, JobRowKey from) =>
-        changes is { Count: > 0 } && changes.GetViewBetween(new Change(from), new Change(older?.Key ?? from.Last)).Min is { IsSet: true } first
+        changes is { Count: > 0 }
+            && changes.GetViewBetween(new Change(from), new Change(older?.Key ?? from.Last)).Min is { IsSet: true } first
             ? new JobRowEntry(first.Key, first.Value)
             : older;
 

@@ -33,7 +33,8 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
 
     /// <summary>Covers every entry without reading one.</summary>
     public DigestHash Hash =>
-        DigestHash.Of(owner, topic, _checksum).Add(DigestHash.Sum(_numbers, each => DigestHash.Of(each.Key.Index, each.Key.Scope, each.Value)));
+        DigestHash.Of(owner, topic, _checksum)
+            .Add(DigestHash.Sum(_numbers, each => DigestHash.Of(each.Key.Index, each.Key.Scope, each.Value)));
 
     public long this[JobMark mark, long scope]
     {
@@ -80,9 +81,11 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
         Count(list) == 0 ? [] : [.. _numbers.Keys.Where(key => key.Index == (int)list).Select(key => key.Scope).Order()];
 
     /// <summary>The scopes in which a mark is not 0, in ascending order.</summary>
-    public IEnumerable<long> ListScopes(JobMark mark) => _numbers.Keys.Where(key => key.Index == (int)mark).Select(key => key.Scope).Order();
+    public IEnumerable<long> ListScopes(JobMark mark) =>
+        _numbers.Keys.Where(key => key.Index == (int)mark).Select(key => key.Scope).Order();
 
-    public IEnumerable<TopicPartition> ListPartitions(JobList list) => ListScopes(list).Select(scope => new TopicPartition(topic, (int)scope));
+    public IEnumerable<TopicPartition> ListPartitions(JobList list) =>
+        ListScopes(list).Select(scope => new TopicPartition(topic, (int)scope));
 
     /// <summary>The row that covers a job, or null.</summary>
     public JobSpan? Find(JobId id)
@@ -111,7 +114,8 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
     }
 
     /// <summary>The entries of an index within a range of values, in order. The rows may change during the enumeration.</summary>
-    public IEnumerable<(long Order, JobId Id)> List(JobList index, long scope = 0, long from = long.MinValue, long through = long.MaxValue) =>
+    public IEnumerable<(long Order, JobId Id)> List(
+        JobList index, long scope = 0, long from = long.MinValue, long through = long.MaxValue) =>
         Count(index) == 0
             ? []
             : table.List(KeyOf(index, scope, from)).TakeWhile(entry => entry.Key.Order <= through)
@@ -123,7 +127,9 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
         long? first = null;
         foreach (JobList list in lists)
         {
-            if (Count(list, partition) > 0 && table.Seek(KeyOf(list, partition, long.MinValue)) is { Key.Order: var offset } && !(first < offset))
+            if (Count(list, partition) > 0
+                && table.Seek(KeyOf(list, partition, long.MinValue)) is { Key.Order: var offset }
+                && !(first < offset))
             {
                 first = offset;
             }
@@ -194,7 +200,8 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
 
     private JobRowKey KeyOf(JobList list, long scope, long order) => new(owner, (int)list, scope, order, 0);
 
-    private JobId Unpack(long position) => new(new TopicPartition(topic, (int)(position >> OffsetBits)), position & ((1L << OffsetBits) - 1));
+    private JobId Unpack(long position) =>
+        new(new TopicPartition(topic, (int)(position >> OffsetBits)), position & ((1L << OffsetBits) - 1));
 
     private JobSpan? Seek(JobList list, JobId from) =>
         Count(list, from.Partition.Partition) > 0

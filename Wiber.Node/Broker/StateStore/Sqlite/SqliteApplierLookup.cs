@@ -7,8 +7,9 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
 /// <summary>
-/// Looks up message ids, keys, job rows, batches and open blocks for the applier, on its own connection. A read transaction stays open from one write
-/// to the next, which saves the file locks of every lookup. It ends with each write, so that the write-ahead log can be reused.
+/// Looks up message ids, keys, job rows, batches and open blocks for the applier, on its own connection. A read transaction stays
+/// open from one write to the next, which saves the file locks of every lookup. It ends with each write, so that the write-ahead
+/// log can be reused.
 /// </summary>
 internal sealed class SqliteApplierLookup(SqliteConnection connection) : IDisposable
 {

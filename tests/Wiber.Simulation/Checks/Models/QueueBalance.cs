@@ -37,7 +37,8 @@ internal sealed class QueueBalance(ModelTopics topics)
             return;
         }
 
-        long counted = jobs.Waiting + jobs.Running + jobs.Retrying + jobs.Dead + jobs.Totals.Done + jobs.Totals.Cancelled + jobs.Totals.Expired;
+        long counted = jobs.Waiting + jobs.Running + jobs.Retrying + jobs.Dead
+            + jobs.Totals.Done + jobs.Totals.Cancelled + jobs.Totals.Expired;
         (long, long) actual = (published - counted, jobs.Totals.Done);
         Check.That(
             !isSame || _expected is null || _expected == actual,

@@ -58,10 +58,13 @@ internal sealed partial class QueueModel
     public void CheckRemovable(LogIndex index, JobId id)
     {
         Check.That(
-            _all.GetValueOrDefault(id) is null or { End: not (null or JobEnd.Dead), CancelledUs: null } || _all[id].CancelledUs <= _expiredUs,
+            _all.GetValueOrDefault(id) is null or { End: not (null or JobEnd.Dead), CancelledUs: null }
+                || _all[id].CancelledUs <= _expiredUs,
             $"entry {index} removes the message that job {id} keeps");
         Check.That(
-            _byKeptRecord.GetValueOrDefault(id) is not { End: JobEnd.Dead } dead || dead.Record != id || topics.Find(dead.Id.Partition.Topic) is null,
+            _byKeptRecord.GetValueOrDefault(id) is not { End: JobEnd.Dead } dead
+                || dead.Record != id
+                || topics.Find(dead.Id.Partition.Topic) is null,
             $"entry {index} removes the record {id}, which a dead job keeps");
     }
 
@@ -84,10 +87,13 @@ internal sealed partial class QueueModel
         _jobs.Add(job);
         if (addressee is not null)
         {
-            ModelJob original = _all[id with { Offset = SentBackMark.FindOriginal(message, id.Partition.Topic, id.Partition.Partition)!.Value }];
+            ModelJob original =
+                _all[id with { Offset = SentBackMark.FindOriginal(message, id.Partition.Topic, id.Partition.Partition)!.Value }];
             FollowCopy(index, original, job);
             Check.That(original.End != JobEnd.Dead, $"{original.Id} is still dead after entry {index} has stored its copy");
-            Check.That(original is not { End: null, Turn: not null, IsCancelled: false } || job.End is not null, $"{original.Id} also runs as {id}");
+            Check.That(
+                original is not { End: null, Turn: not null, IsCancelled: false } || job.End is not null,
+                $"{original.Id} also runs as {id}");
             return true;
         }
 
@@ -129,7 +135,9 @@ internal sealed partial class QueueModel
         }
         else if (copy is { End: null, Turn: null } && !IsRemoved(copy.Id) && Find(copy.Id).Status == JobStatus.Cancelled)
         {
-            Check.That(found.Status is < JobStatus.Done or JobStatus.Dead, $"entry {index} cancels {copy.Id}, although {original.Id} has ended");
+            Check.That(
+                found.Status is < JobStatus.Done or JobStatus.Dead,
+                $"entry {index} cancels {copy.Id}, although {original.Id} has ended");
             Finish(index, copy, JobEnd.Cancelled);
         }
     }

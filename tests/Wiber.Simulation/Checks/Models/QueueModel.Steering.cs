@@ -79,14 +79,18 @@ internal sealed partial class QueueModel
         {
             (long before, long after) = (_offsets[reset.Partition].NextToScan, Groups.FindOffsets(Name)![reset.Partition].NextToScan);
             bool skips = reset.Metadata == SkipMark || (_policy is null && reset.Offset > before);
-            Check.That(after >= Math.Min(before, reset.Offset), $"entry {index} rewinds {reset.Partition} to {after}, not to {reset.Offset}");
+            Check.That(
+                after >= Math.Min(before, reset.Offset),
+                $"entry {index} rewinds {reset.Partition} to {after}, not to {reset.Offset}");
             foreach (ModelJob job in _all.Values.Where(job => job.Id.Partition == reset.Partition && job.DelayedUntilUs is null))
             {
                 if (skips && job.End is null && job.Id.Offset < reset.Offset && Find(job.Id).Status == JobStatus.Cancelled)
                 {
                     Finish(index, job, JobEnd.Skipped);
                 }
-                else if (job.Id.Offset >= after && job.Id.Offset < before && job.End is not (JobEnd.Cancelled or JobEnd.SentBack) && !IsRemoved(job.Id))
+                else if (job.Id.Offset >= after && job.Id.Offset < before
+                    && job.End is not (JobEnd.Cancelled or JobEnd.SentBack)
+                    && !IsRemoved(job.Id))
                 {
                     RunAgain(index, job);
                 }

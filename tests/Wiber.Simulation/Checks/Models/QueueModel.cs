@@ -138,15 +138,18 @@ internal sealed partial class QueueModel(ModelTopics topics)
         _exchange = null;
         _justFinished.Clear();
 
-        bool HasAdvanced(TopicPartition partition) => offsets?.GetValueOrDefault(partition).NextToScan > _offsets.GetValueOrDefault(partition).NextToScan;
+        bool HasAdvanced(TopicPartition partition) =>
+            offsets?.GetValueOrDefault(partition).NextToScan > _offsets.GetValueOrDefault(partition).NextToScan;
     }
 
-    private FoundJob Find(JobId id) => Groups.TryFindJobs(Name, jobs => jobs.Find(id), out FoundJob found) ? found : new(id, JobStatus.Unknown, null);
+    private FoundJob Find(JobId id) =>
+        Groups.TryFindJobs(Name, jobs => jobs.Find(id), out FoundJob found) ? found : new(id, JobStatus.Unknown, null);
 
     /// <summary>The state of a job that the queue knows as unfinished, or null.</summary>
     private JobState? FindTracked(JobId id) => Find(id) is { State: { IsRecord: false } state } found && found.Id == id ? state : null;
 
-    private bool IsScanned(JobId id) => _offsets.TryGetValue(id.Partition, out CommittedOffset committed) && id.Offset < committed.NextToScan;
+    private bool IsScanned(JobId id) =>
+        _offsets.TryGetValue(id.Partition, out CommittedOffset committed) && id.Offset < committed.NextToScan;
 
     /// <summary>Only in an undeclared queue does a dead job end by itself, after its letter was removed.</summary>
     private void CheckDead(LogIndex index, long count)
@@ -154,7 +157,9 @@ internal sealed partial class QueueModel(ModelTopics topics)
         _dead.RemoveAll(job => job.End != JobEnd.Dead || topics.Find(job.Id.Partition.Topic) is null);
         foreach (ModelJob job in _dead.FindAll(job => Find(job.Id) is not { Status: JobStatus.Dead } found || found.Id != job.Id))
         {
-            Check.That(_policy is null && job.Letter is { } letter && IsRemoved(letter), $"the dead job {job.Id} is lost after entry {index}");
+            Check.That(
+                _policy is null && job.Letter is { } letter && IsRemoved(letter),
+                $"the dead job {job.Id} is lost after entry {index}");
             job.End = Find(job.Id).Status == JobStatus.Cancelled ? JobEnd.Cancelled : JobEnd.Expired;
             _dead.Remove(job);
         }
@@ -349,7 +354,9 @@ internal sealed partial class QueueModel(ModelTopics topics)
                 Finish(index, job, JobEnd.Done);
                 break;
             case JobResultKind.DeadLettered:
-                Check.That(job.HasFailedForGood || job.Attempts >= _attemptsMax[member], $"{job.Id} is dead-lettered after {job.Attempts} attempts");
+                Check.That(
+                    job.HasFailedForGood || job.Attempts >= _attemptsMax[member],
+                    $"{job.Id} is dead-lettered after {job.Attempts} attempts");
                 Finish(index, job, JobEnd.Dead);
                 job.Letter = result.Letter;
                 _dead.Add(job);

@@ -54,7 +54,8 @@ public sealed class GroupVersionTests(SingleNode node) : IClassFixture<SingleNod
             needsTokens: false, node.Get<LiveSettings>(), older, new ClusterLimits(node.Cluster.Limits, older), new DiskBudget(), NullLogger.Instance));
         var gate = node.Get<ReadGate>();
         var topics = new TopicChanges(
-            node.Broker, node.Get<Leadership>(), node.Get<LiveSettings>(), proposer, gate, node.Get<DelayedDelivery>(), NullLogger.Instance, default);
+            node.Broker, node.Get<Leadership>(), node.Get<LiveSettings>(), proposer, gate, node.Get<DelayedDelivery>(),
+            NullLogger.Instance, default);
         var steps = new QueueStepRunner(node.Broker, node.Get<Leadership>(), admission: null!, proposer, publisher: null!);
         var http = new DefaultHttpContext { Request = { RouteValues = { ["group"] = "early" }, Body = new MemoryStream("{}"u8.ToArray()) } };
 

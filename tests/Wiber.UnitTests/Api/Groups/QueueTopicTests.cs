@@ -34,15 +34,18 @@ public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNod
     {
         await _admin.CreateQueueAsync("ended");
         await _admin.StartJobAsync("ended", "held");
-        GroupAssignment joined = await _admin.JoinGroupAsync("ended", "old", new GroupJoin { Topics = ["ended"], Queue = true, SessionTimeoutMs = 300_000 });
-        await _admin.LeaseAsync("ended", "old", new LeaseRequest { JoinedAt = joined.JoinedAt, After = 0, Max = 1 }, TimeSpan.FromSeconds(60));
+        GroupAssignment joined = await _admin.JoinGroupAsync(
+            "ended", "old", new GroupJoin { Topics = ["ended"], Queue = true, SessionTimeoutMs = 300_000 });
+        await _admin.LeaseAsync(
+            "ended", "old", new LeaseRequest { JoinedAt = joined.JoinedAt, After = 0, Max = 1 }, TimeSpan.FromSeconds(60));
         await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(_admin, "ended");
         Task working = worker.HandleAsync((_, _) => Task.CompletedTask, _deadline.Token);
 
         await _admin.DeleteTopicAsync("ended");
         await _admin.PublishAsync("ended", "later");
 
-        Task beat = _admin.HeartbeatAsync("ended", "old", new() { JoinedAt = joined.JoinedAt, Generation = joined.Generation }, TimeSpan.Zero);
+        Task beat = _admin.HeartbeatAsync(
+            "ended", "old", new() { JoinedAt = joined.JoinedAt, Generation = joined.Generation }, TimeSpan.Zero);
         Assert.Equal("queue_deleted", (await Assert.ThrowsAsync<WiberApiException>(() => beat)).Code);
         Assert.Equal("queue_deleted", (await Assert.ThrowsAsync<WiberApiException>(() => working)).Code);
         Assert.False(node.Broker.Groups.HasGroup("ended"));
@@ -75,8 +78,12 @@ public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNod
 
         await RejectAsync("wiber queue set", _admin.AlterTopicAsync("set", new() { DeleteFinished = false }));
         await RejectAsync("dead letters with the same key", _admin.AlterTopicAsync("set.dead", compact));
-        await RejectAsync("dead letters with the same key", _admin.CreateTopicAsync(new() { Topic = "set.fallback.dead", CleanupPolicy = CleanupPolicies.Compact }));
-        await RejectAsync("keep compaction enabled", _admin.AlterTopicAsync("set.job-output", new() { CleanupPolicy = CleanupPolicies.Delete }));
+        await RejectAsync(
+            "dead letters with the same key",
+            _admin.CreateTopicAsync(new() { Topic = "set.fallback.dead", CleanupPolicy = CleanupPolicies.Compact }));
+        await RejectAsync(
+            "keep compaction enabled",
+            _admin.AlterTopicAsync("set.job-output", new() { CleanupPolicy = CleanupPolicies.Delete }));
         await RejectAsync("messageBytesMax", _admin.AlterTopicAsync("set.job-output", new() { MessageBytesMax = 1_000 }));
 
         await _admin.AlterTopicAsync("set", new() { MessageBytesMax = 1_000, RetentionMessages = 5 });
@@ -92,12 +99,17 @@ public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNod
         JobHandle job = await _admin.StartJobAsync(queue, "job");
         await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(_admin, queue);
         int runs = 0;
-        _ = worker.HandleAsync((_, _) => Interlocked.Increment(ref runs) == 1 ? throw new InvalidDataException() : Task.CompletedTask, _deadline.Token);
+        _ = worker.HandleAsync(
+            (_, _) => Interlocked.Increment(ref runs) == 1 ? throw new InvalidDataException() : Task.CompletedTask,
+            _deadline.Token);
         Assert.Equal("dead", (await job.WaitAsync(_deadline.Token)).State);
 
-        await (queue == "deleted" ? _admin.DeleteTopicAsync("deleted.dead") : _admin.AlterTopicAsync("expired.dead", new() { RetentionMs = 1 }));
+        await (queue == "deleted"
+            ? _admin.DeleteTopicAsync("deleted.dead")
+            : _admin.AlterTopicAsync("expired.dead", new() { RetentionMs = 1 }));
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Broker.FindTopic(queue + ".dead") is null or { Partitions: [{ MessageCount: 0 }] }), "the letter to go");
+            () => Task.FromResult(node.Broker.FindTopic(queue + ".dead") is null or { Partitions: [{ MessageCount: 0 }] }),
+            "the letter to go");
 
         Assert.True(await job.GetAsync() is { State: "dead", Preview: "job" });
         await _admin.RetryJobsAsync(queue, [job.ToRange()]);
@@ -111,7 +123,9 @@ public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNod
         JobHandle job = await _admin.StartJobAsync("emptied", "job");
         await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(_admin, "emptied");
         int runs = 0;
-        _ = worker.HandleAsync((_, _) => Interlocked.Increment(ref runs) == 1 ? throw new InvalidDataException() : Task.CompletedTask, _deadline.Token);
+        _ = worker.HandleAsync(
+            (_, _) => Interlocked.Increment(ref runs) == 1 ? throw new InvalidDataException() : Task.CompletedTask,
+            _deadline.Token);
         Assert.Equal("dead", (await job.WaitAsync(_deadline.Token)).State);
 
         using HttpResponseMessage emptied = await node.Http.DeleteAsync(new Uri("/v1/topics/emptied/messages", UriKind.Relative));
@@ -136,7 +150,8 @@ public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNod
 
         var topics = await wire.CallAsync<DeleteTopicsResponse>(
             DeleteTopicsRequest.ApiKey, 5, new DeleteTopicsRequest { TopicNames = ["wire.job-output"] }.Write);
-        var groups = await wire.CallAsync<DeleteGroupsResponse>(DeleteGroupsRequest.ApiKey, 2, new DeleteGroupsRequest { GroupsNames = ["wire"] }.Write);
+        var groups = await wire.CallAsync<DeleteGroupsResponse>(
+            DeleteGroupsRequest.ApiKey, 2, new DeleteGroupsRequest { GroupsNames = ["wire"] }.Write);
         Assert.Equal(0, topics.Responses[0].ErrorCode);
         Assert.Equal(0, groups.Results[0].ErrorCode);
     }
@@ -176,7 +191,8 @@ public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNod
         GroupAssignment joined = await _admin.JoinGroupAsync("former", "m", new GroupJoin { Topics = ["former"], Queue = true });
         await _admin.LeaveGroupAsync("former", "m", joined.JoinedAt);
         async Task<string> BeatAsync() => (await Assert.ThrowsAsync<WiberApiException>(
-            () => _admin.HeartbeatAsync("former", "m", new() { JoinedAt = joined.JoinedAt, Generation = joined.Generation }, TimeSpan.Zero))).Code;
+            () => _admin.HeartbeatAsync(
+                "former", "m", new() { JoinedAt = joined.JoinedAt, Generation = joined.Generation }, TimeSpan.Zero))).Code;
 
         await _admin.DeleteGroupAsync("former");
         Assert.Equal("queue_deleted", await BeatAsync());

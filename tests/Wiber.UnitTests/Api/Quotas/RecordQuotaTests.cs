@@ -24,7 +24,9 @@ public sealed class RecordQuotaTests(TeamsNode node) : IClassFixture<TeamsNode>
 
         JobOutput?[] records = await RunAsync(client, shop.Name, 60_000, 60_000, 10_000, 0);
 
-        Assert.Equal([(60_000, false), (0, true), (10_000, false), (0, false)], records.Select(each => (each!.Payload.Length, each.Truncated)));
+        Assert.Equal(
+            [(60_000, false), (0, true), (10_000, false), (0, false)],
+            records.Select(each => (each!.Payload.Length, each.Truncated)));
         Assert.All(records, record => Assert.Equal(1, record!.Attempt!.Number));
         Assert.InRange(shop.Used(OwnedResource.StoredBytes), 70_000, Quota);
     }

@@ -9,7 +9,9 @@ using Wiber.UnitTests.Api.Kafka;
 
 namespace Wiber.UnitTests.Api.Security;
 
-/// <summary>Goal: the write role works with its team's jobs, only the admin role manages queues, and a denial names what is missing.</summary>
+/// <summary>
+/// Goal: the write role works with its team's jobs, only the admin role manages queues, and a denial names what is missing.
+/// </summary>
 public sealed class QueueRightsTests(GuardedNode node) : IClassFixture<GuardedNode>, IAsyncLifetime
 {
     private readonly List<WiberClient> _clients = [];
@@ -71,7 +73,8 @@ public sealed class QueueRightsTests(GuardedNode node) : IClassFixture<GuardedNo
     public async Task A_denial_names_a_denying_rule()
     {
         await Admin.CreateQueueAsync("c");
-        WiberClient client = Connect(await node.AddTokenAsync("c", ApiRole.Write, TokenRights.Parse("allow:all:topic:c deny:write:topic:c")));
+        WiberClient client =
+            Connect(await node.AddTokenAsync("c", ApiRole.Write, TokenRights.Parse("allow:all:topic:c deny:write:topic:c")));
 
         await AssertLacksAsync("the right \"write\" on topic \"c\", because a rule denies it", client.PublishAsync("c", "job"));
     }
@@ -126,7 +129,8 @@ public sealed class QueueRightsTests(GuardedNode node) : IClassFixture<GuardedNo
 
     private WiberClient Connect(string token)
     {
-        _clients.Add(new WiberClient([node.Http.BaseAddress!], new WiberClientOptions { Token = token, CallTimeout = TimeSpan.FromSeconds(60) }));
+        _clients.Add(new WiberClient(
+            [node.Http.BaseAddress!], new WiberClientOptions { Token = token, CallTimeout = TimeSpan.FromSeconds(60) }));
         return _clients[^1];
     }
 }

@@ -41,7 +41,10 @@ public sealed class ConsumerWatchTests
         var queue = new Queues.QueueBench("a");
         queue.Publish("a", key: 0);
         queue.Lease("a");
-        queue.Send(queue.Command("a") with { Results = [new(new(queue.Partition, 0), 1, JobResultKind.Postponed) { DelayMs = 3_600_000 }] });
+        queue.Send(queue.Command("a") with
+        {
+            Results = [new(new(queue.Partition, 0), 1, JobResultKind.Postponed) { DelayMs = 3_600_000 }]
+        });
         queue.Crash("a");
         var watch = new ConsumerWatch(queue.Groups.Groups);
 

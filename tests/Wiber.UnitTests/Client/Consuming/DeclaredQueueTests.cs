@@ -104,7 +104,8 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
 
         Assert.Null((await sender.CancelJobsAsync("later", [foreign.ToRange()]))[0].Preview);
         Assert.Equal("postponed", (await foreign.GetAsync()).State);
-        Assert.Equal("forbidden", (await Assert.ThrowsAsync<WiberApiException>(() => sender.AlterQueueAsync("later", new() { RetentionMs = 60_000 }))).Code);
+        Assert.Equal("forbidden", (await Assert.ThrowsAsync<WiberApiException>(
+            () => sender.AlterQueueAsync("later", new() { RetentionMs = 60_000 }))).Code);
     }
 
     [Theory]

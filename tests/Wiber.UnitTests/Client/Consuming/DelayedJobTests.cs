@@ -65,7 +65,8 @@ public sealed class DelayedJobTests(SingleNode node) : IClassFixture<SingleNode>
         await _client.CreateQueueAsync(_queue);
         await _client.StartJobAsync(_queue, Tomorrow with { Id = "job" });
         await _client.PublishAsync($"{_queue}-other", Tomorrow with { Id = "ana" });
-        IReadOnlyList<PublishAnswer> sent = await _client.PublishAsync(_queue, [Tomorrow with { Id = "ana" }, Tomorrow, Tomorrow with { Key = "k" }]);
+        IReadOnlyList<PublishAnswer> sent =
+            await _client.PublishAsync(_queue, [Tomorrow with { Id = "ana" }, Tomorrow, Tomorrow with { Key = "k" }]);
 
         var ids = new List<string?>();
         for (JobPage? page = null; page is not { Next: null }; ids.AddRange(page.Jobs.Select(job => job.Id)))
@@ -83,7 +84,8 @@ public sealed class DelayedJobTests(SingleNode node) : IClassFixture<SingleNode>
         Assert.Contains("delayed message", Assert.Single(control.Errors).Value, StringComparison.Ordinal);
 
         JobRange bare = new() { Topic = sent[1].Topic, Partition = 0, Offset = sent[1].Offset!.Value };
-        IReadOnlyList<QueueJob> cancelled = await _client.CancelJobsAsync(_queue, [new JobHandle(_client, _queue, sent[0]).ToRange(), bare]);
+        IReadOnlyList<QueueJob> cancelled =
+            await _client.CancelJobsAsync(_queue, [new JobHandle(_client, _queue, sent[0]).ToRange(), bare]);
         Assert.Equal(["cancelled", "cancelled"], cancelled.Select(job => job.State));
         await WaitForPostponedAsync(2);
     }
@@ -92,7 +94,8 @@ public sealed class DelayedJobTests(SingleNode node) : IClassFixture<SingleNode>
     public async Task The_handle_of_a_delayed_message_follows_it_into_the_queue()
     {
         await _client.CreateQueueAsync(_queue);
-        var job = new JobHandle(_client, _queue, await _client.PublishAsync(_queue, Tomorrow with { Delay = TimeSpan.FromMilliseconds(200) }));
+        var job = new JobHandle(
+            _client, _queue, await _client.PublishAsync(_queue, Tomorrow with { Delay = TimeSpan.FromMilliseconds(200) }));
         await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(_client, _queue);
         _ = worker.HandleAsync((_, _) => Task.CompletedTask, _deadline.Token);
 
@@ -133,5 +136,6 @@ public sealed class DelayedJobTests(SingleNode node) : IClassFixture<SingleNode>
     }
 
     private Task WaitForPostponedAsync(long count) => TestCluster.WaitUntilAsync(
-        async () => (await _client.GetGroupAsync(_queue)).Jobs is { } jobs && (jobs.Waiting, jobs.Postponed) == (count, count), $"{count} postponed jobs");
+        async () => (await _client.GetGroupAsync(_queue)).Jobs is { } jobs && (jobs.Waiting, jobs.Postponed) == (count, count),
+        $"{count} postponed jobs");
 }

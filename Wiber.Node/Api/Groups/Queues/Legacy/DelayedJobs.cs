@@ -39,9 +39,11 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
     /// <exception cref="ProblemException">The range has only some of the fields of a delayed job.</exception>
     public bool IsDelayed(JobRange range) => range switch
     {
-        { Topic: PlannedDelivery.WaitingTopic, Partition: 0, Count: null or 1, Id: null, DeliverAt: null } => _topic is not (null or PlannedDelivery.WaitingTopic),
+        { Topic: PlannedDelivery.WaitingTopic, Partition: 0, Count: null or 1, Id: null, DeliverAt: null } =>
+            _topic is not (null or PlannedDelivery.WaitingTopic),
         { Topic: PlannedDelivery.WaitingTopic, Partition: 0, Count: null or 1, Id: not null, DeliverAt: not null } => true,
-        { Id: null, DeliverAt: null } or { Topic: not PlannedDelivery.WaitingTopic, Count: null or 1, Id: not null, DeliverAt: not null } => false,
+        { Id: null, DeliverAt: null }
+            or { Topic: not PlannedDelivery.WaitingTopic, Count: null or 1, Id: not null, DeliverAt: not null } => false,
         _ => throw new ProblemException(GroupProblems.Invalid(
             "\"id\" and \"deliverAt\" are valid only together, with the position from a delayed job's publish response")),
     };
@@ -56,7 +58,8 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
         }
 
         List<QueueJob> jobs = [.. page.Jobs];
-        JobPage EndAt(long? offset) => new() { Jobs = jobs, Next = offset is null ? null : FormattableString.Invariant($"{CursorTopic}:0:{offset}") };
+        JobPage EndAt(long? offset) =>
+            new() { Jobs = jobs, Next = offset is null ? null : FormattableString.Invariant($"{CursorTopic}:0:{offset}") };
 
         long? next = first.Partition.Topic == CursorTopic ? first.Offset : 0;
         for (int reads = 0; next is { } offset && reads < ReadsPerPage; reads++)
@@ -153,7 +156,10 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
 
     private JobRange? FindDelivered(string id)
     {
-        var read = new TopicRead { Topic = Topic, Filter = new MessageFilter { Id = Encoding.UTF8.GetBytes(id) }, MessagesMax = 1, BytesMax = 1 };
+        var read = new TopicRead
+        {
+            Topic = Topic, Filter = new MessageFilter { Id = Encoding.UTF8.GetBytes(id) }, MessagesMax = 1, BytesMax = 1
+        };
         return broker.Read(read, TopicCursor.Start).Messages is [var found]
             ? new JobRange { Topic = Topic, Partition = found.Partition, Offset = found.Offset }
             : DeadJobs[id].LastOrDefault()?.ToRange();

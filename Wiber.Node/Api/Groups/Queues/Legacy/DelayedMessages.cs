@@ -26,7 +26,9 @@ internal sealed class DelayedMessages(MessageBroker broker, DelayedDelivery dela
 
     /// <summary>Returns a message's delivery if it is for a topic, and not for an earlier topic of that name.</summary>
     public PlannedDelivery? FindDelivery(StoredMessage message, string topic) =>
-        PlannedDelivery.Find(message.Open().Headers.ToArray(), out _) is { } planned && planned.Topic == topic && !broker.HasLostTarget(message, planned)
+        PlannedDelivery.Find(message.Open().Headers.ToArray(), out _) is { } planned
+            && planned.Topic == topic
+            && !broker.HasLostTarget(message, planned)
             ? planned
             : null;
 
@@ -76,7 +78,8 @@ internal sealed class DelayedMessages(MessageBroker broker, DelayedDelivery dela
             || broker.Groups.FindPolicy(deletion.Group)?.Topic is not { } topic
             || broker.FindTopic(topic) is not { } found
             || !broker.Groups.IsIdleAndOnlyReader(deletion.Group, found.Number)
-            || !(caller.May(ClientAction.ManageTopic, topic) || (caller.May(ClientAction.Publish, topic) && caller.May(ClientAction.Consume, deletion.Group))))
+            || !(caller.May(ClientAction.ManageTopic, topic)
+                || (caller.May(ClientAction.Publish, topic) && caller.May(ClientAction.Consume, deletion.Group))))
         {
             return;
         }

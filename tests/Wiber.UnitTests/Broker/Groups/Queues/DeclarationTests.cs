@@ -41,7 +41,8 @@ public sealed class DeclarationTests : IDisposable
     {
         _bench.Apply(new CreateTopic("q.fallback.dead", TopicConfig.Default with { RetentionMs = 1 }));
         _bench.Broker.Apply(_bench.Log.AppendMessages("q.fallback.dead", new TestMessage("letter")));
-        TrimPartitions? Plan() => _bench.Broker.PlanLogRetention(new RetentionLimits(1, 1), _ => new Timestamp(long.MaxValue), _bench.Broker.AppliedIndex);
+        TrimPartitions? Plan() => _bench.Broker.PlanLogRetention(
+            new RetentionLimits(1, 1), _ => new Timestamp(long.MaxValue), _bench.Broker.AppliedIndex);
         Assert.NotNull(Plan());
 
         Declare("q");

@@ -33,7 +33,8 @@ public sealed class JobModelTests
             }
             catch (Exception failure)
             {
-                throw new XunitException($"{SeedVariable}={seed} failed after these operations:\n{string.Join('\n', world.History)}", failure);
+                throw new XunitException(
+                    $"{SeedVariable}={seed} failed after these operations:\n{string.Join('\n', world.History)}", failure);
             }
         }
     }

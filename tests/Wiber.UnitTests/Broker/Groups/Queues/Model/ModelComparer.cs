@@ -89,10 +89,14 @@ internal sealed class ModelComparer(ModelWorld world)
         int uncounted = Model.UncountedDeletions;
         Assert.Equal(
             $"waiting {Count(JobStatus.Waiting, JobStatus.Postponed) + uncounted}, postponed {Count(JobStatus.Postponed)}, "
-                + $"running {Count(JobStatus.Running, JobStatus.Cancelling)}, retrying {Count(JobStatus.Retrying)}, dead {Count(JobStatus.Dead)}",
-            $"waiting {counts.Waiting}, postponed {counts.Postponed}, running {counts.Running}, retrying {counts.Retrying}, dead {counts.Dead}");
+                + $"running {Count(JobStatus.Running, JobStatus.Cancelling)}, retrying {Count(JobStatus.Retrying)}, "
+                + $"dead {Count(JobStatus.Dead)}",
+            $"waiting {counts.Waiting}, postponed {counts.Postponed}, running {counts.Running}, "
+                + $"retrying {counts.Retrying}, dead {counts.Dead}");
         Assert.Equal(Model.Totals, (counts.Totals.Done, counts.Totals.Cancelled + uncounted, counts.Totals.Expired));
-        Assert.Equal(Model.Current.Count(job => job is { IsUnfinished: true, IsDelayed: false }) + uncounted, group.Partitions.Sum(each => each.Lag));
+        Assert.Equal(
+            Model.Current.Count(job => job is { IsUnfinished: true, IsDelayed: false }) + uncounted,
+            group.Partitions.Sum(each => each.Lag));
         Assert.Equal(Model.Letters.Count, world.Broker.FindTopic(ModelWorld.DeadTopic)!.Partitions[0].MessageCount);
     }
 
@@ -106,7 +110,8 @@ internal sealed class ModelComparer(ModelWorld world)
                 .Where(job => job.Copy is not null || !job.IsOpen)
                 .Select(PositionOf),
         ];
-        IEnumerable<string> Required(IEnumerable<string> positions) => positions.Where(each => !optional.Contains(each)).Prepend($"{state}");
+        IEnumerable<string> Required(IEnumerable<string> positions) =>
+            positions.Where(each => !optional.Contains(each)).Prepend($"{state}");
 
         Assert.Equal(
             Required(Model.Current.Where(job => state is null ? job.IsUnfinished : job.State == state).Select(PositionOf)),
@@ -122,7 +127,9 @@ internal sealed class ModelComparer(ModelWorld world)
 
         // The search finds the id in the first message of a job, or in its letter if a trim has passed that message.
         ModelJob first = job.First;
-        bool isFound = first.Current == job && HasPayload(job) && first is { Removal: null } or { Removal: Removal.Trimmed, MayBeForgotten: false };
+        bool isFound = first.Current == job
+            && HasPayload(job)
+            && first is { Removal: null } or { Removal: Removal.Trimmed, MayBeForgotten: false };
         if (isFound && !Model.MayBeUnknown(first) && job.Message.Id is { } id)
         {
             Assert.Contains(PositionOf(job), List(new JobQuery(Status: null, Key: null, Encoding.UTF8.GetBytes(id))));

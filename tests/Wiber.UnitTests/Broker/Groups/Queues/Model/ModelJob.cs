@@ -27,7 +27,8 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
     public bool IsDelayed { get; set; }
 
     /// <summary>The time in its message. A scan before that time delays the job, unless it was retried by hand or is a copy.</summary>
-    public long? HeaderDueUs => Original is null && MessageHeader.ToTexts(Message.Headers ?? []).TryGetValue(QueueJob.DueHeader, out string? due)
+    public long? HeaderDueUs =>
+        Original is null && MessageHeader.ToTexts(Message.Headers ?? []).TryGetValue(QueueJob.DueHeader, out string? due)
         ? long.Parse(due, CultureInfo.InvariantCulture)
         : null;
 

@@ -32,7 +32,8 @@ internal sealed class ModelNode : IClockSource, IDisposable
         (Broker, _witness) = (OpenBroker(_store), OpenBroker(new MemoryBrokerStore()));
         var clock = new SynchronizedClock(this, new DriftLimit(50));
         Clocks = new ClockSynchronizer(
-            new NodeId("n1"), epoch: 1, clock, new HybridClock(clock.Read, () => default), new ClockOptions(), peers: null!, NullLogger.Instance);
+            new NodeId("n1"), epoch: 1, clock, new HybridClock(clock.Read, () => default), new ClockOptions(),
+            peers: null!, NullLogger.Instance);
     }
 
     public TestLog Log { get; } = new() { TimestampUs = 1_800_000_000_000_000 };
@@ -129,5 +130,6 @@ internal sealed class ModelNode : IClockSource, IDisposable
     private IBrokerStore OpenStore() => _folder is null
         ? new MemoryBrokerStore()
         : SqliteBrokerStore.Open(
-            Path.Combine(_folder.CreateSubdirectory($"{_generation}").FullName, "broker.db"), new("wiber", "n1"), Log.LastIndex, NullLogger.Instance);
+            Path.Combine(_folder.CreateSubdirectory($"{_generation}").FullName, "broker.db"),
+            new("wiber", "n1"), Log.LastIndex, NullLogger.Instance);
 }

@@ -135,7 +135,8 @@ internal sealed class ModelOperator(ModelWorld world)
 
         Array.ForEach(world.Workers, worker => worker.Leave(LeaveReason.Left));
         bool isLatest = world.Chance(20);
-        PartitionOffset[] offsets = [.. Topic.Partitions.Select(each => new PartitionOffset(new(Topic.Number, each.Partition), each.EndOffset))];
+        PartitionOffset[] offsets =
+            [.. Topic.Partitions.Select(each => new PartitionOffset(new(Topic.Number, each.Partition), each.EndOffset))];
         offsets = isLatest ? offsets : [DrawOffset(world.Pick(offsets))];
         long[] scanned = [.. offsets.Select(each => world.FindScanOffset(each.Partition))];
         world.Note($"reset to {(isLatest ? "latest" : $"{offsets[0].Partition.Partition}/{offsets[0].Offset}")}, scanned to {scanned[0]}");
@@ -176,7 +177,9 @@ internal sealed class ModelOperator(ModelWorld world)
             else if (offset >= reset.Offset && offset < scanOffset)
             {
                 // A rewind stops at the messages that retention has passed.
-                Assert.True(offset >= rewound || job is { IsPastRetention: true } or { Removal: Removal.Trimmed }, $"{job} was not rewound");
+                Assert.True(
+                    offset >= rewound || job is { IsPastRetention: true } or { Removal: Removal.Trimmed },
+                    $"{job} was not rewound");
                 if (offset >= rewound)
                 {
                     Model.Rewind(job);

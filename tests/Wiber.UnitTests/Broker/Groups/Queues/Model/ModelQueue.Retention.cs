@@ -90,9 +90,13 @@ internal sealed partial class ModelQueue
         foreach (ModelJob job in HasRows && Policy.IsDeclared ? Current.Where(job => !job.IsOpen && isRead(job.Position)) : [])
         {
             Assert.False(
-                job.Removal is null && !(job.EndedUs >= heldFromUs) && HasExpired(Math.Max(job.StartedUs, job.EndedUs ?? 0) + RetentionSlackUs),
+                job.Removal is null
+                    && !(job.EndedUs >= heldFromUs)
+                    && HasExpired(Math.Max(job.StartedUs, job.EndedUs ?? 0) + RetentionSlackUs),
                 $"retention keeps the message of {job}");
-            Assert.False(job.Record is { } record && HasExpired(record.StoredUs + RetentionSlackUs), $"retention keeps the record of {job}");
+            Assert.False(
+                job.Record is { } record && HasExpired(record.StoredUs + RetentionSlackUs),
+                $"retention keeps the record of {job}");
         }
     }
 

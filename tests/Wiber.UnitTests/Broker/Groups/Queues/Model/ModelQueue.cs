@@ -77,7 +77,8 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
     /// <summary>The jobs that the queue has read join the lines of their keys, in the order in which they were started.</summary>
     public void NoteScan()
     {
-        foreach (ModelJob job in Current.Where(job => IsInLine(job) && job.Turn is null && isRead(job.Position)).OrderBy(job => job.StartedUs))
+        foreach (ModelJob job in Current.Where(job => IsInLine(job) && job.Turn is null && isRead(job.Position))
+            .OrderBy(job => job.StartedUs))
         {
             if (job is { Change: null, HeaderDueUs: { } dueUs } && dueUs > NowUs)
             {
@@ -93,7 +94,8 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
     /// <summary>Ends the delays that are due.</summary>
     public void Wake(long nowUs)
     {
-        foreach (ModelJob job in Current.Where(job => job.IsDelayed && job.Due.LatestUs <= nowUs).OrderBy(job => job.Due.LatestUs).ToArray())
+        foreach (ModelJob job in Current.Where(job => job.IsDelayed && job.Due.LatestUs <= nowUs)
+            .OrderBy(job => job.Due.LatestUs).ToArray())
         {
             Enqueue(job);
         }

@@ -26,7 +26,8 @@ internal sealed class ModelRetention(ModelWorld world)
     {
         world.Note("empty the topic");
         TopicDescription topic = world.Broker.FindTopic(ModelWorld.Topic)!;
-        world.Node.Apply(new TrimPartitions([.. topic.Partitions.Select(each => new PartitionBeginning(topic.Number, each.Partition, each.EndOffset))]));
+        world.Node.Apply(new TrimPartitions(
+            [.. topic.Partitions.Select(each => new PartitionBeginning(topic.Number, each.Partition, each.EndOffset))]));
         foreach (ModelJob job in Model.Jobs.Values)
         {
             Model.RemoveMessage(job, Removal.Trimmed);
@@ -82,14 +83,18 @@ internal sealed class ModelRetention(ModelWorld world)
     private Timestamp FindExpired(long ageMs) => new(world.Node.WallUs - (ageMs * 1_000));
 
     private TrimPartitions? PlanTrim() => world.Broker.PlanRetention(FindExpired) is { } trim ? trim with { IsForLimits = true }
-        : world.Broker.PlanFinished(FindExpired, defaultAgeMs: 0) is [_, ..] finished ? new TrimPartitions(finished) { KeepsUnfinished = true }
+        : world.Broker.PlanFinished(FindExpired, defaultAgeMs: 0) is [_, ..] finished
+            ? new TrimPartitions(finished) { KeepsUnfinished = true }
         : null;
 
     private void MaintainRows()
     {
         if (Model.HasRows)
         {
-            Maintain(new MaintainQueue(ModelWorld.Queue) { ExpiredUs = FindExpired(Model.Policy.IsDeclared ? Model.Policy.RetentionMs : 0).Us });
+            Maintain(new MaintainQueue(ModelWorld.Queue)
+            {
+                ExpiredUs = FindExpired(Model.Policy.IsDeclared ? Model.Policy.RetentionMs : 0).Us
+            });
             Follow();
             Model.Maintain();
         }

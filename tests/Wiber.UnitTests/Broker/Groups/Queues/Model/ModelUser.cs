@@ -34,7 +34,8 @@ internal sealed class ModelUser(ModelWorld world)
         MessageHeader[] headers = dueUs is null ? [] : [new(QueueJob.DueHeader, $"{dueUs}")];
         MessageOutcome stored = world.Node.Publish(ModelWorld.Topic, partition, message with { Headers = headers })[0];
         JobId position = world.PositionOf(ModelWorld.Topic, stored);
-        world.Note($"{(stored.Duplicate ? "repeat" : "start")} {ModelJob.Describe(position)} {message.Id} {message.Key} {dueUs - world.Node.WallUs}");
+        world.Note($"{(stored.Duplicate ? "repeat" : "start")} {ModelJob.Describe(position)} "
+            + $"{message.Id} {message.Key} {dueUs - world.Node.WallUs}");
         Model.Start(position, message with { Headers = headers }, isNoticed ? dueUs : null, stored.Duplicate);
     }
 
@@ -54,7 +55,9 @@ internal sealed class ModelUser(ModelWorld world)
         Array.ForEach(jobs, job => Model.Retry(job, Name));
     }
 
-    /// <summary>Publishes the copy of a letter and deletes the letter, as <c>wiber dead retry</c> does. The node's retry also signs it.</summary>
+    /// <summary>
+    /// Publishes the copy of a letter and deletes the letter, as <c>wiber dead retry</c> does. The node's retry also signs it.
+    /// </summary>
     public void SendBack()
     {
         if (world.Pick(Model.Current.Where(each => each is { Letter: not null, MayBeForgotten: false })) is not { Letter: { } letter } job)

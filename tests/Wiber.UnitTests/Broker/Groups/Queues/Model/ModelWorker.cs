@@ -20,7 +20,8 @@ internal sealed class ModelWorker(string name, ModelWorld world)
 
     private ModelQueue Model => world.Model;
 
-    private ExchangeJobs Poll => new(ModelWorld.Queue, name, LogIndex.Zero, _after) { IsolatesSuspects = true, Backoff = Model.Policy.Backoff };
+    private ExchangeJobs Poll =>
+        new(ModelWorld.Queue, name, LogIndex.Zero, _after) { IsolatesSuspects = true, Backoff = Model.Policy.Backoff };
 
     /// <summary>A member that joins again has crashed.</summary>
     public void Join()
@@ -65,7 +66,9 @@ internal sealed class ModelWorker(string name, ModelWorld world)
             // Like the leader, it proposes nothing if its outlook shows nothing to do.
             QueueOutlook outlook = world.Broker.Groups.Foresee(Poll, world.Node.Clocks.Timestamp, out _)!;
             JobScan? scan = Scan(outlook);
-            outcome = scan is null && outlook.AvailableCount == 0 ? new QueueOutcome([], _after) : Send(Poll with { Max = max, Scan = scan });
+            outcome = scan is null && outlook.AvailableCount == 0
+                ? new QueueOutcome([], _after)
+                : Send(Poll with { Max = max, Scan = scan });
         }
         while (outcome is { Jobs: [], IsScanApplied: true });
 
@@ -125,7 +128,10 @@ internal sealed class ModelWorker(string name, ModelWorld world)
         // With the policy, the state machine must ignore the settings in the command.
         bool usesPolicy = Model is { HasRows: true, Policy.IsDeclared: true } && !isPermanent;
         var failure = new FailedAttempt(job.Position, usesPolicy || isPermanent ? 1 : Model.Policy.Attempts) { Error = "failed" };
-        JobState? state = Send(Poll with { Failures = [failure], UsesPolicy = usesPolicy, Backoff = usesPolicy ? default : Poll.Backoff }).Failed[0];
+        JobState? state = Send(Poll with
+        {
+            Failures = [failure], UsesPolicy = usesPolicy, Backoff = usesPolicy ? default : Poll.Backoff
+        }).Failed[0];
         Model.Fail(job, isPermanent);
         Assert.Equal(job.AwaitsLetter, state?.Phase == JobPhase.Exhausted);
     }

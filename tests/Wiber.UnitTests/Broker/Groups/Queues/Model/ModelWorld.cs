@@ -22,7 +22,8 @@ internal sealed class ModelWorld : IDisposable
     {
         Random = new Random(seed);
         Node = new ModelNode(
-            usesSqlite, new JobBounds { WorkingSet = Random.Next(3, 9), RowsPerEntry = Random.Next(1, 5), OutcomesKept = Random.Next(1, 6) });
+            usesSqlite,
+            new JobBounds { WorkingSet = Random.Next(3, 9), RowsPerEntry = Random.Next(1, 5), OutcomesKept = Random.Next(1, 6) });
         Model = new ModelQueue(() => Node.WallUs, position => position.Offset < FindScanOffset(position.Partition));
         Workers = [new("w1", this), new("w2", this)];
     }
@@ -44,7 +45,8 @@ internal sealed class ModelWorld : IDisposable
 
     public static string? PayloadOf(StoredMessage? message) => message is { } found ? Encoding.UTF8.GetString(found.Open().Payload) : null;
 
-    public string? FindRecord(ModelJob job) => Broker.FindLatestOffset(OutputTopic, 0, Encoding.UTF8.GetBytes(RecordKeyOf(job))) is { } offset
+    public string? FindRecord(ModelJob job) =>
+        Broker.FindLatestOffset(OutputTopic, 0, Encoding.UTF8.GetBytes(RecordKeyOf(job))) is { } offset
         ? PayloadOf(Broker.FindMessage(OutputTopic, 0, offset))
         : null;
 
@@ -85,7 +87,8 @@ internal sealed class ModelWorld : IDisposable
     public JobId PositionOf(string topic, MessageOutcome stored) =>
         new(new TopicPartition(Broker.FindTopic(topic)!.Number, stored.Partition), stored.Offset);
 
-    public void Delete(JobId message) => Node.Apply(new DeleteMessage(message.Partition.Topic, message.Partition.Partition, message.Offset));
+    public void Delete(JobId message) =>
+        Node.Apply(new DeleteMessage(message.Partition.Topic, message.Partition.Partition, message.Offset));
 
     public void Dispose() => Node.Dispose();
 }
