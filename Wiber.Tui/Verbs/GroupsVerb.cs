@@ -90,7 +90,7 @@ internal static class GroupsVerb
                 Examples:
                   wiber groups delete billing
                 """,
-                group => $"Delete group {group} and its committed offsets? A queue also loses its policy and its dead jobs.",
+                group => $"Delete group {group} and its committed offsets? A queue also loses its policy and its unfinished and dead jobs.",
                 (client, group, cancellationToken) => client.DeleteGroupAsync(group, cancellationToken)));
     }
 

@@ -17,8 +17,8 @@ internal static class QueueStartVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("start", "Start a job, or one job for each line of standard input.", """
-            Prints one position per job, with which wiber jobs shows, cancels or waits for it. With --json, prints the results of
-            wiber send. A delayed job is postponed until it is due. If a job already has the ID, it keeps its payload and its time.
+            Prints one position per job, with which wiber jobs shows, cancels or waits for it. With --json, prints the results
+            of wiber send. A delayed job is postponed until it is due. If a job already has the ID, it keeps its payload and its time.
 
             With --wait, prints the jobs' output instead, in input order except for jobs that are retried. It exits with 1 if a job does
             not succeed, or if its kept output is missing or truncated. Ctrl+C ends only the wait.

@@ -119,7 +119,7 @@ public sealed class DeclaredQueueTests(ThreeStrictNodes shared) : IClassFixture<
             {
                 if (Interlocked.Increment(ref runs) == 1)
                 {
-                    await _cluster.Node(leader).KillAsync();
+                    await _cluster.Node(leader).KillAsync(CancellationToken.None);
                     message.FailPermanently("no such customer");
                 }
             },

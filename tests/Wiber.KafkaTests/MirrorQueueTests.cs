@@ -1,5 +1,4 @@
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Mirroring;
 using static Wiber.KafkaTests.MirrorClusters;

@@ -262,7 +262,7 @@ internal sealed class PublishConnection(
 
     private void AnswerStored(PipelinedMessage message, ApplyOutcome outcome, long? timestampUs, bool payloadDiffers = false)
     {
-        bool isCancelled = broker.RepeatsCancelledJob(outcome.Topic, outcome[0]);
+        bool isCancelled = broker.RepeatsCancelledJob(outcome, outcome[0]);
         output.Add((message, outcome, timestampUs, isCancelled, payloadDiffers), static (target, told) =>
         {
             MessageOutcome place = told.outcome[0];

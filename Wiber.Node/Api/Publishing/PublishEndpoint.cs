@@ -203,7 +203,7 @@ internal static class PublishAnswer
             WriteFields(json, outcome, message, ids[place.Part][place.Position], originals.FindTime(outcome, message));
             bool isWaiting = place.DeliverAt is not null && outcome.Topic == PlannedDelivery.WaitingTopic;
             if (!isWaiting
-                ? broker.RepeatsCancelledJob(outcome.Topic, message)
+                ? broker.RepeatsCancelledJob(outcome, message)
                 : taken.ElementAtOrDefault(place.Position) is var (partition, offset) && broker.IsCancelledJob(destination!, partition, offset))
             {
                 json.WriteBoolean("cancelled"u8, true);

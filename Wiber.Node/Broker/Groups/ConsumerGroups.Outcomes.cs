@@ -10,6 +10,10 @@ internal sealed partial class ConsumerGroups
     /// <summary>Whether a queue has cancelled the job of a message.</summary>
     public bool IsCancelled(JobId id) => Read(_ => FindJobs(id).Any(job => job.Status is JobStatus.Cancelling or JobStatus.Cancelled));
 
+    /// <summary>Whether a message's topic has a queue, and none of its queues knows a job of the message.</summary>
+    public bool IsUnknown(JobId id) =>
+        Read(_ => FindJobs(id).ToArray() is [_, ..] jobs && Array.TrueForAll(jobs, job => job.Status == JobStatus.Unknown));
+
     /// <summary>
     /// Whether a queue has yet to end the job of a message. Other groups count only if the topic has no queue, because they may just
     /// watch it. A message without any group waits for the first one.

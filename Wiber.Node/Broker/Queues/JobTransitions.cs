@@ -158,6 +158,7 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
         (JobId id, JobState before) = job;
         Touch(id.Partition);
         Job? loaded = Queue.Find(id);
+        JobId? kept = (loaded?.State ?? before).Note?.Record;
         bool staysInMemory = isLoaded || (next?.Phase == JobPhase.Waiting && (loaded is not null || Queue.Count < Bounds.RowsPerEntry));
         if (loaded is null)
         {
@@ -168,7 +169,12 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
             Edit.RemoveJob(loaded);
         }
 
-        next = next is { } state ? WithRecord(id, state, staysInMemory) : null;
+        next = next is { } state ? WithRecord(id, state, staysInMemory, kept) : null;
+        if (kept is not null && staysInMemory != (loaded is not null))
+        {
+            RowsOf(id.Partition).IndexRecordOfLoaded(id, kept.Value, staysInMemory ? 1 : -1);
+        }
+
         if (staysInMemory && loaded is not null)
         {
             Edit.UpdateJob(loaded, next!.Value);
@@ -182,7 +188,7 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
             AddRow(new JobSpan(id, row));
         }
 
-        if (before.Note?.Record is { } record && record != next?.Details.Record
+        if (kept is { } record && record != next?.Details.Record
             && record.Offset < RowsOf(id.Partition)[JobMark.RecordFront, JobRows.ScopeOf(record.Partition)])
         {
             Step.Topics.Remove(record);
@@ -195,14 +201,17 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
         }
     }
 
-    /// <summary>In a declared queue, a job that waits for a retry or a person keeps the record of its last attempt.</summary>
-    private JobState WithRecord(JobId id, JobState state, bool isInMemory)
+    /// <summary>
+    /// In a declared queue, a job that waits for a retry or a person keeps the record of its last attempt. It still does while it
+    /// runs again, because it may only be leased for its dead letter.
+    /// </summary>
+    private JobState WithRecord(JobId id, JobState state, bool isInMemory, JobId? kept = null)
     {
         JobId? record = !isInMemory && IsDeclared && state.Phase is JobPhase.Retrying or JobPhase.Postponed or JobPhase.Dead
             ? Step.Topics.FindLatest(
                 Step.Topics.FindName(id.Partition.Topic) + JobOutput.TopicSuffix,
                 JobOutput.KeyOf(Edit.Group.Name, id.Partition.Topic, id.Partition.Partition, id.Offset))
-            : null;
+            : state.IsRecord ? null : kept;
         return record == state.Note?.Record ? state : state with { Note = state.Details with { Record = record } };
     }
 

@@ -165,13 +165,12 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
         }
 
         int attempts = Math.Min(job.State.Attempts, int.MaxValue - 2) + 1;
+        JobNote failed = job.State.Details.KeepChange() with { Error = Fit(failure.Error), Record = job.State.Details.Record };
         JobState counted = job.State with
         {
             Attempts = attempts,
             IsSuspect = false,
-            Note = ledger.HasJobControl
-                ? Attribute(job.State.Details.KeepChange() with { Error = Fit(failure.Error) }, step, edit, command.Member)
-                : null,
+            Note = ledger.HasJobControl ? Attribute(failed, step, edit, command.Member) : null,
         };
         ledger.CountFailure();
         int attemptsMax = Policy?.Attempts ?? failure.AttemptsMax;

@@ -46,6 +46,19 @@ internal sealed class JobSteering(MessageBroker broker, LogProposer proposer, De
         return retried;
     }
 
+    public void Log(HttpRequest request, string action, string queue, JobId[] jobs)
+    {
+        if (jobs is [var first, ..])
+        {
+            logger.LogInformation(
+                "JOBS -> {By} {Action} {Count} of the jobs of queue {Queue}: {Positions}",
+                NameOf(request), action, jobs.Length, queue, Describe(first) + (jobs.Length > 1 ? $" to {Describe(jobs[^1])}" : ""));
+        }
+    }
+
+    private static string NameOf(HttpRequest request) =>
+        Caller.Of(request).Grant?.Name ?? request.HttpContext.Connection.RemoteIpAddress?.ToString() ?? "unknown";
+
     /// <summary>In order, so that cancellations advance the scan offset, and retries keep the order of a key.</summary>
     private static JobId[] Select(FoundJob[] jobs, Func<JobStatus, bool> applies) =>
         [.. jobs.Where(job => applies(job.Status)).Select(job => job.Id).Order(JobId.Order)];
@@ -57,7 +70,7 @@ internal sealed class JobSteering(MessageBroker broker, LogProposer proposer, De
             return [];
         }
 
-        string by = Caller.Of(request).Grant?.Name ?? request.HttpContext.Connection.RemoteIpAddress?.ToString() ?? "unknown";
+        string by = NameOf(request);
         GroupOutcome outcome = (await proposer.ProposeAsync(
             broker.Supports(ClusterFeature.JobRows) ? command with { By = by } : command, request)).Group!;
         if (outcome.Status != GroupStatus.Steered)
@@ -65,14 +78,7 @@ internal sealed class JobSteering(MessageBroker broker, LogProposer proposer, De
             throw new ProblemException(GroupProblems.Of(outcome.Status, command.Group));
         }
 
-        if (outcome.Steered is [var first, ..] steered)
-        {
-            logger.LogInformation(
-                "JOBS -> {By} {Action} {Count} of the jobs of queue {Queue}: {Positions}",
-                by, action, steered.Count, command.Group,
-                Describe(first.Id) + (steered.Count > 1 ? $" to {Describe(steered[^1].Id)}" : ""));
-        }
-
+        Log(request, action, command.Group, [.. outcome.Steered.Select(job => job.Id)]);
         return [.. outcome.Steered];
     }
 

@@ -66,7 +66,7 @@ internal sealed class JobsEndpoint(
         JobRange[] ranges = [.. wanted.Jobs.Select(delayed.Complete)];
         if (cancels)
         {
-            await delayed.CancelAsync(context, ranges);
+            steering.Log(context.Request, "cancelled", reader.Queue, await delayed.CancelAsync(context, ranges));
         }
 
         (JobRange? Delivered, QueueJob? Undelivered)[] found =

@@ -147,6 +147,20 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
 
     public void Remove(JobSpan row) => Change(row, -1);
 
+    /// <summary>Adds or removes the entry in <see cref="JobList.ByRecord"/> of a job that is in memory, and so has no row.</summary>
+    public void IndexRecordOfLoaded(JobId job, JobId record, int sign)
+    {
+        JobRowKey key = KeyOf(JobList.ByRecord, ScopeOf(record.Partition), record.Offset) with { Tie = Pack(job) };
+
+        // A job in memory can outlive the rows of its topic.
+        if (sign > 0 || table.Find(key) is not null)
+        {
+            Change(key, [], sign);
+        }
+    }
+
+    private static long Pack(JobId id) => ((long)id.Partition.Partition << OffsetBits) | id.Offset;
+
     private static JobList ListOf(in JobState state) => state.Details.End > 0 ? JobList.Outcomes : state.Phase switch
     {
         JobPhase.Waiting or JobPhase.Blocked or JobPhase.Unscanned => JobList.Waiting,
@@ -217,7 +231,7 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
         Change(KeyOf(ListOf(row.State), partition, row.End - 1), value, sign);
         foreach ((JobList index, long scope, long order) in IndexesOf(row.State))
         {
-            Change(KeyOf(index, scope, order) with { Tie = ((long)partition << OffsetBits) | row.Id.Offset }, [], sign);
+            Change(KeyOf(index, scope, order) with { Tie = Pack(row.Id) }, [], sign);
         }
     }
 

@@ -123,7 +123,10 @@ public sealed class GroupDeterminismTests : IDisposable
     public void The_entries_bring_about_everything_that_can_happen_to_a_group()
     {
         IEnumerable<GroupStatus> seen = new[] { 1, 2, 3, 4, 21, 22, 23 }.SelectMany(SeeAll);
-        Assert.Empty(Enum.GetValues<GroupStatus>().Where(status => status < GroupStatus.TooManyGroups).Except(seen));
+
+        // A reset needs several entries only with more rows than this workload has. JobModelTests lowers that bound.
+        Assert.Equal(
+            [GroupStatus.ResetIncomplete], Enum.GetValues<GroupStatus>().Where(status => status < GroupStatus.TooManyGroups).Except(seen));
 
         static IEnumerable<GroupStatus> SeeAll(int seed)
         {

@@ -44,6 +44,19 @@ public sealed class DelayedJobTests(SingleNode node) : IClassFixture<SingleNode>
     }
 
     [Fact]
+    public async Task A_delayed_job_that_went_with_its_queue_is_cancelled_for_a_second_start()
+    {
+        await _client.CreateQueueAsync(_queue);
+        OutgoingMessage[] jobs = [Tomorrow with { Id = "delayed" }, Tomorrow with { Id = "immediate", Delay = null }];
+        await _client.StartJobsAsync(_queue, jobs);
+        await _client.DeleteGroupAsync(_queue);
+        await _client.CreateQueueAsync(_queue);
+
+        // The new queue cannot know whether the other job ran.
+        Assert.Equal([true, false], (await _client.StartJobsAsync(_queue, jobs)).Select(job => job.Published.Cancelled));
+    }
+
+    [Fact]
     public async Task A_second_start_reports_the_existing_job_and_its_time()
     {
         await _client.CreateQueueAsync(_queue);

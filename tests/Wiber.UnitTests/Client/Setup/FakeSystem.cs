@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.Versioning;
 using Wiber.Client.Configuration;
 using Wiber.Client.Services;
@@ -43,8 +44,12 @@ internal sealed class FakeSystem : IDisposable
     public void WriteTool(string name, string body)
     {
         string path = Path.Combine(Tools, name);
-        File.WriteAllText(path, $"#!/bin/sh\necho \"$@\" >> \"$0.log\"\n{body}\n");
-        File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        File.WriteAllText($"{path}.source", $"#!/bin/sh\necho \"$@\" >> \"$0.log\"\n{body}\n");
+
+        // A process that another test starts can inherit a handle of this one for a moment, and a file that is open for writing
+        // cannot be executed. So another process writes the program.
+        using var install = Process.Start("install", ["-m", "700", $"{path}.source", path]);
+        install.WaitForExit();
     }
 }
 

@@ -87,10 +87,11 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
     public JobRange Complete(JobRange range) =>
         IsDelayed(range) && range.Id is null && FindPending(range) is { } pending ? Describe(pending).Job.ToRange() : range;
 
-    /// <summary>Deletes the messages of the jobs that have not been delivered. The queue cancels the others.</summary>
-    public Task CancelAsync(HttpContext context, IEnumerable<JobRange> ranges) => ranges.Where(IsDelayed).ToArray() is [_, ..] delayed
-        ? messages.DeleteAsync(context, () => delayed.Select(FindPending).OfType<StoredMessage>())
-        : Task.CompletedTask;
+    /// <summary>Deletes and returns the messages of the jobs that have not been delivered. The queue cancels the others.</summary>
+    public async Task<JobId[]> CancelAsync(HttpContext context, IEnumerable<JobRange> ranges) =>
+        ranges.Where(IsDelayed).ToArray() is [_, ..] delayed
+            ? await messages.DeleteAsync(context, () => delayed.Select(FindPending).OfType<StoredMessage>())
+            : [];
 
     /// <summary>Returns the position of a job that has been delivered, or else its description.</summary>
     public (JobRange? Delivered, QueueJob? Undelivered) Find(JobRange range)

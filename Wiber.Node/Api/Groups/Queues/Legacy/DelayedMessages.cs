@@ -2,6 +2,7 @@ using Wiber.Client.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using GroupDescription = Wiber.Client.Api.Groups.GroupDescription;
@@ -52,19 +53,22 @@ internal sealed class DelayedMessages(MessageBroker broker, DelayedDelivery dela
             page.NextOffset > offset && page.NextOffset < partition.EndOffset ? page.NextOffset : null);
     }
 
-    /// <summary>Deletes the messages that <paramref name="find"/> returns. No message is delivered in between.</summary>
-    public async Task DeleteAsync(HttpContext context, Func<IEnumerable<StoredMessage>> find)
+    /// <summary>Deletes and returns the messages that <paramref name="find"/> returns. No message is delivered in between.</summary>
+    public async Task<JobId[]> DeleteAsync(HttpContext context, Func<IEnumerable<StoredMessage>> find)
     {
+        JobId[] deleted = [];
         using (await delays.HoldAsync(context.RequestAborted))
         {
             if (broker.FindTopic(PlannedDelivery.WaitingTopic) is { } waiting)
             {
-                DeleteMessage[] commands = [.. find().Select(message => new DeleteMessage(waiting.Number, 0, message.Offset)).Distinct()];
-                await Task.WhenAll(commands.Select(command => proposer.ProposeAsync(command, context.Request)));
+                deleted = [.. find().Select(message => new JobId(new(waiting.Number, 0), message.Offset)).Distinct()];
+                await Task.WhenAll(
+                    deleted.Select(id => proposer.ProposeAsync(new DeleteMessage(waiting.Number, 0, id.Offset), context.Request)));
             }
         }
 
         delays.Wake();
+        return deleted;
     }
 
     /// <summary>

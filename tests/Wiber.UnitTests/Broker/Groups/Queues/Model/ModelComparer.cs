@@ -3,7 +3,6 @@ using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Background.Leases;
-using Wiber.Node.Broker.Queues;
 using GroupDescription = Wiber.Node.Broker.Groups.GroupDescription;
 using QueueCounts = Wiber.Node.Broker.Queues.QueueCounts;
 

@@ -94,7 +94,7 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
 
     public ModelRecord? Record { get; set; }
 
-    /// <summary>Whether it waits for a retry or a person in a declared queue.</summary>
+    /// <summary>Whether it has waited with this record for a retry or a person in a declared queue, and has not ended since.</summary>
     public bool KeepsRecord { get; set; }
 
     public static string Describe(JobId position) => $"{position.Partition.Partition}/{position.Offset}";

@@ -53,7 +53,7 @@ internal sealed partial class ModelQueue
     public void ExpireRecord(ModelJob job)
     {
         Assert.True(job.Record!.IsPastRetention, $"retention removed the record of {job} early");
-        Assert.False(job.KeepsRecord && !IsDue(job, job.Due.EarliestUs), $"retention removed the record that {job} keeps");
+        Assert.False(job.KeepsRecord, $"retention removed the record that {job} keeps");
         job.Record = null;
     }
 

@@ -106,7 +106,7 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
         Assert.True(HasFreeSlot(), $"{job} was leased while the queue is paused or at its limit");
         Assert.True(IsDue(job, job.Due.EarliestUs), $"{job} was leased, but is not due");
         Assert.True(FindBlocker(job) is null, $"{job} was leased before {FindBlocker(job)}, which has its key");
-        (job.State, job.Worker, job.KeepsRecord) = (JobStatus.Running, worker, false);
+        (job.State, job.Worker) = (JobStatus.Running, worker);
         job.AwaitsLetter = (job.HasFailedForGood || job.Attempts >= Policy.Attempts) && !job.MustRun;
     }
 
@@ -224,7 +224,7 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
 
     private void Set(ModelJob job, JobStatus state) =>
         (job.State, job.Worker, job.IsStarted, job.AwaitsLetter, job.IsDelayed, job.KeepsRecord) =
-            (state, null, false, false, false, KeepsRecord(state));
+            (state, null, false, false, false, KeepsRecord(state) || (job.KeepsRecord && state == JobStatus.Waiting));
 
     private void Count(JobStatus state, int change) => Totals = state switch
     {

@@ -141,7 +141,7 @@ internal sealed class ModelWorker(string name, ModelWorld world)
         world.Note($"{name} records {job}");
         string output = $"output {world.Node.Log.Count}";
         world.Node.Publish(ModelWorld.OutputTopic, 0, new TestMessage(output, Key: ModelWorld.RecordKeyOf(job)));
-        job.Record = new ModelRecord(output, world.Node.WallUs);
+        (job.Record, job.KeepsRecord) = (new ModelRecord(output, world.Node.WallUs), false);
     }
 
     public void StoreLetter(ModelJob job)
