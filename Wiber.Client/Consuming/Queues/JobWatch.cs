@@ -39,7 +39,7 @@ internal sealed class JobWatch
     /// <summary>The number of jobs in each state.</summary>
     public IEnumerable<KeyValuePair<string, int>> Counts => _counts.Where(each => each.Value > 0);
 
-    /// <summary>Whether the last poll found so many ended jobs that the next one follows without a pause.</summary>
+    /// <summary>Whether the next poll should start immediately, because the last one returned many finished jobs.</summary>
     public bool IsCatchingUp { get; private set; }
 
     /// <param name="polled">Receives the ascending indexes of the jobs that were read, beginning with all of them.</param>

@@ -137,7 +137,7 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
         }
     }
 
-    /// <summary>Ends a job that awaits its letter. Without a message, there is no letter.</summary>
+    /// <summary>Dead-letters a job. The dead letter is null if its message was removed.</summary>
     public void Bury(ModelJob job, JobId? letter)
     {
         (job.Letter, job.IsLetterExpired, job.HadLetter) = (letter, false, letter is not null);
