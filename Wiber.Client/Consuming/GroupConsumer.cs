@@ -42,7 +42,8 @@ public sealed class GroupConsumer : IWiberConsumer
     {
         Group = requests.Group;
         Member = requests.Member;
-        Warning = joined.Warning;
+        Warning = !joined.Paused ? joined.Warning
+            : PauseWatch.Describe(Group, options.Queue) + (joined.Warning is null ? "" : $"; {joined.Warning}");
         _time = client.Time;
         _timeLimit = options.TimeLimit;
         _shutdownGrace = options.ShutdownGrace;
@@ -67,7 +68,7 @@ public sealed class GroupConsumer : IWiberConsumer
     /// <summary>Gets the name of this member.</summary>
     public string Member { get; }
 
-    /// <inheritdoc cref="GroupAssignment.Warning"/>
+    /// <summary>The <see cref="GroupAssignment.Warning"/> of the join, and a notice if the group was paused then.</summary>
     internal string? Warning { get; }
 
     /// <summary>Gets the partitions currently assigned to this consumer. A queue worker has none.</summary>

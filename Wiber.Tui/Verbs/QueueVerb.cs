@@ -70,6 +70,7 @@ internal static class QueueVerb
     {
         var verb = new Verb("show", "Print the policy of a queue.", """
             With --json: {"queue", "topic", "policy": {"attempts", "pauseMs", "pauseMsMax", "timeLimitMs", "retentionMs", "keepOutput"}}.
+            A paused queue also has "paused": true.
 
             Examples:
               wiber queue show reports
@@ -143,6 +144,9 @@ internal static class QueueVerb
             ("unfinished and dead jobs", "never expire"),
             ("done jobs", policy.RetentionMs > 0 ? $"kept for {Time(policy.RetentionMs)}, with their IDs and records" : "no age limit"),
             ("output", policy.KeepOutput == true ? "kept" : "not kept"),
+            .. queue.Paused
+                ? [("state", $"paused; resume it with wiber groups resume {ShellQuote.Sh(queue.Queue)}")]
+                : Array.Empty<(string, string)>(),
         ];
         return string.Join('\n', rows.Select(row => $"{row.Name,-26}{row.Value}"));
     }

@@ -48,6 +48,10 @@ public sealed record QueueDescription
     /// <summary>Gets the policy, in which no value is null.</summary>
     public required QueuePolicy Policy { get; init; }
 
+    /// <summary>Gets a value indicating whether the queue is paused.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Paused { get; init; }
+
     /// <summary>Gets a warning if the request skipped existing messages or kept a different policy, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }

@@ -276,16 +276,25 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     {
         using var limit = new LinkedTimeout(client.Time, cancellationToken);
         limit.Restart(timeout ?? Timeout.InfiniteTimeSpan);
+        using var ended = new CancellationTokenSource();
+        var pauses = new PauseWatch(client, queue, Warn);
+        Task watching = pauses.RunAsync(ended.Token);
         try
         {
             return await wait(limit.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            string problem = $"the jobs of queue {queue} did not end within {timeout?.TotalSeconds:0.###} s: {_summary}";
+            string problem = $"the jobs of queue {queue} did not end within {timeout?.TotalSeconds:0.###} s: {_summary}"
+                + (pauses.IsPaused ? "; the queue is paused" : "");
             throw client.Outage is { } outage
                 ? new TimeoutException($"{problem}; the last attempt failed: {outage.Detail}", outage)
                 : new JobTimeoutException(problem);
+        }
+        finally
+        {
+            await ended.CancelAsync().ConfigureAwait(false);
+            await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

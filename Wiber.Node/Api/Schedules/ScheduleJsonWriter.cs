@@ -172,9 +172,14 @@ internal sealed class ScheduleJsonWriter(
         ScheduleState.Active when delays.SchedulesAhead.Contains(schedule) =>
             "its next occurrences were published while the clock was ahead; pause and resume the schedule to plan them again. "
                 + "The topic drops those whose messages it still has, so use a new schedule name to run them a second time",
+        ScheduleState.Active when schedule.Definition.SkipsIfUnfinished && FindPausedQueue(schedule) is { } queue =>
+            $"queue \"{queue}\" is paused, so its last run cannot finish, and it skips occurrences until you resume the queue",
         ScheduleState.Active when skipWatch.Skipping.TryGetValue(schedule.Name, out long skips) =>
             $"its last run is unfinished, so it has skipped {(skips == 1 ? "an occurrence" : $"{skips} occurrences in a row")}; "
                 + "if that job hangs, cancel it and give the worker a time limit",
         _ => null,
     };
+
+    private string? FindPausedQueue(StoredSchedule schedule) => broker.Groups.ListAwaitedQueues(schedule)
+        .FirstOrDefault(queue => broker.Groups.IsPaused(queue) && caller.May(ClientAction.DescribeGroup, queue));
 }

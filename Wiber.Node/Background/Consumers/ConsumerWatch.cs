@@ -1,16 +1,20 @@
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Background.Consumers;
 
 /// <summary>Finds the queues and groups that need an operator, so that a status request scans none. Paused ones are exempt.</summary>
-internal sealed class ConsumerWatch(ConsumerGroups groups) : IJob
+internal sealed class ConsumerWatch(ConsumerGroups groups, Func<IEnumerable<StoredSchedule>> listSchedules) : IJob
 {
     /// <summary>A worker that restarts after a crash is back within this time.</summary>
     public const long GraceMs = 10_000;
 
     /// <summary>The grace period if the last worker has stopped gracefully. An hourly worker is back within it.</summary>
     public const long PeriodicGraceMs = 2 * TimeSpan.MillisecondsPerHour;
+
+    /// <summary>Replaces <see cref="PeriodicGraceMs"/> while a schedule's run waits, because that run has a time.</summary>
+    public const long ScheduledGraceMs = 5 * TimeSpan.MillisecondsPerMinute;
 
     private readonly KafkaProgress _kafka = new();
     private Dictionary<Absence, long> _absentSinceMs = [];
@@ -41,12 +45,18 @@ internal sealed class ConsumerWatch(ConsumerGroups groups) : IJob
                 .Select(group => new Absence(group.Name, groups.FindLastLeave(group.Name))),
         ];
         _absentSinceMs = absences.ToDictionary(each => each, each => _absentSinceMs.GetValueOrDefault(each, nowMs));
-        _unattended = [.. absences.Where(each => nowMs - _absentSinceMs[each] >= each.AllowedMs).Select(each => each.Queue)];
+        HashSet<string>? awaited = null;
+        _unattended = [.. absences.Where(IsOverdue).Select(each => each.Queue)];
         IEnumerable<string> kafka = running.Where(group => group.Kind == GroupKind.Kafka).Select(group => group.Name).Union(_kafka.Watched);
         _stalled = _kafka.FindStalled(kafka.Select(groups.DescribeGroup).OfType<GroupDescription>(), nowMs);
         _stuck = [.. running.Where(group => group is { IsFailing: true, Kind: not GroupKind.Queue }).Select(group => group.Name).Union(_stalled)];
         ScannedCount = running.Sum(group => 1 + group.OffsetCount);
         return [];
+
+        bool IsOverdue(Absence absence) => nowMs - _absentSinceMs[absence] is var ms
+            && (ms >= absence.AllowedMs
+                || (ms >= ScheduledGraceMs
+                    && (awaited ??= [.. listSchedules().SelectMany(groups.ListAwaitedQueues)]).Contains(absence.Queue)));
     }
 
     /// <summary>Jobs that wait for a time or for a transaction need no worker yet.</summary>

@@ -1,3 +1,4 @@
+using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues.State;
@@ -21,6 +22,12 @@ internal sealed partial class ConsumerGroups
     public (ulong Index, bool MayBePeriodic) FindLastLeave(string queue) => Read(_ => _table.Find(queue) is { Queue.LastLeave: var leave } group
         ? (leave.Index, leave.Index > 0 ? leave.Reason == LeaveReason.Left : group.Totals.Done > 0)
         : default);
+
+    public bool IsPaused(string group) => Read(_ => _table.Find(group)?.IsPaused == true);
+
+    /// <summary>The queues that have yet to end a job of a schedule's recent runs.</summary>
+    public IEnumerable<string> ListAwaitedQueues(StoredSchedule schedule) => schedule.RecentRuns
+        .SelectMany(run => ListStates(run.Job)).Where(each => each.Status < JobStatus.Done).Select(each => each.Queue).Distinct();
 
     /// <summary>The queues with letters from before cluster version 8, by name, each with the number of dead jobs that it forgot.</summary>
     public (string Queue, long ForgottenCount, OldLetters[] Letters)[] ListOldLetters() => Read(_ => _table.Queues

@@ -43,7 +43,7 @@ internal sealed class DeliveryServices
         };
         Sessions = new GroupSessions(_broker.Groups, () => env.Jobs.NowMs, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);
         FailingWorkers = new FailingWorkers(_broker.Groups, () => status().Role == Role.Leader);
-        _consumers = new ConsumerWatch(_broker.Groups);
+        _consumers = new ConsumerWatch(_broker.Groups, () => _broker.Schedules.ToArray());
         _gapRisks = new GapRiskWatch(_broker, clocks.Expiry, () => env.Settings.Log.RetentionMs, () => env.Data.Log.Segments[^1].First.Previous);
         _skips = new SkipWatch(_broker);
         _transactions = new TransactionWatch(_broker, status, env.Logger);

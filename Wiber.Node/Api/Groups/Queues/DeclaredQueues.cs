@@ -18,6 +18,7 @@ internal static class DeclaredQueues
         {
             Queue = queue,
             Topic = policy.Topic,
+            Paused = broker.Groups.IsPaused(queue),
             Policy = new QueuePolicy
             {
                 Attempts = policy.Attempts,

@@ -1,5 +1,7 @@
+using Wiber.Node.Background.Consumers;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Background.Delays;
@@ -73,6 +75,26 @@ public sealed class SkippedOccurrenceTests
         {
             Assert.Empty(watch.Run(nowMs));
             return (int)watch.Skipping.GetValueOrDefault("a");
+        }
+    }
+
+    [Fact]
+    public void A_run_without_a_worker_is_reported_within_minutes_after_a_graceful_stop()
+    {
+        const long GraceMs = ConsumerWatch.ScheduledGraceMs;
+        _bench.Apply(new JoinGroup("q", "m", "", 1_000, [DeliveryBench.Topic]) { IsQueue = true });
+        _bench.Apply(new LeaveGroup("q", "m", LogIndex.Zero, LeaveReason.Left));
+        StoredSchedule[] schedules = _bench.Broker.Schedules.ToArray();
+        var watch = new ConsumerWatch(_bench.Broker.Groups, () => schedules);
+
+        Assert.Equal(["", "", "q"], [Scan(0), Scan(GraceMs - 1), Scan(GraceMs)]);
+        schedules = [];
+        Assert.Equal("", Scan(GraceMs + 1));
+
+        string Scan(long nowMs)
+        {
+            Assert.Empty(watch.Run(nowMs));
+            return string.Concat(watch.UnattendedQueues);
         }
     }
 

@@ -15,7 +15,7 @@ public sealed class ConsumerWatchTests
     {
         using var bench = new SqliteBench();
         bench.Publish([new TestMessage("job")]);
-        var watch = new ConsumerWatch(bench.Broker.Groups);
+        var watch = new ConsumerWatch(bench.Broker.Groups, () => []);
         foreach (long startMs in (long[])[0, 2 * graceMs])
         {
             bench.Apply(new JoinGroup("q", "m", "", 1_000, ["t"]) { IsQueue = true });
@@ -46,7 +46,7 @@ public sealed class ConsumerWatchTests
             Results = [new(new(queue.Partition, 0), 1, JobResultKind.Postponed) { DelayMs = 3_600_000 }]
         });
         queue.Crash("a");
-        var watch = new ConsumerWatch(queue.Groups.Groups);
+        var watch = new ConsumerWatch(queue.Groups.Groups, () => []);
 
         Assert.Empty(watch.Run(0).Concat(watch.Run(ConsumerWatch.GraceMs)));
 
@@ -59,7 +59,7 @@ public sealed class ConsumerWatchTests
         const long Limit = KafkaProgress.StalledMs;
         var bench = new GroupBench();
         bench.CreateTopic("t", 1, endOffset: 3);
-        var watch = new ConsumerWatch(bench.Groups);
+        var watch = new ConsumerWatch(bench.Groups, () => []);
         var profile = new KafkaProfile("k", "pod");
         Join();
         Assert.Equal((false, false), (IsStuck(0), IsStuck(Limit)));
