@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Api;
@@ -93,8 +94,15 @@ public sealed record ScheduleRun
     /// <summary>Gets the queue that runs the job, or null if there is none. Of several, it is the one with the worst outcome.</summary>
     public string? Queue { get; init; }
 
-    /// <summary>Gets the <see cref="QueueJob.State"/> in that queue, or null if there is no queue.</summary>
+    /// <summary>
+    /// Gets the <see cref="QueueJob.State"/> in that queue while the job is unfinished, and then the outcome of its whole run. It is null
+    /// if there is no queue.
+    /// </summary>
     public string? State { get; init; }
+
+    /// <summary>Gets the counts and times of the whole run, or null if it started without a queue or before an upgrade.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RunSummary? Run { get; init; }
 }
 
 /// <summary>Specifies the optional settings of a new <see cref="Schedule"/>.</summary>

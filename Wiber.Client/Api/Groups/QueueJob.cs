@@ -83,6 +83,18 @@ public sealed class QueueJob
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? ChangedAt { get; init; }
 
+    /// <summary>Gets the ID of the run that the job was started in, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Parent { get; init; }
+
+    /// <summary>Gets the ID of the run that a postponed job waits for, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? WaitsFor { get; init; }
+
+    /// <summary>Gets the run that begins with this job, or null if it is neither a parent nor was started by a schedule.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RunSummary? Run { get; init; }
+
     /// <summary>Null for a state of a later release, which counts as unfinished.</summary>
     internal JobStatus? Status => JobStatusNames.Parse(State);
 
@@ -115,7 +127,7 @@ public sealed class QueueJob
     /// <summary>Cancelling a dead job discards its dead letter.</summary>
     internal bool CanCancel => !HasEnded || Status == JobStatus.Dead;
 
-    internal bool CanRetry => Status is JobStatus.Retrying or JobStatus.Postponed or JobStatus.Dead;
+    internal bool CanRetry => Status is JobStatus.Retrying or JobStatus.Postponed or JobStatus.Dead && WaitsFor is null;
 
     /// <summary>Returns the job's position, which cancels, retries or awaits it.</summary>
     public JobRange ToRange() => Topic == PlannedDelivery.WaitingTopic && NextRetry is not null
@@ -130,4 +142,8 @@ public sealed class JobPage
 
     /// <summary>Gets the cursor of the next page, or null after the last page. A page that has a cursor can be empty.</summary>
     public string? Next { get; init; }
+
+    /// <summary>Gets the run whose jobs are listed across queues, or null in a page of one queue.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RunSummary? Run { get; init; }
 }

@@ -1,0 +1,36 @@
+using System.Text.Json.Serialization;
+
+namespace Wiber.Client.Api.Groups;
+
+/// <summary>Describes a run: a job, the jobs that name it as their parent, and theirs. The counts include that first job.</summary>
+public sealed class RunSummary
+{
+    /// <summary>Gets the run's ID: <c>SCHEDULE@TIME</c> if a schedule started it, or else <c>QUEUE/ID</c> of its first job.</summary>
+    public required string Id { get; init; }
+
+    /// <summary>
+    /// Gets the outcome: <c>running</c> while a job is unfinished, or else <c>dead</c> if a job is, <c>cancelled</c> if a job was, and
+    /// otherwise <c>done</c>.
+    /// </summary>
+    public string State =>
+        (Unfinished > 0 ? JobStatus.Running : Dead > 0 ? JobStatus.Dead : Cancelled > 0 ? JobStatus.Cancelled : JobStatus.Done).ToName();
+
+    /// <summary>Gets the number of jobs that have not ended.</summary>
+    public long Unfinished { get; init; }
+
+    /// <summary>Gets the number of jobs that succeeded.</summary>
+    public long Done { get; init; }
+
+    /// <summary>Gets the number of dead jobs.</summary>
+    public long Dead { get; init; }
+
+    /// <summary>Gets the number of jobs that were cancelled, have expired, or were deleted with their queue.</summary>
+    public long Cancelled { get; init; }
+
+    /// <summary>Gets when the run started.</summary>
+    public DateTimeOffset StartedAt { get; init; }
+
+    /// <summary>Gets when its last job ended, or null while a job is unfinished.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? EndedAt { get; init; }
+}
