@@ -18,7 +18,12 @@ public sealed partial class WiberClient
     /// <summary>Callers start and await jobs one by one, and each request in flight takes a connection.</summary>
     internal const int JobRequestsMax = 16;
 
+    private const int JobLongPollsMax = 8;
+
     private const int QueuePollMs = 250;
+
+    /// <summary>Long polls have a limit of their own, so that they cannot delay a start or a cancellation.</summary>
+    internal SemaphoreSlim JobLongPolls { get; }
 
     /// <summary>Gets a page of a queue's jobs, ordered by topic, partition and offset.</summary>
     /// <param name="queue">The queue name.</param>
@@ -90,7 +95,7 @@ public sealed partial class WiberClient
     /// <summary>Waits until the jobs have ended, and returns them in the given order. The wait outlasts an outage.</summary>
     /// <param name="queue">The queue name.</param>
     /// <param name="jobs">The positions of the jobs' messages.</param>
-    /// <param name="progress">Receives the last known state of all the jobs. A poll refreshes up to 2,000 of them.</param>
+    /// <param name="progress">Receives the last known state of all the jobs, about once a second.</param>
     /// <param name="cancellationToken">The token to cancel the wait. The jobs are not affected.</param>
     /// <exception cref="WiberApiException">A request was rejected, or the first one timed out.</exception>
     public async Task<IReadOnlyList<QueueJob>> WaitForJobsAsync(
@@ -99,10 +104,26 @@ public sealed partial class WiberClient
         IProgress<IReadOnlyList<QueueJob>>? progress = null,
         CancellationToken cancellationToken = default)
     {
-        var watch = new JobWatch(this, queue, await SendJobsAsync(queue, "status", jobs, cancellationToken).ConfigureAwait(false));
-        await watch.RunAsync(_ => (watch.IsCatchingUp ? null : progress)?.Report([.. watch.Jobs]), cancellationToken).ConfigureAwait(false);
+        var watch = new JobWatch(
+            new JobStatusReader(this, queue),
+            await SendJobsAsync(queue, "status", jobs, cancellationToken).ConfigureAwait(false));
+        await watch.RunAsync(_ => (watch.IsRefreshed ? progress : null)?.Report([.. watch.Jobs]), cancellationToken)
+            .ConfigureAwait(false);
         return watch.Jobs;
     }
+
+    /// <summary>
+    /// Waits for jobs, and yields each with the output of its last attempt, or null. The jobs keep the given order, except that a
+    /// job that is retried does not hold back later ones. Outputs are read in batches as you enumerate. The wait outlasts an
+    /// outage.
+    /// </summary>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="jobs">The positions of the jobs' messages.</param>
+    /// <param name="cancellationToken">The token to cancel the wait. The jobs are not affected.</param>
+    /// <exception cref="WiberApiException">A request was rejected, or the first one timed out.</exception>
+    public IAsyncEnumerable<(QueueJob Job, JobOutput? Output)> ReceiveJobsAsync(
+        string queue, IEnumerable<JobRange> jobs, CancellationToken cancellationToken = default) =>
+        new JobControl(this, queue, _ => { }) { RequiresQueue = true }.ReceiveAsync([.. jobs], timeout: null, cancellationToken);
 
     /// <summary>Limits the running jobs of a queue across all workers. Creates the queue if it does not exist.</summary>
     /// <param name="queue">The queue name.</param>
@@ -223,25 +244,70 @@ public sealed partial class WiberClient
             range => Enumerable.Range(0, range.Count ?? 1), (range, i) => range with { Offset = range.Offset + i, Count = null });
         foreach (JobRange[] chunk in singles.Chunk(JobsPerRequest))
         {
-            byte[] body = Encoding.UTF8.GetBytes(
-                "{\"jobs\":" + JsonSerializer.Serialize(chunk, WiberJsonContext.Default.IReadOnlyListJobRange) + "}");
-            JobPage page = await SendToQueueAsync(
-                HttpMethod.Post, queue, $"jobs/{action}", body, WiberJsonContext.Default.JobPage, cancellationToken)
-                .ConfigureAwait(false);
+            JobPage page = await PostJobsAsync(queue, action, chunk, TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
             states.AddRange(page.Jobs.Count == chunk.Length ? page.Jobs : throw NotOfThisApi(null));
         }
 
         return states;
     }
 
-    private async Task<T> SendToQueueAsync<T>(
+    /// <summary>
+    /// Reads the state of the first of up to 1,000 single jobs, and of as many further ones as the node returns.
+    /// </summary>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="jobs">The jobs.</param>
+    /// <param name="wait">How long the node waits for the first job to end.</param>
+    /// <param name="includesOutput">Whether the page has the outputs.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    internal async Task<JobPage> ReadJobsAsync(
+        string queue, JobRange[] jobs, TimeSpan wait, bool includesOutput, CancellationToken cancellationToken)
+    {
+        string action = string.Create(
+            CultureInfo.InvariantCulture,
+            $"status?waitMs={(long)wait.TotalMilliseconds}{(includesOutput ? "&output=true" : "")}");
+        JobPage page = await PostJobsAsync(queue, action, jobs, wait, cancellationToken).ConfigureAwait(false);
+        return page.Jobs.Count > 0 && page.Jobs.Count <= jobs.Length ? page : throw NotOfThisApi(null);
+    }
+
+    private Task<JobPage> PostJobsAsync(
+        string queue, string action, JobRange[] singles, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        var ranges = new List<JobRange>();
+        foreach (JobRange job in singles)
+        {
+            if (ranges is [.., { Id: null, Topic: not PlannedDelivery.WaitingTopic } last]
+                && job == last with { Offset = last.Offset + (last.Count ?? 1), Count = null })
+            {
+                ranges[^1] = last with { Count = (last.Count ?? 1) + 1 };
+            }
+            else
+            {
+                ranges.Add(job);
+            }
+        }
+
+        byte[] body = Encoding.UTF8.GetBytes(
+            "{\"jobs\":" + JsonSerializer.Serialize(ranges, WiberJsonContext.Default.IReadOnlyListJobRange) + "}");
+        return SendToQueueAsync(
+            HttpMethod.Post, queue, $"jobs/{action}", body, WiberJsonContext.Default.JobPage, wait, cancellationToken);
+    }
+
+    private Task<T> SendToQueueAsync<T>(
         HttpMethod method, string queue, string path, byte[] body, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+        where T : class => SendToQueueAsync(method, queue, path, body, type, TimeSpan.Zero, cancellationToken);
+
+    private async Task<T> SendToQueueAsync<T>(
+        HttpMethod method, string queue, string path, byte[] body, JsonTypeInfo<T> type, TimeSpan wait,
+        CancellationToken cancellationToken)
         where T : class
     {
         RequireQueues();
         try
         {
-            ApiRequest request = Change(method, $"{GroupPath(queue)}/{path}", body) with { Limit = _jobLimit };
+            ApiRequest request = Change(method, $"{GroupPath(queue)}/{path}", body);
+            request = wait > TimeSpan.Zero
+                ? request with { Timeout = request.Timeout + wait, AttemptTimeout = request.AttemptTimeout + wait, Wait = wait }
+                : request with { Limit = _jobLimit };
             return Read(await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false), type);
         }
         catch (WiberApiException error) when (error.Code == "unknown_path")

@@ -91,6 +91,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         _publishLimit = new SemaphoreSlim(RequestsAtOnceMax);
         _readLimit = new SemaphoreSlim(RequestsAtOnceMax);
         _jobLimit = new SemaphoreSlim(JobRequestsMax);
+        JobLongPolls = new SemaphoreSlim(JobLongPollsMax);
     }
 
     private WiberClient(WiberClient other, string? token)
@@ -102,6 +103,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         _publishLimit = other._publishLimit;
         _readLimit = other._readLimit;
         _jobLimit = other._jobLimit;
+        JobLongPolls = other.JobLongPolls;
     }
 
     /// <summary>

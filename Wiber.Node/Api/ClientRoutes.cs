@@ -80,7 +80,7 @@ internal sealed class ClientRoutes(IServiceProvider services, RequestKinds kinds
         routes.MapPost("/v1/groups/{group}/resume", ToLeader(WithoutQuery(context => groups.HandlePauseAsync(context, false))));
         routes.MapPost("/v1/groups/{group}/limit", ToLeader(WithoutQuery(groups.HandleLimitAsync)));
         routes.MapGet("/v1/groups/{group}/jobs", jobs.HandleListAsync);
-        routes.MapPost("/v1/groups/{group}/jobs/status", WithoutQuery(jobs.HandleStatusAsync));
+        routes.MapPost("/v1/groups/{group}/jobs/status", jobs.HandleStatusAsync);
         routes.MapPost("/v1/groups/{group}/jobs/cancel", ToLeader(WithoutQuery(jobs.HandleCancelAsync)));
         routes.MapPost("/v1/groups/{group}/jobs/retry", ToLeader(WithoutQuery(jobs.HandleRetryAsync)));
         routes.MapPut("/v1/groups/{group}/members/{member}", ToLeader(WithoutQuery(members.HandleJoinAsync)));

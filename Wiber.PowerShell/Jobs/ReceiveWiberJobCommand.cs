@@ -35,8 +35,6 @@ namespace Wiber.PowerShell.Jobs;
 [OutputType(typeof(PSObject))]
 public sealed class ReceiveWiberJobCommand : JobCommand
 {
-    private const int ConcurrentReadsMax = 16;
-
     private static readonly Failure Missing = new(
         "NoJobOutput", ErrorCategory.ObjectNotFound, "Run Get-WiberJob to see the state of the job.", EndsPipeline: false);
 
@@ -77,27 +75,12 @@ public sealed class ReceiveWiberJobCommand : JobCommand
 
     private protected override void Apply(ClusterConnection connection, JobControl control, JobRange[] jobs)
     {
-        IEnumerable<IReadOnlyList<QueueJob>> batches = Wait
-            ? Enumerate(token => control.WaitInOrderAsync(jobs, (TimeSpan?)Timeout, token))
-            : [Await(token => ApplyAsync(control, jobs, token))];
-        foreach (IReadOnlyList<QueueJob> batch in batches)
+        IReadOnlyList<QueueJob>? states = Wait ? null : Await(token => ApplyAsync(control, jobs, token));
+        foreach ((QueueJob job, JobOutput? output) in Enumerate(
+            token =>
+                states is null ? control.ReceiveAsync(jobs, (TimeSpan?)Timeout, token) : control.AddOutputsAsync(states, token)))
         {
-            WriteJobs(connection, control, batch);
-        }
-    }
-
-    private void WriteJobs(ClusterConnection connection, JobControl control, IReadOnlyList<QueueJob> jobs)
-    {
-        var reads = new Queue<Task<JobOutput?>>();
-        for (int i = 0; i < jobs.Count; i++)
-        {
-            while (reads.Count < Math.Min(ConcurrentReadsMax, jobs.Count - i))
-            {
-                reads.Enqueue(control.WaitForOutputAsync(jobs[i + reads.Count], Wait ? (TimeSpan?)Timeout : TimeSpan.Zero, StopToken));
-            }
-
-            AwaitStarted(reads.Peek());
-            WriteJob(jobs[i], new WiberJob(jobs[i], connection.ConfigOrAddresses), reads.Dequeue().Result);
+            WriteJob(job, new WiberJob(job, connection.ConfigOrAddresses), output);
         }
     }
 

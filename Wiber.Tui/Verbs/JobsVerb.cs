@@ -146,14 +146,21 @@ internal static class JobsVerb
         Add(runner, parent, verb, needsSelection: true, async (context, client, queue, selection) =>
         {
             (bool hasMatch, bool isComplete) = (false, true);
-            await foreach (QueueJob job in selection.ReadAsync(client, context, queue).SelectMany(page => page))
+            var control = new JobControl(client, queue, _ => { });
+            await foreach (IReadOnlyList<QueueJob> page in selection.ReadAsync(client, context, queue))
             {
-                hasMatch = true;
+                hasMatch |= page.Count > 0;
                 if (context.Arguments.GetValue(onlyOutput))
                 {
-                    isComplete &= await JobOutputPrinter.PrintAsync(context, job, await client.GetLastOutputAsync(job, context.CancellationToken));
+                    await foreach ((QueueJob job, JobOutput? output) in control.AddOutputsAsync(page, context.CancellationToken))
+                    {
+                        isComplete &= await JobOutputPrinter.PrintAsync(context, job, output);
+                    }
+
+                    continue;
                 }
-                else
+
+                foreach (QueueJob job in page)
                 {
                     context.Output.WriteLine(context.IsJson
                         ? JsonLine.Of(job)

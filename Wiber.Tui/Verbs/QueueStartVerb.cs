@@ -103,12 +103,10 @@ internal static class QueueStartVerb
         using var progress = new ProgressLine(context.Streams) { IsHidden = context.Streams.IsOutputTerminal || jobs.Count < 2 };
         var control = new JobControl(client, queue.Queue, progress.Show) { Warn = progress.Warn };
         bool isComplete = true;
-        await foreach (IReadOnlyList<QueueJob> ended in control.WaitInOrderAsync(jobs, timeout: null, context.CancellationToken))
+        await foreach ((QueueJob job, JobOutput? output) in control.ReceiveAsync(jobs, timeout: null, context.CancellationToken))
         {
-            foreach (QueueJob job in ended.Where(
-                job => queue.Policy.KeepOutput == true || job is not { Status: JobStatus.Done, LastAttempt: null }))
+            if (queue.Policy.KeepOutput == true || job is not { Status: JobStatus.Done, LastAttempt: null })
             {
-                JobOutput? output = await control.WaitForOutputAsync(job, timeout: null, context.CancellationToken);
                 isComplete &= await JobOutputPrinter.PrintAsync(context, job, output);
             }
         }

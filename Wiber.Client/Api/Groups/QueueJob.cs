@@ -124,6 +124,9 @@ public sealed class QueueJob
 
     internal bool HasEnded => Status >= JobStatus.Done;
 
+    /// <summary>Whether an unfinished job has a failed attempt.</summary>
+    internal bool HasFailed => Attempts > (Status == JobStatus.Running ? 1 : 0);
+
     /// <summary>Cancelling a dead job discards its dead letter.</summary>
     internal bool CanCancel => !HasEnded || Status == JobStatus.Dead;
 
@@ -146,4 +149,9 @@ public sealed class JobPage
     /// <summary>Gets the run whose jobs are listed across queues, or null in a page of one queue.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public RunSummary? Run { get; init; }
+
+    /// <summary>The outputs of those jobs that have one, or null if they were not requested.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal IReadOnlyList<JobOutput>? Outputs { get; set; }
 }

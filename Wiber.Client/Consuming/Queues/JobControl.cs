@@ -14,12 +14,13 @@ namespace Wiber.Client.Consuming.Queues;
 internal sealed class JobControl(WiberClient client, string queue, Action<ProgressReport> progress)
 {
     private const int ReportedErrorsMax = 100;
+    private const string NoResponse = "the cluster has not responded";
 
     /// <summary>An expired job can be neither retried nor cancelled, so a wait reports it only as long as the doctor does.</summary>
     private static readonly TimeSpan ExpiredAgeMax = TimeSpan.FromHours(24);
 
     private readonly HashSet<string> _reportedErrors = [];
-    private string _summary = "the cluster has not responded";
+    private string _summary = NoResponse;
 
     private delegate void PollHandler(IReadOnlyList<QueueJob> jobs, IEnumerable<int> polled);
 
@@ -28,6 +29,11 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
 
     /// <summary>Receives each new error of a job that is retried, instead of <see cref="Warn"/>.</summary>
     public Action<string>? OnFailedAttempt { get; init; }
+
+    /// <summary>
+    /// Whether a wait for given jobs fails if the queue does not exist, instead of waiting for its first worker.
+    /// </summary>
+    public bool RequiresQueue { get; init; }
 
     /// <summary>Why the last cancellation or retry left a job unchanged, for each such job.</summary>
     public Dictionary<QueueJob, string> Errors { get; } = [];
@@ -101,7 +107,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     /// <summary>Waits for given jobs.</summary>
     /// <exception cref="TimeoutException">A job has not ended within the timeout.</exception>
     public Task<IReadOnlyList<QueueJob>> WaitAsync(IReadOnlyList<JobRange> jobs, TimeSpan? timeout, CancellationToken cancellationToken) =>
-        WaitAsync(jobs, polled: null, timeout, cancellationToken);
+        WaitAsync(new JobStatusReader(client, queue), jobs, polled: null, timeout, cancellationToken);
 
     /// <summary>
     /// Waits for the first worker, and then for the jobs that match. Without a filter, these are the unfinished, dead and recently
@@ -119,33 +125,51 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
                 await AddFailedAsync(jobs, token).ConfigureAwait(false);
             }
 
-            return await WatchAsync(jobs.DistinctBy(job => job.ToRange()), polled: null, token).ConfigureAwait(false);
+            var watch = new JobWatch(new JobStatusReader(client, queue), jobs.DistinctBy(job => job.ToRange()));
+            return await WatchAsync(watch, polled: null, token).ConfigureAwait(false);
         },
         timeout,
         cancellationToken);
 
     /// <summary>
-    /// Waits for given jobs, and yields them as <see cref="JobTurns"/> does. After a timeout, all that have ended are yielded.
+    /// Waits for given jobs, and yields them with their output in the order of <see cref="JobTurns"/>. After a timeout, all that
+    /// have ended are yielded.
     /// </summary>
     /// <exception cref="TimeoutException">A job has not ended within the timeout.</exception>
-    public async IAsyncEnumerable<IReadOnlyList<QueueJob>> WaitInOrderAsync(
+    public async IAsyncEnumerable<(QueueJob Job, JobOutput? Output)> ReceiveAsync(
         IReadOnlyList<JobRange> jobs, TimeSpan? timeout, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        // Polling continues while the caller is busy, so that a slow caller does not cause the timeout.
-        var released = Channel.CreateUnbounded<IReadOnlyList<QueueJob>>();
+        // Polling continues while the caller is busy, so that a slow caller does not cause the timeout. Only the states
+        // accumulate.
+        var released = Channel.CreateUnbounded<QueueJob>();
         var turns = new JobTurns();
+        var reader = new JobStatusReader(client, queue) { ExpectsOutput = true };
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task waiting = WaitAsync(
-            jobs, (states, indexes) => released.Writer.TryWrite(turns.Release(states, indexes)), timeout, ending.Token);
-        Task closing = waiting.ContinueWith(_ => released.Writer.Complete(), TaskScheduler.Default);
+        Task waiting =
+            WaitAsync(reader, jobs, (states, indexes) => Release(turns.Release(states, indexes)), timeout, ending.Token);
+        Task closing = waiting.ContinueWith(
+            _ =>
+            {
+                Release(turns.ListUnreleased());
+                released.Writer.Complete();
+            },
+            TaskScheduler.Default);
         try
         {
-            await foreach (IReadOnlyList<QueueJob> ended in released.Reader.ReadAllAsync(cancellationToken).ConfigureAwait(false))
+            while (await released.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
             {
-                yield return ended;
+                var ended = new List<QueueJob>();
+                while (released.Reader.TryRead(out QueueJob? job))
+                {
+                    ended.Add(job);
+                }
+
+                await foreach (var result in AddOutputsAsync(reader, ended, timeout, cancellationToken).ConfigureAwait(false))
+                {
+                    yield return result;
+                }
             }
 
-            yield return turns.ListUnreleased();
             await waiting.ConfigureAwait(false);
         }
         finally
@@ -153,25 +177,14 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
             await ending.CancelAsync().ConfigureAwait(false);
             await closing.ConfigureAwait(false);
         }
+
+        void Release(List<QueueJob> ended) => ended.ForEach(job => released.Writer.TryWrite(job));
     }
 
-    /// <summary>Reads the output of an awaited job. Like the wait, it outlasts an outage, up to the same timeout.</summary>
-    /// <exception cref="WiberApiException">The request was rejected, or the outage has outlasted the timeout.</exception>
-    public async Task<JobOutput?> WaitForOutputAsync(QueueJob job, TimeSpan? timeout, CancellationToken cancellationToken)
-    {
-        long start = client.Time.GetTimestamp();
-        while (true)
-        {
-            try
-            {
-                return await client.GetLastOutputAsync(job, cancellationToken).ConfigureAwait(false);
-            }
-            catch (WiberApiException error) when (error.IsTransient && !(client.Time.GetElapsedTime(start) >= timeout))
-            {
-                await Task.Delay(RequestLimits.RetryPause, client.Time, cancellationToken).ConfigureAwait(false);
-            }
-        }
-    }
+    /// <summary>Yields jobs whose states were just read, each with the output of its last attempt.</summary>
+    public IAsyncEnumerable<(QueueJob Job, JobOutput? Output)> AddOutputsAsync(
+        IReadOnlyList<QueueJob> jobs, CancellationToken cancellationToken) =>
+        AddOutputsAsync(new JobStatusReader(client, queue), jobs, outageMax: TimeSpan.Zero, cancellationToken);
 
     /// <summary>Reports the errors that prolong the wait. The result has those of the jobs that have ended.</summary>
     public void ReportErrors(IEnumerable<QueueJob> jobs)
@@ -196,19 +209,67 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     private static string Summarize(IEnumerable<KeyValuePair<string, int>> counts) =>
         string.Join(", ", counts.OrderBy(each => each.Key, StringComparer.Ordinal).Select(each => $"{each.Value} {each.Key}"));
 
-    private Task<IReadOnlyList<QueueJob>> WaitAsync(
-        IReadOnlyList<JobRange> jobs, PollHandler? polled, TimeSpan? timeout, CancellationToken cancellationToken) => LimitAsync(
-        async token =>
-        {
-            await WaitForWorkerAsync([.. jobs.Select(job => job.Topic).Distinct()], token).ConfigureAwait(false);
-            return await WatchAsync(await ReadAsync(jobs, token).ConfigureAwait(false), polled, token).ConfigureAwait(false);
-        },
-        timeout,
-        cancellationToken);
-
-    private async Task<IReadOnlyList<QueueJob>> WatchAsync(IEnumerable<QueueJob> jobs, PollHandler? polled, CancellationToken token)
+    /// <exception cref="WiberApiException">
+    /// A request was rejected, or an outage has outlasted <paramref name="outageMax"/>.
+    /// </exception>
+    private async IAsyncEnumerable<(QueueJob Job, JobOutput? Output)> AddOutputsAsync(
+        JobStatusReader reader, IReadOnlyList<QueueJob> jobs, TimeSpan? outageMax,
+        [EnumeratorCancellation] CancellationToken token)
     {
-        var watch = new JobWatch(client, queue, jobs);
+        for (int next = 0; next < jobs.Count;)
+        {
+            JobOutput?[]? outputs = null;
+            for (long start = client.Time.GetTimestamp(); outputs is null;)
+            {
+                try
+                {
+                    outputs = await reader.ReadOutputsAsync(jobs.Skip(next), token).ConfigureAwait(false);
+                }
+                catch (WiberApiException error) when (error.IsTransient && !(client.Time.GetElapsedTime(start) >= outageMax))
+                {
+                    await Task.Delay(RequestLimits.RetryPause, client.Time, token).ConfigureAwait(false);
+                }
+            }
+
+            foreach (JobOutput? output in outputs)
+            {
+                yield return (jobs[next++], output);
+            }
+        }
+    }
+
+    private Task<IReadOnlyList<QueueJob>> WaitAsync(
+        JobStatusReader reader, IReadOnlyList<JobRange> jobs, PollHandler? polled, TimeSpan? timeout,
+        CancellationToken cancellationToken)
+    {
+        return LimitAsync(RunAsync, timeout, cancellationToken);
+
+        Task CheckWorkerAsync(CancellationToken token) =>
+            WaitForWorkerAsync([.. jobs.Select(job => job.Topic).Distinct()], token);
+
+        async Task<IReadOnlyList<QueueJob>> RunAsync(CancellationToken token)
+        {
+            JobWatch watch;
+            try
+            {
+                // Jobs that end promptly show that there is a worker.
+                watch = new(reader, await ReadAsync(jobs, token).ConfigureAwait(false))
+                {
+                    OnIdle = RequiresQueue ? null : CheckWorkerAsync,
+                };
+            }
+            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup && !RequiresQueue)
+            {
+                await CheckWorkerAsync(token).ConfigureAwait(false);
+                watch = new(reader, await ReadAsync(jobs, token).ConfigureAwait(false));
+            }
+
+            return await WatchAsync(watch, polled, token).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<IReadOnlyList<QueueJob>> WatchAsync(JobWatch watch, PollHandler? polled, CancellationToken token)
+    {
         await watch.RunAsync(Report, token).ConfigureAwait(false);
         return watch.Jobs;
 
@@ -231,6 +292,8 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
 
     private async Task WaitForWorkerAsync(string[] topics, CancellationToken token)
     {
+        string summary = _summary;
+
         void NoteWaiting()
         {
             _summary = "the queue has not had a worker yet";
@@ -240,7 +303,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         void NoteNoWorker() => Warn?.Invoke($"queue {queue} has no worker, so its jobs wait until one starts");
 
         await client.WaitForFirstWorkerAsync(queue, topics, NoteWaiting, NoteNoWorker, token).ConfigureAwait(false);
-        _summary = "the jobs are still being listed";
+        _summary = summary == NoResponse ? "the jobs are still being listed" : summary;
     }
 
     private async Task AddFailedAsync(List<QueueJob> jobs, CancellationToken token)

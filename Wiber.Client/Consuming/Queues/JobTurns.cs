@@ -17,7 +17,7 @@ internal sealed class JobTurns
     {
         _jobs = jobs;
         List<QueueJob> released = [.. polled.Where(i => i < _turn && jobs[i].HasEnded).Select(i => jobs[i])];
-        for (; _turn < jobs.Count && (jobs[_turn].HasEnded || HasFailed(jobs[_turn])); _turn++)
+        for (; _turn < jobs.Count && (jobs[_turn].HasEnded || jobs[_turn].HasFailed); _turn++)
         {
             if (jobs[_turn].HasEnded)
             {
@@ -30,6 +30,4 @@ internal sealed class JobTurns
 
     /// <summary>Returns the jobs that have ended, but still wait for their turn.</summary>
     public List<QueueJob> ListUnreleased() => [.. _jobs.Skip(_turn).Where(job => job.HasEnded)];
-
-    private static bool HasFailed(QueueJob job) => job.Attempts > (job.Status == JobStatus.Running ? 1 : 0);
 }

@@ -5,26 +5,35 @@ using Wiber.Client.Api.Groups;
 namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>
-/// Polls jobs until they have ended. The load on the leader follows the jobs that end, not those that wait: a poll reads the first
-/// unfinished jobs, which usually end next, and one page of the others in rotation.
+/// Follows jobs until they have ended. The load on the node follows the jobs that end, not those that wait: a long poll returns
+/// the first jobs as they end. About once a second, a refresh reads one page of the first unfinished jobs, and one of the others
+/// in rotation.
 /// </summary>
 internal sealed class JobWatch
 {
-    private const int PauseMsMin = 25;
-    private const int PauseMsMax = 1_000;
+    private const int WaitMsMin = 25;
+    private const int RefreshMs = 1_000;
 
-    private readonly WiberClient _client;
-    private readonly string _queue;
+    /// <summary>
+    /// While more jobs than this are unfinished, those that end within <see cref="WaitMsMin"/> share a request.
+    /// </summary>
+    private const int BatchedJobsMin = 100;
+
+    private const byte Pending = 0;
+    private const byte Failed = 1;
+    private const byte Ended = 2;
+
+    private readonly JobStatusReader _reader;
     private readonly int _pageSize;
     private readonly QueueJob[] _jobs;
-    private readonly bool[] _hasEnded;
+    private readonly byte[] _marks;
     private readonly Dictionary<string, int> _counts = [];
     private int _rotation;
 
-    public JobWatch(WiberClient client, string queue, IEnumerable<QueueJob> jobs, int pageSize = WiberClient.JobsPerRequest)
+    public JobWatch(JobStatusReader reader, IEnumerable<QueueJob> jobs, int pageSize = WiberClient.JobsPerRequest)
     {
-        (_client, _queue, _pageSize, _jobs) = (client, queue, pageSize, [.. jobs]);
-        _hasEnded = new bool[_jobs.Length];
+        (_reader, _pageSize, _jobs) = (reader, pageSize, [.. jobs]);
+        _marks = new byte[_jobs.Length];
         for (int i = 0; i < _jobs.Length; i++)
         {
             Record(i, _jobs[i]);
@@ -39,8 +48,11 @@ internal sealed class JobWatch
     /// <summary>The number of jobs in each state.</summary>
     public IEnumerable<KeyValuePair<string, int>> Counts => _counts.Where(each => each.Value > 0);
 
-    /// <summary>Whether the next poll should start immediately, because the last one returned many finished jobs.</summary>
-    public bool IsCatchingUp { get; private set; }
+    /// <summary>Whether the last poll was a refresh, or the first or the last one.</summary>
+    public bool IsRefreshed { get; private set; } = true;
+
+    /// <summary>Runs after the first poll in which no job ends. A transient error makes it run again.</summary>
+    public Func<CancellationToken, Task>? OnIdle { get; set; }
 
     /// <param name="polled">Receives the ascending indexes of the jobs that were read, beginning with all of them.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
@@ -48,55 +60,107 @@ internal sealed class JobWatch
     public async Task RunAsync(Action<IEnumerable<int>> polled, CancellationToken cancellationToken)
     {
         polled(Enumerable.Range(0, _jobs.Length));
-        for (int pauseMs = PauseMsMin; EndedCount < _jobs.Length; pauseMs = Math.Min(2 * pauseMs, PauseMsMax))
+
+        // A timeout costs the node a description of each job, so a wait for many begins with a longer one.
+        int waitMs = Math.Clamp(_jobs.Length - EndedCount, WaitMsMin, RefreshMs);
+        for (long refreshedAt = _reader.Time.GetTimestamp(); EndedCount < _jobs.Length;)
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(IsCatchingUp ? 0 : pauseMs), _client.Time, cancellationToken).ConfigureAwait(false);
-            int endedBefore = EndedCount;
-            List<int> read = await PollAsync(cancellationToken).ConfigureAwait(false);
-            IsCatchingUp = 2 * (EndedCount - endedBefore) >= _pageSize && EndedCount < _jobs.Length;
+            (long start, int endedBefore) = (_reader.Time.GetTimestamp(), EndedCount);
+            var read = new List<int>();
+            int intervalMs;
+            try
+            {
+                bool isDue = _reader.Time.GetElapsedTime(refreshedAt).TotalMilliseconds >= RefreshMs;
+                intervalMs = await PollAsync(read, waitMs, isDue, cancellationToken).ConfigureAwait(false);
+            }
+            catch (WiberApiException error) when (error.IsTransient)
+            {
+                // The jobs outlast the outage too.
+                (IsRefreshed, intervalMs) = (true, waitMs);
+            }
+
+            IsRefreshed |= EndedCount == _jobs.Length;
+            read.Sort();
             polled(read);
+            if (IsRefreshed)
+            {
+                (refreshedAt, waitMs) = (_reader.Time.GetTimestamp(), Math.Min(2 * waitMs, RefreshMs));
+            }
+
+            if (EndedCount == endedBefore)
+            {
+                await NoteIdleAsync(cancellationToken).ConfigureAwait(false);
+            }
+
+            TimeSpan pause = TimeSpan.FromMilliseconds(intervalMs) - _reader.Time.GetElapsedTime(start);
+            if (pause > TimeSpan.Zero && EndedCount < _jobs.Length && 2 * (EndedCount - endedBefore) < _pageSize)
+            {
+                await Task.Delay(pause, _reader.Time, cancellationToken).ConfigureAwait(false);
+            }
         }
     }
 
-    private async Task<List<int>> PollAsync(CancellationToken cancellationToken)
+    /// <summary>Returns the least time in milliseconds from the start of this poll to the next.</summary>
+    private async Task<int> PollAsync(List<int> read, int waitMs, bool isRefreshDue, CancellationToken cancellationToken)
     {
-        List<int> first = ListUnfinished(0);
-        List<int> others = ListUnfinished(Math.Max(_rotation, first[^1] + 1));
-        List<int> indexes = [.. first, .. others];
+        // A job that has failed can take hours, so the long poll watches another.
+        int[] first = [.. Find(Pending).Concat(Find(Failed)).Take(_pageSize)];
+        (int endedBefore, DateTimeOffset? failedAt) = (EndedCount, _jobs[first[0]].FailedAt);
+        IReadOnlyList<QueueJob>? states =
+            await _reader.TryWaitAsync(JobsAt(first), TimeSpan.FromMilliseconds(waitMs), cancellationToken).ConfigureAwait(false);
+        Record(first, states ?? [], read);
+        bool isWoken = states is not null && (_marks[first[0]] == Ended || states[0].FailedAt != failedAt);
+        IsRefreshed = !isWoken || isRefreshDue;
+        if (IsRefreshed)
+        {
+            int[] others = [.. FindUnfinished(_rotation).Except(first).Take(_pageSize)];
+            int[] rest = [.. first.Skip(states?.Count ?? 0), .. others];
+            Record(rest, await _reader.ReadAsync(JobsAt(rest), cancellationToken).ConfigureAwait(false), read);
+            _rotation = others.Length < _pageSize ? 0 : others[^1] + 1;
+        }
+
+        return !isWoken ? waitMs : _jobs.Length - EndedCount > BatchedJobsMin || EndedCount == endedBefore ? WaitMsMin : 0;
+    }
+
+    private async Task NoteIdleAsync(CancellationToken cancellationToken)
+    {
         try
         {
-            IReadOnlyList<QueueJob> states = await _client.SendJobsAsync(
-                _queue, "status", indexes.Select(i => _jobs[i].ToRange()), cancellationToken).ConfigureAwait(false);
-            foreach ((int index, QueueJob job) in indexes.Zip(states))
-            {
-                _counts[_jobs[index].State]--;
-                Record(index, job);
-            }
-
-            _rotation = others.Count < _pageSize ? 0 : others[^1] + 1;
-            return indexes;
+            await (OnIdle?.Invoke(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
+            OnIdle = null;
         }
         catch (WiberApiException error) when (error.IsTransient)
         {
-            // The jobs outlast the outage too.
-            return [];
+            // The next idle poll tries again.
         }
     }
 
-    private List<int> ListUnfinished(int from)
-    {
-        var indexes = new List<int>();
-        while (indexes.Count < _pageSize && (from = Array.IndexOf(_hasEnded, false, from)) >= 0)
-        {
-            indexes.Add(from++);
-        }
+    private QueueJob[] JobsAt(int[] indexes) => Array.ConvertAll(indexes, i => _jobs[i]);
 
-        return indexes;
+    private IEnumerable<int> Find(byte mark)
+    {
+        for (int i = 0; (i = Array.IndexOf(_marks, mark, i)) >= 0; i++)
+        {
+            yield return i;
+        }
+    }
+
+    private IEnumerable<int> FindUnfinished(int from) =>
+        Enumerable.Range(from, _marks.Length - from).Where(i => _marks[i] != Ended);
+
+    private void Record(int[] indexes, IReadOnlyList<QueueJob> states, List<int> read)
+    {
+        foreach ((int index, QueueJob job) in indexes.Zip(states))
+        {
+            _counts[_jobs[index].State]--;
+            Record(index, job);
+            read.Add(index);
+        }
     }
 
     private void Record(int index, QueueJob job)
     {
-        (_jobs[index], _hasEnded[index]) = (job, job.HasEnded);
+        (_jobs[index], _marks[index]) = (job, job.HasEnded ? Ended : job.HasFailed ? Failed : Pending);
         EndedCount += job.HasEnded ? 1 : 0;
         CollectionsMarshal.GetValueRefOrAddDefault(_counts, job.State, out _)++;
     }

@@ -71,7 +71,9 @@ public sealed class ManyJobsTests(SingleNode node) : IClassFixture<SingleNode>, 
     public async Task A_wait_reads_a_bounded_number_of_jobs_and_sees_past_those_that_do_not_end()
     {
         JobRange[] jobs = await StartAsync(20);
-        var watch = new JobWatch(_client, _queue, await _client.SendJobsAsync(_queue, "status", jobs, _deadline.Token), pageSize: 3);
+        var watch = new JobWatch(
+            new JobStatusReader(_client, _queue), await _client.SendJobsAsync(_queue, "status", jobs, _deadline.Token),
+            pageSize: 3);
         await _client.CancelJobsAsync(_queue, jobs[5..]);
         var sizes = new List<int>();
         var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

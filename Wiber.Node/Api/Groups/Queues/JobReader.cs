@@ -36,6 +36,8 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
 
     public string Queue => queue;
 
+    public AttemptReader Attempts => _attempts;
+
     public DateTimeOffset Now => clocks.ToCalendar(clocks.Timestamp).Date;
 
     public bool IsSpent => _readBytes + _attempts.ReadBytes >= ReadBytesMax;

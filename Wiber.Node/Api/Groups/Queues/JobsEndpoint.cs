@@ -24,7 +24,7 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// </summary>
 internal sealed class JobsEndpoint(
     MessageBroker broker, Leadership leadership, NodeLimits limits, ClockSynchronizer clocks,
-    ProgressTable progressTable, ReadGate gate, JobSteering steering, DelayedMessages delayedMessages)
+    ProgressTable progressTable, ReadGate gate, JobSteering steering, DelayedMessages delayedMessages, CancellationToken stopping)
 {
     private const int LimitDefault = 100;
 
@@ -40,7 +40,8 @@ internal sealed class JobsEndpoint(
         await WriteAsync(context, new DelayedJobs(broker, delayedMessages, reader, Caller.Of(request)).Append(page, query, from, limit));
     }
 
-    public Task HandleStatusAsync(HttpContext context) => HandleAsync(context, cancels: false, change: null);
+    public Task HandleStatusAsync(HttpContext context) =>
+        HandleAsync(context, cancels: false, change: null, JobStatusQuery.Parse(context.Request, broker, stopping));
 
     public Task HandleCancelAsync(HttpContext context) =>
         HandleAsync(context, cancels: true, (queue, jobs) => steering.CancelAsync(context.Request, queue, jobs));
@@ -51,7 +52,8 @@ internal sealed class JobsEndpoint(
     private static Task WriteAsync(HttpContext context, JobPage page) =>
         context.Response.WriteAsJsonAsync(page, WiberJsonContext.Default.JobPage, cancellationToken: context.RequestAborted);
 
-    private async Task HandleAsync(HttpContext context, bool cancels, Func<string, FoundJob[], Task<JobSpan[]>>? change)
+    private async Task HandleAsync(
+        HttpContext context, bool cancels, Func<string, FoundJob[], Task<JobSpan[]>>? change, JobStatusQuery? query = null)
     {
         JobSelection wanted = await SmallBody.ReadAsync(
             context.Request, GroupsJsonContext.Default.JobSelection, GroupProblems.Invalid, SmallBody.LargeBytesMax);
@@ -71,16 +73,20 @@ internal sealed class JobsEndpoint(
 
         (JobRange? Delivered, QueueJob? Undelivered)[] found =
             [.. ranges.Select(range => delayed.IsDelayed(range) ? delayed.Find(range) : (range, null))];
-        var states = new Queue<QueueJob>(await ApplyAsync(context, reader, found.Select(each => each.Delivered).OfType<JobRange>(), change));
-        await WriteAsync(context, new JobPage
-        {
-            Jobs = [.. from each in found from _ in Enumerable.Range(0, each.Delivered?.Count ?? 1) select each.Undelivered ?? states.Dequeue()],
-        });
+        var states = new Queue<QueueJob>(
+            await ApplyAsync(context, reader, found.Select(each => each.Delivered).OfType<JobRange>(), change, query));
+        IEnumerable<QueueJob?> jobs =
+            from each in found
+            from _ in Enumerable.Range(0, each.Delivered?.Count ?? 1)
+            select each.Undelivered ?? (states.Count > 0 ? states.Dequeue() : null);
+        using MemoryUse held = limits.AnswerBytes.Hold(Caller.Of(context.Request).Grant?.Name, query?.OutputBytes ?? 0);
+        await WriteAsync(context, new JobPage { Jobs = [.. jobs.TakeWhile(job => job is not null)!], Outputs = query?.Outputs });
     }
 
     /// <summary>Returns the state of each job after the change.</summary>
     private async Task<IEnumerable<QueueJob>> ApplyAsync(
-        HttpContext context, JobReader reader, IEnumerable<JobRange> ranges, Func<string, FoundJob[], Task<JobSpan[]>>? change)
+        HttpContext context, JobReader reader, IEnumerable<JobRange> ranges, Func<string, FoundJob[], Task<JobSpan[]>>? change,
+        JobStatusQuery? query)
     {
         var partitions = new GroupPartitions(broker, Caller.Of(context.Request));
         int[] topics = reader.Read(queue => queue.ListTopics());
@@ -95,6 +101,11 @@ internal sealed class JobsEndpoint(
                from i in Enumerable.Range(0, range.Count ?? 1)
                select (range.Topic, new JobId(partition, range.Offset + i)),
         ];
+        if (query is not null)
+        {
+            return await query.ReadAsync(reader, jobs, context.RequestAborted);
+        }
+
         JobSpan[] changed = change is null
             ? []
             : await change(reader.Queue, [.. jobs.Select(job => reader.Find(job.Topic, job.Id)).DistinctBy(job => job.Id)]);

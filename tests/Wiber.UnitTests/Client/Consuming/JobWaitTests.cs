@@ -1,0 +1,132 @@
+using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Http;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
+using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Failover;
+
+namespace Wiber.UnitTests.Client.Consuming;
+
+/// <summary>The long poll for jobs, and the batches of their outputs. A proxy before a real node records the requests.</summary>
+public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
+{
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
+
+    private readonly WiberClient _client = new([node.Http.BaseAddress!], LongTimeouts.Client);
+    private readonly CancellationTokenSource _deadline = new(2 * Minute);
+    private readonly ConcurrentQueue<string> _requests = new();
+    private readonly string _queue = $"q{Guid.NewGuid():N}";
+
+    public void Dispose()
+    {
+        _deadline.Cancel();
+        _deadline.Dispose();
+        _client.Dispose();
+    }
+
+    [Fact]
+    public async Task A_long_poll_returns_when_the_first_job_ends_and_stops_at_the_next_unfinished_one()
+    {
+        JobRange[] jobs = await StartAsync(5);
+        await _client.CancelJobsAsync(_queue, [jobs[1], jobs[3]]);
+        JobPage timedOut = await _client.ReadJobsAsync(_queue, jobs, TimeSpan.FromMilliseconds(1), false, _deadline.Token);
+
+        Task<JobPage> woken = _client.ReadJobsAsync(_queue, jobs, Minute, includesOutput: false, _deadline.Token);
+        await _client.CancelJobsAsync(_queue, [jobs[4]]);
+        await _client.CancelJobsAsync(_queue, [jobs[0]]);
+
+        Assert.Equal(["waiting", "cancelled", "waiting", "cancelled", "waiting"], timedOut.Jobs.Select(job => job.State));
+        Assert.Equal(["cancelled", "cancelled", "waiting"], (await woken).Jobs.Select(job => job.State));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Outputs_arrive_in_input_order_and_only_an_older_node_needs_a_request_for_each(bool isOlderNode)
+    {
+        JobRange[] jobs = [.. Enumerable.Reverse(await StartAsync(300))];
+        await using FakeApiNode proxy = await StartProxyAsync(isOlderNode);
+        using var reader = new WiberClient([proxy.Uri], LongTimeouts.Client);
+        Task<List<(QueueJob Job, JobOutput? Output)>> received =
+            reader.ReceiveJobsAsync(_queue, jobs, _deadline.Token).ToListAsync().AsTask();
+
+        await using GroupConsumer worker = await WorkAsync(job => job.WriteOutput($"row {job.Offset}"));
+
+        Assert.Equal(jobs.Select(job => $"done row {job.Offset}\n"),
+            (await received).Select(each => $"{each.Job.State} {each.Output?.GetText()}"));
+        Assert.Equal(
+            isOlderNode ? jobs.Length : 0, _requests.Count(path => path.Contains("/messages", StringComparison.Ordinal)));
+        Assert.InRange(_requests.Count(path => path.Contains("output=true", StringComparison.Ordinal)), isOlderNode ? 0 : 1, 2);
+    }
+
+    [Fact]
+    public async Task Large_outputs_are_read_only_as_the_caller_takes_them()
+    {
+        JobRange[] jobs = await StartAsync(12);
+        await using GroupConsumer worker = await WorkAsync(job => job.WriteOutput(new string('x', 400_000)));
+        await _client.WaitForJobsAsync(_queue, jobs, null, _deadline.Token);
+        await using FakeApiNode proxy = await StartProxyAsync(isOlderNode: false);
+        using var reader = new WiberClient([proxy.Uri], LongTimeouts.Client);
+
+        var batches = new List<int>();
+        await foreach ((_, JobOutput? output) in reader.ReceiveJobsAsync(_queue, jobs, _deadline.Token))
+        {
+            Assert.Equal(400_001, output!.Payload.Length);
+            batches.Add(_requests.Count(path => path.Contains("output=true", StringComparison.Ordinal)));
+        }
+
+        Assert.Equal([1, 1, 1, 2, 2, 2, 3, 3, 3, 4, 4, 4], batches);
+    }
+
+    [Fact]
+    public async Task A_job_that_is_retried_does_not_hold_back_later_ones()
+    {
+        JobRange[] jobs = await StartAsync(3);
+        await using GroupConsumer worker =
+            await WorkAsync(job => job.WriteOutput(job.Offset > 0 ? "ok" : throw new IOException("busy")));
+
+        var order = new List<string>();
+        await foreach ((QueueJob job, _) in _client.ReceiveJobsAsync(_queue, jobs, _deadline.Token))
+        {
+            order.Add($"{job.Offset} {job.State}");
+            await _client.CancelJobsAsync(_queue, job.Offset == 2 ? jobs[..1] : []);
+        }
+
+        Assert.Equal(["1 done", "2 done", "0 cancelled"], order);
+    }
+
+    private async Task<JobRange[]> StartAsync(int count)
+    {
+        await _client.CreateQueueAsync(_queue);
+        return [.. (await _client.StartJobsAsync(_queue, [.. Enumerable.Repeat<OutgoingMessage>("x", count)])).Select(
+            job => job.ToRange())];
+    }
+
+    private async Task<GroupConsumer> WorkAsync(Action<Message> handle)
+    {
+        GroupConsumer worker = await GroupConsumer.JoinAsync(
+            _client, _queue, new() { Topics = [_queue], Queue = true, SessionTimeout = LongTimeouts.Session });
+        _ = worker.HandleAsync(
+            (job, _) =>
+            {
+                handle(job);
+                return Task.CompletedTask;
+            },
+            _deadline.Token);
+        return worker;
+    }
+
+    private Task<FakeApiNode> StartProxyAsync(bool isOlderNode) => FakeApiNode.StartAsync((context, body) =>
+    {
+        _requests.Enqueue(context.Request.Path + context.Request.QueryString);
+        if (isOlderNode && context.Request.Path.Value!.EndsWith("/status", StringComparison.Ordinal)
+            && context.Request.QueryString.HasValue)
+        {
+            context.Request.QueryString = new QueryString("?unknown=1");
+        }
+
+        return FakeApiNode.ForwardAsync(context, body, node.Http);
+    });
+}
