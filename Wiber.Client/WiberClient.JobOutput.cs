@@ -60,25 +60,28 @@ public sealed partial class WiberClient
     }
 
     /// <summary>A node of 0.5.0 rejects a batch, but accepts a single output without its attempt.</summary>
-    internal async Task StoreOutputsAsync(
+    internal async Task<LeaseResponse> StoreOutputsAsync(
         string queue, string member, LeaseRequest request, JobOutput[] outputs, CancellationToken cancellationToken)
     {
         try
         {
-            await LeaseAsync(queue, member, request with { Outputs = outputs }, cancellationToken: cancellationToken).ConfigureAwait(false);
+            return await LeaseAsync(queue, member, request with { Outputs = outputs }, cancellationToken: cancellationToken)
+                .ConfigureAwait(false);
         }
         catch (WiberApiException error) when (error.IsOfRequestItself && outputs is [{ Attempt.Failed: false } only])
         {
             var plain = new JobOutput { Job = only.Job, Payload = only.Payload, ContentType = only.ContentType, Truncated = only.Truncated };
-            await StoreOutputAsync(queue, member, request with { Output = plain }, cancellationToken).ConfigureAwait(false);
+            return await StoreOutputAsync(queue, member, request with { Output = plain }, cancellationToken)
+                .ConfigureAwait(false);
         }
     }
 
-    private async Task StoreOutputAsync(string queue, string member, LeaseRequest request, CancellationToken cancellationToken)
+    private async Task<LeaseResponse> StoreOutputAsync(
+        string queue, string member, LeaseRequest request, CancellationToken cancellationToken)
     {
         try
         {
-            await LeaseAsync(queue, member, request, cancellationToken: cancellationToken).ConfigureAwait(false);
+            return await LeaseAsync(queue, member, request, cancellationToken: cancellationToken).ConfigureAwait(false);
         }
         catch (WiberApiException error) when (error.IsOfRequestItself)
         {

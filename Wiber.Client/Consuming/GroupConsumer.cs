@@ -408,7 +408,7 @@ public sealed record GroupConsumerOptions
 
     /// <summary>
     /// Gets a value indicating whether a queue worker records each job's last attempt with its output, whatever the outcome. The record
-    /// is stored before the job is acknowledged. See <see cref="Message.WriteOutput"/> and <see cref="QueueJob.LastAttempt"/>.
+    /// is stored with the job's acknowledgement. See <see cref="Message.WriteOutput"/> and <see cref="QueueJob.LastAttempt"/>.
     /// Null follows the policy of a declared queue, and otherwise keeps nothing.
     /// </summary>
     public bool? KeepOutput { get; init; }

@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Wiber.Client.Messages;
 
 /// <summary>
-/// The expected offset in the header of a conditional batch, which has one message. The leader adds it, and nodes remove it before they
-/// return the batch, because released clients reject its flag. Every batch that is passed here must have a valid header.
+/// The expected offset in the header of a conditional batch. The leader adds it, and nodes remove it before they return the
+/// batch, because released clients reject its flag. Every batch that is passed here must have a valid header.
 /// </summary>
 internal static class BatchCondition
 {

@@ -37,7 +37,7 @@ public sealed record LeaseRequest
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<JobFailure>? Failed { get; init; }
 
-    /// <summary>Gets the output of a job that the member holds. The node stores it before it applies the results.</summary>
+    /// <summary>Gets the output of a job that the member holds. It is durable no later than the results.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public JobOutput? Output { get; init; }
 

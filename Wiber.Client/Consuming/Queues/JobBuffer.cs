@@ -35,6 +35,17 @@ internal sealed class JobBuffer(int slots, TimeProvider time)
         }
     }
 
+    public bool IsEmpty
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _jobs.Count == 0;
+            }
+        }
+    }
+
     /// <inheritdoc cref="PrefetchLimit.IsDistant"/>
     public bool IsDistant
     {

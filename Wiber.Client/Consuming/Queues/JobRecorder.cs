@@ -5,13 +5,15 @@ using Wiber.Client.Api.Groups;
 namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>
-/// Stores the records of a session's jobs. As in <see cref="JobReporter"/>, one request is in flight at a time, and the records that
-/// arrive meanwhile form the next batch. Thread-safe.
+/// Stores the records of a session's jobs, and acknowledges the jobs that are done in the same request. As in
+/// <see cref="JobReporter"/>, one request is in flight at a time, and the records that arrive meanwhile form the next batch.
+/// While further jobs are buffered and no caller waits, a batch also lingers. Thread-safe.
 /// </summary>
 /// <param name="session">The session that holds the jobs.</param>
 /// <param name="stalls">Receives the failures of requests.</param>
-/// <param name="slots">The number of jobs that the worker runs at once.</param>
-internal sealed class JobRecorder(QueueSession session, StallWatch stalls, int slots)
+/// <param name="buffer">The jobs that wait for a slot.</param>
+/// <param name="options">The consumer's options.</param>
+internal sealed class JobRecorder(QueueSession session, StallWatch stalls, JobBuffer buffer, GroupConsumerOptions options)
 {
     /// <summary>In base64, a batch stays within the node's body limit of 1 MiB.</summary>
     private const int BatchBytesMax = 700 * 1024;
@@ -19,18 +21,23 @@ internal sealed class JobRecorder(QueueSession session, StallWatch stalls, int s
     /// <summary>The fields of a record other than its payload.</summary>
     private const int OverheadBytes = 1024;
 
+    private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(20);
+
     private readonly object _gate = new();
     private readonly Channel<Write> _writes = Channel.CreateUnbounded<Write>();
     private readonly Dictionary<JobOutput, WiberApiException> _errors = [];
     private TaskCompletionSource? _changed;
     private volatile int _pendingBytes;
 
-    /// <summary>Acknowledges a job once its record is durable. The job's slot is free meanwhile.</summary>
+    // Completed when the next batch must not linger.
+    private volatile TaskCompletionSource _due = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Stores a job's record and acknowledges the job. The job's slot is free meanwhile.</summary>
     public async Task AcknowledgeAsync(LeasedJob job, JobOutput record)
     {
         try
         {
-            await StoreAsync(job, record, () => session.Results.Acknowledge(job), session.Ended).ConfigureAwait(false);
+            await StoreAsync(job, record, isDone: true, session.Ended).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
@@ -44,16 +51,16 @@ internal sealed class JobRecorder(QueueSession session, StallWatch stalls, int s
     /// </summary>
     /// <param name="job">The job.</param>
     /// <param name="record">Its record.</param>
-    /// <param name="stored">Runs when the record is durable, and before a flush can return.</param>
+    /// <param name="isDone">Whether to acknowledge the job.</param>
     /// <param name="cancellationToken">The token to stop retrying.</param>
     /// <exception cref="OperationCanceledException">The token was canceled, or the job was.</exception>
-    public async Task StoreAsync(LeasedJob job, JobOutput record, Action? stored, CancellationToken cancellationToken)
+    public async Task StoreAsync(LeasedJob job, JobOutput record, bool isDone, CancellationToken cancellationToken)
     {
         long startedAt = session.Time.GetTimestamp();
         Update(record, SizeOf(record), error: null);
         try
         {
-            while (await TryStoreAsync(record, cancellationToken).ConfigureAwait(false) is { } error)
+            while (await TryStoreAsync(record, isDone ? job : null, cancellationToken).ConfigureAwait(false) is { } error)
             {
                 Update(record, addedBytes: 0, error);
                 stalls.NoteFailure(record, startedAt, "store the output of a job", error.Message);
@@ -64,8 +71,6 @@ internal sealed class JobRecorder(QueueSession session, StallWatch stalls, int s
                     throw new OperationCanceledException();
                 }
             }
-
-            stored?.Invoke();
         }
         finally
         {
@@ -75,17 +80,25 @@ internal sealed class JobRecorder(QueueSession session, StallWatch stalls, int s
     }
 
     /// <summary>Sends a record with the next batch, and returns null or the reason why it may not be stored.</summary>
-    public Task<WiberApiException?> TryStoreAsync(JobOutput record, CancellationToken cancellationToken)
+    /// <param name="record">The record.</param>
+    /// <param name="done">The job to acknowledge, or null.</param>
+    /// <param name="cancellationToken">The token to stop waiting.</param>
+    public Task<WiberApiException?> TryStoreAsync(JobOutput record, LeasedJob? done, CancellationToken cancellationToken)
     {
-        var write = new Write(record, new(TaskCreationOptions.RunContinuationsAsynchronously));
+        var write = new Write(record, done, new(TaskCreationOptions.RunContinuationsAsynchronously));
         _writes.Writer.TryWrite(write);
+        if (done is null || _pendingBytes >= BatchBytesMax || buffer.IsEmpty)
+        {
+            _due.TrySetResult();
+        }
+
         return write.Result.Task.WaitAsync(session.Ended).WaitAsync(cancellationToken);
     }
 
     /// <summary>Waits until another job may start. A record that cannot be stored occupies a slot.</summary>
     public Task WaitForCapacityAsync(CancellationToken cancellationToken) => _pendingBytes == 0
         ? Task.CompletedTask
-        : WaitAsync(() => _pendingBytes < 2 * BatchBytesMax && _errors.Count < slots, cancellationToken);
+        : WaitAsync(() => _pendingBytes < 2 * BatchBytesMax && _errors.Count < options.Parallel, cancellationToken);
 
     /// <summary>Waits until all records are stored, or the session has ended.</summary>
     public Task DrainAsync(CancellationToken cancellationToken) => WaitAsync(() => _pendingBytes == 0, cancellationToken);
@@ -106,10 +119,18 @@ internal sealed class JobRecorder(QueueSession session, StallWatch stalls, int s
         ChannelReader<Write> reader = _writes.Reader;
         while (await reader.WaitToReadAsync(session.Ended).ConfigureAwait(false))
         {
+            Task lingering = _due.Task.WaitAsync(Linger, session.Time, session.Ended);
+            await lingering.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _due = new(TaskCreationOptions.RunContinuationsAsynchronously);
             var batch = new List<Write>();
             for (int bytes = 0; reader.TryPeek(out Write? next) && (bytes += SizeOf(next.Record)) <= BatchBytesMax; reader.TryRead(out _))
             {
                 batch.Add(next);
+            }
+
+            if (reader.TryPeek(out _))
+            {
+                _due.TrySetResult();
             }
 
             await SendAsync(batch).ConfigureAwait(false);
@@ -123,7 +144,15 @@ internal sealed class JobRecorder(QueueSession session, StallWatch stalls, int s
         WiberApiException? error = null;
         try
         {
-            await session.StoreOutputsAsync([.. batch.Select(write => write.Record)]).ConfigureAwait(false);
+            // The reporter calls BeforeCommit, and stops the consumer if the node has rejected an acknowledgement.
+            LeasedJob[] done = [.. batch.Select(write => write.Done).OfType<LeasedJob>()];
+            bool acknowledges = options.BeforeCommit is null;
+            JobOutput[] records = [.. batch.Select(write => write.Record)];
+            LeaseResponse response = await session.StoreOutputsAsync(records, acknowledges ? done : []).ConfigureAwait(false);
+            if (!acknowledges || response.Refused.Count > 0)
+            {
+                Array.ForEach(done, session.Results.Acknowledge);
+            }
         }
         catch (WiberApiException rejection) when (batch.Count > 1 && !QueueSession.IsRetriable(rejection))
         {
@@ -171,6 +200,7 @@ internal sealed class JobRecorder(QueueSession session, StallWatch stalls, int s
                     return;
                 }
 
+                _due.TrySetResult();
                 changed = (_changed ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             }
 
@@ -178,5 +208,5 @@ internal sealed class JobRecorder(QueueSession session, StallWatch stalls, int s
         }
     }
 
-    private sealed record Write(JobOutput Record, TaskCompletionSource<WiberApiException?> Result);
+    private sealed record Write(JobOutput Record, LeasedJob? Done, TaskCompletionSource<WiberApiException?> Result);
 }

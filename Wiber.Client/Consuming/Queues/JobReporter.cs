@@ -103,9 +103,9 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
         }
     }
 
-    private static List<JobRange>? ToRanges(List<JobResult> batch, ResultKind kind)
+    /// <summary>Sorts jobs, and returns their ranges, or null for none.</summary>
+    public static List<JobRange>? ToRanges(LeasedJob[] jobs)
     {
-        LeasedJob[] jobs = [.. batch.Where(each => each.Kind == kind).Select(each => each.Job!)];
         Array.Sort(jobs, (left, right) => PositionOf(left).CompareTo(PositionOf(right)));
         var ranges = new List<JobRange>();
         for (int start = 0, end = 1; start < jobs.Length; start = end++)
@@ -128,6 +128,9 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
 
         return ranges.Count > 0 ? ranges : null;
     }
+
+    private static List<JobRange>? ToRanges(List<JobResult> batch, ResultKind kind) =>
+        ToRanges([.. batch.Where(each => each.Kind == kind).Select(each => each.Job!)]);
 
     private static (int TopicNumber, int Partition, long Offset) PositionOf(LeasedJob job) =>
         (job.TopicNumber, job.Message.Partition, job.Message.Offset);

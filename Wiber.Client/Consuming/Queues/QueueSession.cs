@@ -76,7 +76,7 @@ internal sealed class QueueSession
         Policy = joined.Policy;
         Timer = new SessionTimer(_timeout * ConfirmedShare, Time);
         Results = new JobReporter(this, stalls, options.BeforeCommit);
-        Records = new JobRecorder(this, stalls, options.Parallel);
+        Records = new JobRecorder(this, stalls, buffer, options);
         Progress = new ProgressReporter(this);
         Completion = RunAsync();
     }
@@ -148,9 +148,16 @@ internal sealed class QueueSession
         return lease;
     }
 
-    /// <summary>Sends the records of jobs once.</summary>
-    public Task StoreOutputsAsync(JobOutput[] outputs) =>
-        _client.StoreOutputsAsync(_requests.Group, _requests.Member, CreateRequest(), outputs, Ended);
+    /// <summary>Sends the records of jobs once, with the acknowledgements of those that are done.</summary>
+    public async Task<LeaseResponse> StoreOutputsAsync(JobOutput[] outputs, LeasedJob[] done)
+    {
+        LeaseRequest request = CreateRequest() with { Acknowledged = JobReporter.ToRanges(done) };
+        long sentAt = Time.GetTimestamp();
+        LeaseResponse response = await Timer.ConfirmAsync(
+            () => _client.StoreOutputsAsync(_requests.Group, _requests.Member, request, outputs, Ended)).ConfigureAwait(false);
+        _buffer.RecordRoundTrip(Time.GetElapsedTime(sentAt));
+        return response;
+    }
 
     /// <summary>Makes a flush wait for the report of a failure that no caller awaits.</summary>
     public void IncludeInFlush(Task failure)

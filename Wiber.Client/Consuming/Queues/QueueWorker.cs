@@ -299,7 +299,8 @@ internal sealed class QueueWorker(
     {
         if (running.KeepsOutput)
         {
-            Task storing = running.Job.Session.Records.TryStoreAsync(running.ToRecord(hasFailed: true), cancellationToken);
+            Task storing =
+                running.Job.Session.Records.TryStoreAsync(running.ToRecord(hasFailed: true), done: null, cancellationToken);
             await storing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -110,7 +110,8 @@ internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
         job.Message.Timer?.Pause();
         try
         {
-            await job.Session.Records.StoreAsync(job, ToRecord(hasFailed: false), stored: null, stop.Token).ConfigureAwait(false);
+            await job.Session.Records.StoreAsync(job, ToRecord(hasFailed: false), isDone: false, stop.Token)
+                .ConfigureAwait(false);
         }
         finally
         {

@@ -3,6 +3,8 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Quotas;
+using Wiber.Node.Background.Queues;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
@@ -65,6 +67,10 @@ internal readonly record struct EncodedBatch(Proposal Proposal, int LargestPaylo
         MessageBatchReader.TryOpen(Body, out MessageBatchReader batch, out _)
         && BatchSummary.TryRead(batch, out BatchSummary summary, out _)
         && summary.HasAllKeys;
+
+    public static EncodedBatch Seal(QueueStep.Publish step) => step.AcknowledgesFor is { } poll
+        ? new EncodedBatch(AcknowledgingBatch.Encode(step.Batch.Body.Span, poll), step.LargestPayloadBytes)
+        : Seal(step.Batch, step.LargestPayloadBytes);
 
     /// <summary>Takes over the buffer of a writer without copying it.</summary>
     /// <param name="writer">It has headroom for the record's header.</param>

@@ -63,7 +63,7 @@ internal sealed class LeaseExchange
         _steps = Run(command, failures, waitMs).GetEnumerator();
     }
 
-    /// <summary>The output that the request reports. It is stored before the results.</summary>
+    /// <summary>The output that the request reports. It is stored no later than the results.</summary>
     public IReadOnlyList<JobOutput> Outputs { get; init; } = [];
 
     /// <summary>The response. It is valid after the last step, and at every <see cref="LeaseStep.Wait"/>.</summary>
@@ -90,7 +90,10 @@ internal sealed class LeaseExchange
     {
         if (Outputs.Count > 0)
         {
-            yield return new LeaseStep.Write(RecordWrite.Run(_broker, _poll, Outputs));
+            var records = new RecordWrite(_broker, command, Outputs);
+            yield return new LeaseStep.Write(records.Run());
+            _failing.NoteResults(_poll with { Results = records.Acknowledged }, _nowMs);
+            command = command with { Results = records.Remaining };
         }
 
         foreach (string topic in failures.Select(failure => failure.Topic).Distinct())

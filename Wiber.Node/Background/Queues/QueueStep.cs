@@ -68,8 +68,13 @@ internal abstract record QueueStep
 
         public int LargestPayloadBytes { get; private set; }
 
-        /// <summary>Where the first message is.</summary>
-        public MessageOutcome Stored { get; set; }
+        /// <summary>The member for which the batch's records also acknowledge their jobs, or null.</summary>
+        public ExchangeJobs? AcknowledgesFor { get; init; }
+
+        public ApplyOutcome? Outcome { get; set; }
+
+        /// <summary>Where the first message is, unless the batch was rejected.</summary>
+        public MessageOutcome Stored => Outcome?[0] ?? default;
 
         /// <summary>Adds a message, or returns why it cannot be encoded.</summary>
         public MessageBatchProblem? Add(in MessageContent message)

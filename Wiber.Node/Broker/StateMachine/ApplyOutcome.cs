@@ -66,7 +66,7 @@ internal sealed class ApplyOutcome
     public TopicDescription? TopicDescription { get; private init; }
 
     /// <summary>What became of a command to a consumer group; set if it was one.</summary>
-    public GroupOutcome? Group { get; private init; }
+    public GroupOutcome? Group { get; private set; }
 
     /// <summary>The result of a <see cref="Commands.TransactionCommand"/>; null for other entries.</summary>
     public TransactionOutcome? Transaction { get; private init; }
@@ -75,7 +75,7 @@ internal sealed class ApplyOutcome
     public bool IsUnstable { get; private init; }
 
     /// <summary>A number made from everything that changed in consumer groups or transactions; 0 if nothing did.</summary>
-    public ulong GroupDigest { get; private init; }
+    public ulong GroupDigest { get; private set; }
 
     /// <summary>
     /// The entry that ids of messages without an id of their own are made from: for a duplicate batch, the original, unless the
@@ -118,6 +118,14 @@ internal sealed class ApplyOutcome
         hash = TopicDescription is { } topic ? LogHash.Mix(hash, (ulong)topic.Number) : hash;
         hash = GroupDigest != 0 ? LogHash.Mix(hash, GroupDigest) : hash;
         return new LogHash(Entry.Index, hash);
+    }
+
+    /// <summary>Adds the effect that stored messages have had on a group.</summary>
+    internal ApplyOutcome With(GroupOutcome group)
+    {
+        var copy = (ApplyOutcome)MemberwiseClone();
+        (copy.Group, copy.GroupDigest) = (group, group.Digest);
+        return copy;
     }
 
     internal static ApplyOutcome Advanced(LogEntry entry) => new(entry, ApplyStatus.Advanced, "", 0, 0);

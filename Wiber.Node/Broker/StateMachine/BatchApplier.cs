@@ -3,6 +3,7 @@ using System.Numerics;
 using System.Text;
 using Wiber.Client;
 using Wiber.Client.Messages;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues;
@@ -67,6 +68,13 @@ internal sealed partial class BatchApplier(AppliedState state)
         if (ScheduledRun.IsIn(batch))
         {
             return ApplyRun(step, batch, summary);
+        }
+
+        if (AcknowledgingBatch.IsIn(batch))
+        {
+            ApplyOutcome stored = Store(step, batch, summary);
+            return stored.With(state.Groups.Apply(
+                AcknowledgingBatch.ToCommand(batch, state.Groups), entry.Index, state.Changes.Groups, entry.Header.TimestampUs));
         }
 
         if (batch.ExpectedOffset is not null
@@ -162,7 +170,7 @@ internal sealed partial class BatchApplier(AppliedState state)
     private ApplyOutcome Store(ApplyStep step, MessageBatchReader batch, BatchSummary summary)
     {
         PartitionState partition = step.Partition;
-        if (batch.ExpectedOffset is { } expected && !ScheduledRun.IsIn(batch) && IsConflict(step, batch, expected))
+        if (batch.ExpectedOffset is >= -1 and long expected && IsConflict(step, batch, expected))
         {
             partition.NoteConflict();
             return Refuse(step, ApplyStatus.ConditionFailed, batch.Count);

@@ -95,14 +95,15 @@ internal sealed class SimulatedSteps(World world, SimulatedNode node, string cli
 
     private void Publish(QueueStep.Publish step, Action<bool> onEnd)
     {
-        EncodedBatch batch = EncodedBatch.Seal(step.Batch, step.LargestPayloadBytes);
+        EncodedBatch batch = EncodedBatch.Seal(step);
         world.Oracle.SentOnBehalf(batch.Body);
         Propose(batch.Proposal, outcome =>
         {
             if (outcome is { IsStored: true })
             {
                 world.Tally.Add($"queue writes: {step.Kind}");
-                step.Stored = outcome[0];
+                world.Tally.Add("jobs acknowledged with their records", outcome.Group?.Queue is null ? 0 : outcome.Count);
+                step.Outcome = outcome;
             }
 
             onEnd(outcome is { IsStored: true });

@@ -59,7 +59,7 @@ internal sealed class QueueStepRunner(
                     open.Quota = Caller.Of(request).Grant is { } grant ? admission.Quotas.FindStoredBytes(grant, open.Name) : null;
                     break;
                 case QueueStep.Publish publish:
-                    publish.Stored = await PublishAsync(publish, request);
+                    publish.Outcome = await PublishAsync(publish, request);
                     break;
             }
         }
@@ -83,14 +83,14 @@ internal sealed class QueueStepRunner(
         }
     }
 
-    private async Task<MessageOutcome> PublishAsync(QueueStep.Publish step, HttpRequest request)
+    private async Task<ApplyOutcome> PublishAsync(QueueStep.Publish step, HttpRequest request)
     {
-        var batch = AdmittedBatch.Admit(
-            admission, CallerOf(request, step.Kind, step.Topic.Name), step.Topic, EncodedBatch.Seal(step.Batch, step.LargestPayloadBytes));
+        var batch =
+            AdmittedBatch.Admit(admission, CallerOf(request, step.Kind, step.Topic.Name), step.Topic, EncodedBatch.Seal(step));
         IReadOnlyList<ApplyOutcome> outcomes =
             PublishProblems.RequireApplied(leadership, await proposer.ProposeAsync([new PendingBatch(batch)]), request);
         PublishProblems.RequireStored(outcomes);
-        return outcomes[0][0];
+        return outcomes[0];
     }
 
     private Caller CallerOf(HttpRequest request, WriteKind kind, string topic) => kind switch

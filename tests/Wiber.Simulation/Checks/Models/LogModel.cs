@@ -123,7 +123,7 @@ internal sealed class LogModel
         }
 
         // A command can change a group without naming it: deleting or compacting a message ends its job.
-        if (entry.Kind == EntryKind.Command)
+        if (entry.Kind == EntryKind.Command || expected.Group is not null)
         {
             _groups.Follow(index, broker.Groups);
             Queue.Follow(index);
@@ -166,7 +166,7 @@ internal sealed class LogModel
 
     private Expectation Expect(LogEntry entry) => entry.Kind switch
     {
-        EntryKind.Messages => Messages.Apply(entry),
+        EntryKind.Messages => Queue.Acknowledge(entry, Messages.Apply(entry)),
         EntryKind.Command => Expect(entry, entry.Index, Decode(entry)),
         _ => new Expectation(ApplyStatus.Advanced),
     };

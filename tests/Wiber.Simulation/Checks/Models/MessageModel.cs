@@ -63,7 +63,7 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
                 : new Expectation(ApplyStatus.ScheduleConflict, topic);
         }
 
-        if (batch.ExpectedOffset is not null && !partition.Keys.IsIndexed)
+        if (batch.ExpectedOffset >= -1 && !partition.Keys.IsIndexed)
         {
             return new Expectation(ApplyStatus.NotCompacted, topic);
         }

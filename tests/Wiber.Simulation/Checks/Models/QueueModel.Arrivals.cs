@@ -19,6 +19,28 @@ internal sealed partial class QueueModel
     private readonly HashSet<JobId> _otherGroupsCopies = [];
     private readonly Dictionary<JobId, ModelJob> _byKeptRecord = [];
 
+    /// <summary>Records that are stored can acknowledge their jobs in the same entry.</summary>
+    public Expectation Acknowledge(LogEntry entry, Expectation expected)
+    {
+        if (expected.Status != ApplyStatus.Stored
+            || !MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out _)
+            || batch is not { ExpectedOffset: < -1 and long complement, Witness: { } after })
+        {
+            return expected;
+        }
+
+        var results = new List<JobResult>();
+        while (batch.MoveNext())
+        {
+            results.Add(new(ParseId(Encoding.UTF8.GetString(batch.Current.Key).Split('/')[1..]), 1, JobResultKind.Acknowledged));
+        }
+
+        var joinedAt = new LogIndex((ulong)~complement);
+        string member = _members.Keys.FirstOrDefault(name => FindRefusal(name, joinedAt) is null) ?? "";
+        var exchange = new ExchangeJobs(Name, member, joinedAt, new LogIndex(after)) { Results = results };
+        return expected with { Group = Apply(entry, exchange).Group };
+    }
+
     public void NoteEntry(LogEntry entry, Expectation expected)
     {
         _nowUs = entry.Header.TimestampUs;

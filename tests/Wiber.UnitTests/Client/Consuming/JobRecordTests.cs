@@ -1,10 +1,14 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Node.Raft;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Consuming;
 
@@ -59,6 +63,52 @@ public sealed class JobRecordTests(SingleNode node) : IClassFixture<SingleNode>,
         Assert.All(jobs, job => Assert.Equal(("done", 1, Environment.ProcessId), (job.State, job.Attempts, job.LastAttempt?.ProcessId)));
         Assert.Equal("row 1234\n", (await _client.GetJobOutputAsync(jobs[1234]))!.GetText());
         Assert.InRange(node.Broker.AppliedIndex.Value - before, 1UL, (ulong)Count);
+    }
+
+    [Fact]
+    public async Task One_entry_stores_records_and_acknowledges_only_the_jobs_that_are_done()
+    {
+        await _client.CreateQueueAsync("once");
+        await _client.StartJobsAsync("once", ["a", "b", "c"]);
+        GroupAssignment joined = await _client.JoinGroupAsync("once", "m", new() { Topics = ["once"], Queue = true });
+        var poll = new LeaseRequest { JoinedAt = joined.JoinedAt, After = 0 };
+        poll = poll with { After = (await _client.LeaseAsync("once", "m", poll with { Max = 3 })).Lease };
+        JobOutput[] outputs =
+            [.. Enumerable.Range(0, 3).Select(i => new JobOutput { Job = At("once", i), Payload = new[] { (byte)i } })];
+        LeaseRequest report = poll with { Outputs = outputs, Acknowledged = [At("once") with { Count = 2 }] };
+
+        LeaseResponse stale = await _client.LeaseAsync("once", "m", report with { After = 0 });
+        await _client.LeaseAsync("once", "m", report);
+        LogIndex changedAt = node.Broker.FindMessage("once.job-output", 0, offset: 3)!.Value.Entry.Index;
+        IReadOnlyList<QueueJob> states = await _client.SendJobsAsync("once", "status", [At("once") with { Count = 3 }], default);
+
+        Assert.Equal(2, stale.Refused.Count);
+        Assert.False(node.Broker.Groups.WaitForQueueAsync("once", changedAt, _deadline.Token).IsCompleted);
+        Assert.Equal(["done", "done", "running"], states.Select(job => job.State));
+        Assert.Equal([1], (await _client.GetJobOutputAsync(await ReadAsync("once", 1)))!.Payload.ToArray());
+    }
+
+    [Fact]
+    public async Task A_worker_sends_each_acknowledgement_with_its_record()
+    {
+        var requests = new ConcurrentQueue<LeaseRequest>();
+        await using FakeApiNode proxy = await FakeApiNode.StartAsync((context, body) =>
+        {
+            if (context.Request.Path.Value!.EndsWith("/leases", StringComparison.Ordinal))
+            {
+                requests.Enqueue(JsonSerializer.Deserialize(body, WiberJsonContext.Default.LeaseRequest)!);
+            }
+
+            return FakeApiNode.ForwardAsync(context, body, node.Http);
+        });
+        using var client = new WiberClient([proxy.Uri], LongTimeouts.Client);
+        await _client.PublishAsync("paired", [.. Enumerable.Repeat(OutgoingMessage.Text(""), 50)]);
+        await using GroupConsumer worker = await GroupConsumer.JoinAsync(client, "paired", Options("paired"));
+        _ = worker.HandleAsync((_, _) => Task.CompletedTask, _deadline.Token);
+
+        await WaitAsync("paired", 50);
+
+        Assert.All(requests, request => Assert.Equal(request.Outputs?.Count, request.Acknowledged?.Sum(range => range.Count)));
     }
 
     [Fact]
