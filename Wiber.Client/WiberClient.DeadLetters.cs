@@ -1,4 +1,7 @@
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
+using Wiber.Client.Text;
 
 namespace Wiber.Client;
 
@@ -36,6 +39,24 @@ public sealed partial class WiberClient
         catch (WiberApiException error) when (error.Code is WiberErrorCodes.Forbidden or "too_many_deleted")
         {
             return new SentBackLetter(stored, IsRemoved: false);
+        }
+    }
+
+    /// <summary>The warning about sending back the letter of a cancelled job, or null. Call it before the letter is sent back.</summary>
+    internal async Task<string?> FindSendBackWarningAsync(DeadLetter letter, CancellationToken cancellationToken)
+    {
+        try
+        {
+            JobRange position = new() { Topic = letter.Topic, Partition = letter.Partition, Offset = letter.Offset };
+            return await SendJobsAsync(letter.Group, "status", [position], cancellationToken).ConfigureAwait(false)
+                is [{ Status: JobStatus.Cancelled, LastError: not null } job]
+                ? TerminalText.Escape($"job {JobControl.PositionOf(job)} of queue {job.Queue} was cancelled, and runs again")
+                : null;
+        }
+        catch (Exception error) when (error is WiberApiException { IsTransient: false } or ArgumentException)
+        {
+            // The group is not a queue, or the caller may not see it.
+            return null;
         }
     }
 }

@@ -278,11 +278,6 @@ public sealed record PublishAnswer
     /// </summary>
     public DateTimeOffset? DeliverAt { get; init; }
 
-    /// <summary>Whether the message has the ID of one that the queues of its topic will not run, and have no outcome for.</summary>
-    [JsonInclude]
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    internal bool Unknown { get; set; }
-
     /// <summary>For a schedule's run on request, the ID of an earlier run that is unfinished; otherwise null.</summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -96,7 +96,8 @@ internal sealed class ClientRoutes(IServiceProvider services, RequestKinds kinds
         routes.MapGet("/v1/queues/{group}", ToLeader(WithoutQuery(queues.HandleDescribeAsync)));
         routes.MapPut("/v1/queues/{group}", ToLeader(queues.HandleDeclareAsync));
         routes.MapPatch("/v1/queues/{group}", ToLeader(WithoutQuery(queues.HandleAlterAsync)));
-        routes.MapPost("/v1/queues/{group}/jobs", ToLeader(WithoutQuery(queues.HandleStartAsync))).WithMetadata(kinds.Publish);
+        routes.MapPost("/v1/queues/{group}/jobs", ToLeader(queues.HandleStartAsync)).WithMetadata(kinds.Publish);
+        routes.MapGet("/v1/jobs", services.Create<RunJobsEndpoint>().HandleAsync);
     }
 
     private void MapQuotas(IEndpointRouteBuilder routes)

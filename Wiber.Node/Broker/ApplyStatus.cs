@@ -136,6 +136,19 @@ internal enum ApplyStatus
 
     /// <summary>The cluster has reached <see cref="Model.TransactionLimits.RangesOfAllMax"/>. Nothing is stored.</summary>
     TooManyAborted = 89,
+
+    /// <summary>The parent of a batch's jobs, or their own declared queue, does not exist.</summary>
+    UnknownParent = 100,
+
+    RunTooLarge = 101,
+
+    RunTooDeep = 102,
+
+    /// <summary>Too many jobs would wait for one run.</summary>
+    TooManyHeld = 103,
+
+    /// <summary>A child has the id of a message that its parent did not start.</summary>
+    IdOutsideRun = 104,
 }
 
 /// <summary>Where a message is.</summary>

@@ -155,6 +155,11 @@ public sealed class RestoreWiberDeadLetterCommand : ClusterCommand
 
         // The ID remains, so that a repeated call is deduplicated.
         letter = letter with { Message = MessageEdits.Apply(each) with { Id = each.Id } };
+        if (Await(token => connection.Client.FindSendBackWarningAsync(letter, token)) is { } warning)
+        {
+            WriteWarning(warning);
+        }
+
         SentBackLetter sent = Await(token => connection.Client.SendBackAsync(letter, token));
         if (!sent.IsRemoved)
         {

@@ -146,6 +146,11 @@ internal static class DeadVerb
             bool isKept = false;
             await foreach (DeadLetter letter in letters)
             {
+                if (await client.FindSendBackWarningAsync(letter, context.CancellationToken) is { } warning)
+                {
+                    context.Error.WriteLine($"wiber: {warning}");
+                }
+
                 SentBackLetter sent = await client.SendBackAsync(letter, context.CancellationToken);
                 isKept |= !sent.IsRemoved;
                 context.Output.WriteLine(

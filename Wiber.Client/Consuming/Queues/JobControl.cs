@@ -90,8 +90,8 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
             bool isUnchanged = before.HasEnded && job.HasEnded && job.ChangedAt == before.ChangedAt && job.Offset == before.Offset;
             if (job is { Topic: PlannedDelivery.WaitingTopic, Status: JobStatus.Postponed })
             {
-                Errors[job] = $"cannot retry job {PositionOf(job)}, because it was sent as a delayed message; "
-                    + "cancel it, and start it again without a delay";
+                Errors[job] = $"cannot retry job {PositionOf(job)}, because another job has its ID, the topic rejects it, "
+                    + "or not all nodes are upgraded yet; cancel it, and start it again without a delay";
             }
             else if (isUnchanged || job.Status is JobStatus.Cancelling or JobStatus.Cancelled)
             {

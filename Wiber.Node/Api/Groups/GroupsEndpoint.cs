@@ -31,7 +31,7 @@ namespace Wiber.Node.Api.Groups;
 /// that counts for some partitions only is a 200 that lists the others, and those in which it was behind what is committed.
 /// </remarks>
 internal sealed class GroupsEndpoint(
-    MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate, DelayedMessages delayed)
+    MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate, DelayedMessages delayed, JobSteering steering)
 {
     public async Task HandleListAsync(HttpContext context)
     {
@@ -155,7 +155,12 @@ internal sealed class GroupsEndpoint(
                 .Where(each => wanted.Partition is null || each.Partition == wanted.Partition)
                 .Select(each => new PartitionOffset(new TopicPartition(topic.Number, each.Partition), FindOffset(wanted, topic.Name, each))),
         ];
-        var reset = new ResetOffsets(group, offsets) { SkipsJobs = wanted.To == "latest" && broker.Supports(ClusterFeature.JobRows) };
+        bool hasRows = broker.Supports(ClusterFeature.JobRows);
+        var reset = new ResetOffsets(group, offsets)
+        {
+            SkipsJobs = hasRows && wanted.To == "latest",
+            By = hasRows ? JobSteering.NameOf(context.Request) : "",
+        };
         GroupOutcome outcome;
         do
         {
@@ -172,6 +177,7 @@ internal sealed class GroupsEndpoint(
                     : problem);
         }
 
+        steering.LogReset(context.Request, group, topic.Name);
         await WriteAsync(context, group);
     }
 

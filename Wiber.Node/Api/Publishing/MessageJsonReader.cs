@@ -145,6 +145,13 @@ internal static class MessageJsonReader
             Payload = payload,
             TakesBytes = true,
         };
+        if (batch.Parent is { } parent)
+        {
+            content = parent.Link.Waits && (fields.DelayUs ?? fields.DeliverAtUs) is not null
+                ? throw Invalid(batch, "a job that waits for a run cannot also have a delay")
+                : parent.ToChild(content, fields.Id);
+        }
+
         bool isAdded = deliverAt is { } time
             ? batch.TryAddDelayed(content, fields.Id, time, out MessageBatchError error)
             : batch.TryAdd(content, out error);

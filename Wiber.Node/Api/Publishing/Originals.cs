@@ -2,6 +2,7 @@ using System.Globalization;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 
@@ -16,7 +17,7 @@ internal sealed class Originals(MessageBroker broker)
     /// <summary>The largest distance between two offsets of one read.</summary>
     private const int GapMax = 16;
 
-    private readonly Dictionary<(string Topic, int Partition, long Offset), long> _timesUs = [];
+    private readonly Dictionary<(string Topic, int Partition, long Offset), (long TimeUs, string Id)> _stored = [];
     private readonly Dictionary<(string Topic, int Partition, long Offset), DateTimeOffset> _dueTimes = [];
     private HashSet<(int Part, int Position)>? _different;
 
@@ -34,8 +35,12 @@ internal sealed class Originals(MessageBroker broker)
     /// The time at which a message was stored. For a duplicate it is that of the original, or null if that is gone.
     /// </summary>
     public long? FindTime(ApplyOutcome outcome, MessageOutcome message) => !message.Duplicate ? outcome.Entry.Header.TimestampUs
-        : _timesUs.TryGetValue((outcome.Topic, message.Partition, message.Offset), out long timeUs) ? timeUs
+        : _stored.TryGetValue((outcome.Topic, message.Partition, message.Offset), out var original) ? original.TimeUs
         : null;
+
+    /// <summary>The id of a duplicate's original, or null if that is gone.</summary>
+    public string? FindId(ApplyOutcome outcome, MessageOutcome message) =>
+        _stored.GetValueOrDefault((outcome.Topic, message.Partition, message.Offset)).Id;
 
     /// <summary>The due time of a duplicate's original, or null if that is gone or is not a delayed job.</summary>
     public DateTimeOffset? FindDueTime(ApplyOutcome outcome, MessageOutcome message) =>
@@ -99,7 +104,8 @@ internal sealed class Originals(MessageBroker broker)
             int count = (int)Math.Min(offsets[last] - through + 1, BrokerLimits.ReadMessagesMax);
             foreach (StoredMessage original in broker.FindOriginals(topic, partition, through, count))
             {
-                _timesUs[(topic, partition, original.Offset)] = original.TimestampUs;
+                _stored[(topic, partition, original.Offset)] =
+                    (original.TimestampUs, MessageId.ToString(original.Open(), original.Entry.Index, original.Position));
                 if (ReadDueTime(original.Open()) is { } due)
                 {
                     _dueTimes[(topic, partition, original.Offset)] = due;

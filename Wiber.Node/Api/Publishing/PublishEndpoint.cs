@@ -8,6 +8,7 @@ using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
@@ -30,27 +31,31 @@ namespace Wiber.Node.Api.Publishing;
 internal sealed class PublishEndpoint(
     MessageBroker broker, Leadership leadership, NodeLimits limits, Publisher publisher)
 {
-    public Task HandleAsync(HttpContext context) => PublishAsync(context, Query.Topic(context), holdsJobs: false);
+    public Task HandleAsync(HttpContext context)
+    {
+        string topic = Query.Topic(context);
+        Query.AllowOnly(context.Request, "acks", "partition", "expectedOffset");
+        return PublishAsync(context, topic, holdsJobs: false);
+    }
 
     /// <summary>Publishes to the topic of a declared queue. It waits for a quorum, because a job's handle is its offset.</summary>
-    public Task StartJobsAsync(HttpContext context, string topic) => PublishAsync(context, topic, holdsJobs: true);
+    public Task StartJobsAsync(HttpContext context, string topic, JobParent? parent) => PublishAsync(context, topic, holdsJobs: true, parent);
 
-    private async Task PublishAsync(HttpContext context, string name, bool holdsJobs)
+    private async Task PublishAsync(HttpContext context, string name, bool holdsJobs, JobParent? parent = null)
     {
         HttpRequest request = context.Request;
-        Query.AllowOnly(request, "acks", "partition", "expectedOffset");
         ProposalAcks? asked = holdsJobs ? ProposalAcks.Quorum : ReadAcks(request);
         int? partition = Query.Partition(request);
         long? expectedOffset = Query.Number(request, "expectedOffset", OutgoingMessage.NoValue, long.MaxValue);
         (ulong, ulong)? identity = ReadIdentity(request);
         await leadership.RequireAsync(request);
         using RequestBody body = await RequestBody.ReadAsync(request, limits.RequestBytes, context.RequestAborted);
-        bool isEncoded = RequestContentType.Is(request.ContentType, BatchFrame.MediaType);
+        bool isEncoded = parent is null && RequestContentType.Is(request.ContentType, BatchFrame.MediaType);
         bool isLines = !isEncoded && RequestContentType.IsLines(request.ContentType);
         TopicDescription topic = expectedOffset is null
             ? await publisher.FindTopicAsync(name, Caller.Of(request))
             : await publisher.FindConditionalTopicAsync(name, context.RequestAborted);
-        RoutedBatch batch = publisher.Begin(topic, partition, identity, holdsJobs);
+        RoutedBatch batch = publisher.Begin(topic, partition, identity, holdsJobs, parent);
         AnswerShape shape = ReadMessages(body.Span, isEncoded, isLines, batch);
         body.ReturnBuffer();
         if (batch.Count == 0 && expectedOffset is null)
@@ -175,13 +180,15 @@ internal static class PublishAnswer
     /// <param name="places">In which part each message is.</param>
     /// <param name="shape">That of the request.</param>
     /// <param name="destination">The topic that receives the delayed messages, if there can be any.</param>
+    /// <param name="overlaps">For a schedule's run on request, an earlier run that is unfinished.</param>
     public static Task WriteAsync(
         HttpResponse response,
         MessageBroker broker,
         IReadOnlyList<ApplyOutcome> outcomes,
         IReadOnlyList<MessagePart> places,
         AnswerShape shape,
-        string? destination = null)
+        string? destination = null,
+        string? overlaps = null)
     {
         var originals = Originals.Of(broker, outcomes);
         string[][] ids = [.. outcomes.Select(outcome => ReadIds(outcome, (broker, originals)))];
@@ -200,10 +207,14 @@ internal static class PublishAnswer
         {
             ApplyOutcome outcome = outcomes[place.Part];
             MessageOutcome message = outcome[place.Position];
-            WriteFields(json, outcome, message, ids[place.Part][place.Position], originals.FindTime(outcome, message));
+
+            // A parent that runs again repeats its children, with or without an id, and its run reports those that were cancelled.
+            bool isRepeatedChild = message.Duplicate && RunLink.IsIn(outcome.OpenBatch());
+            string id = (isRepeatedChild ? originals.FindId(outcome, message) : null) ?? ids[place.Part][place.Position];
+            WriteFields(json, outcome, message, id, originals.FindTime(outcome, message));
             bool isWaiting = place.DeliverAt is not null && outcome.Topic == PlannedDelivery.WaitingTopic;
             if (!isWaiting
-                ? broker.RepeatsCancelledJob(outcome, message)
+                ? !isRepeatedChild && broker.RepeatsCancelledJob(outcome, message)
                 : taken.ElementAtOrDefault(place.Position) is var (partition, offset) && broker.IsCancelledJob(destination!, partition, offset))
             {
                 json.WriteBoolean("cancelled"u8, true);
@@ -214,6 +225,11 @@ internal static class PublishAnswer
                 && Caller.Of(response.HttpContext.Request).May(ClientAction.ReadTopic, destination ?? outcome.Topic))
             {
                 json.WriteBoolean("payloadDiffers"u8, true);
+            }
+
+            if (overlaps is not null)
+            {
+                json.WriteString("overlaps"u8, overlaps);
             }
 
             // A duplicate does not change when its job is due.

@@ -4,6 +4,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
@@ -129,6 +130,18 @@ internal static class PublishProblems
             + "send a smaller message, or raise the topic's messageBytesMax"),
         ApplyStatus.TooManyAborted => TooManyAborted(),
         ApplyStatus.ConditionFailed => ConditionFailed(outcome),
+        ApplyStatus.UnknownParent => new Problem(
+            StatusCodes.Status404NotFound,
+            ProblemCode.UnknownJob,
+            $"the queue of {RunLink.Read(outcome.OpenBatch()).Parent} does not know that job, or a queue was deleted, so nothing was started"),
+        ApplyStatus.RunTooLarge => RunConflict(
+            outcome, $"the run would exceed its limit of {JobBounds.Default.JobsPerRun} jobs; give each job more work"),
+        ApplyStatus.RunTooDeep => RunConflict(
+            outcome, $"a job would have more than {JobBounds.Default.RunDepth} ancestors; name one of those as the parent"),
+        ApplyStatus.TooManyHeld => RunConflict(
+            outcome, $"more than {JobBounds.Default.RowsPerEntry} jobs would wait for the run; let one job wait, and start the others in it"),
+        ApplyStatus.IdOutsideRun => RunConflict(
+            outcome, "an id belongs to a job that this parent did not start; give the parent or the child a new id"),
         ApplyStatus.NotCompacted => NotCompacted(outcome.Topic),
         ApplyStatus.MissingKey => MissingKey(outcome.Topic),
         ApplyStatus.PartitionsChanged => Problem.NotReady(
@@ -142,6 +155,11 @@ internal static class PublishProblems
     };
 
     /// <summary>Omits the actual offset: the caller may lack the right to read.</summary>
+    private static Problem RunConflict(ApplyOutcome outcome, string cause) => new(
+        StatusCodes.Status409Conflict,
+        ProblemCode.RunConflict,
+        $"no job of this request was started for {RunLink.Read(outcome.OpenBatch()).Parent}, because {cause}");
+
     private static Problem ConditionFailed(ApplyOutcome outcome)
     {
         long? expected = outcome.OpenBatch().ExpectedOffset;

@@ -62,12 +62,15 @@ internal sealed partial class Publisher(
     /// <param name="partition">The partition that the client wants; none lets the node choose.</param>
     /// <param name="identity">The producer and its number of the request, or nothing.</param>
     /// <param name="holdsJobs">Whether the messages are jobs of the topic's declared queue.</param>
+    /// <param name="parent">The parent of those jobs, or null.</param>
     /// <exception cref="ProblemException">The topic has no such partition.</exception>
     public RoutedBatch Begin(
-        TopicDescription topic, int? partition, (ulong ProducerId, ulong Sequence)? identity, bool holdsJobs = false) =>
+        TopicDescription topic, int? partition, (ulong ProducerId, ulong Sequence)? identity, bool holdsJobs = false,
+        JobParent? parent = null) =>
         new(topic.Name, Route(topic, partition, identity?.Sequence), identity, topic.Config.MessageBytesMax)
         {
             Calendar = _calendar,
+            Parent = parent,
             DelaysInPlace = holdsJobs && broker.Supports(ClusterFeature.JobRows),
         };
 
@@ -263,6 +266,8 @@ internal sealed class RoutedBatch(
     /// <summary>Whether a delayed message goes to its partition at once, with the time before which queues do not run it.</summary>
     public bool DelaysInPlace { get; init; }
 
+    public JobParent? Parent { get; init; }
+
     /// <summary>Whether some of the messages wait for their time.</summary>
     public bool HasDelayed { get; private set; }
 
@@ -292,8 +297,11 @@ internal sealed class RoutedBatch(
     public bool IsDelayed(int part) => _partitions[part] == Waiting;
 
     /// <summary>Finishes one of the <see cref="Parts"/>, which gives its buffer away.</summary>
-    public EncodedBatch Seal(int part) =>
-        EncodedBatch.Seal(_parts[part], IsDelayed(part) ? _largestDelayedPayloadBytes : _largestPayloadBytes);
+    public EncodedBatch Seal(int part)
+    {
+        var batch = EncodedBatch.Seal(_parts[part], IsDelayed(part) ? _largestDelayedPayloadBytes : _largestPayloadBytes);
+        return Parent is null ? batch : batch with { Proposal = Proposal.Of(EntryKind.Messages, Parent.Link.AddTo(batch.Body)) };
+    }
 
     /// <summary>Adds a message, or says why it cannot be; then nothing changed.</summary>
     public bool TryAdd(in MessageContent message, out MessageBatchError error) =>

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Tokens;
@@ -134,12 +135,14 @@ internal sealed class ScheduleJsonWriter(
         }
 
         json.WriteStartArray("recentRuns"u8);
-        foreach ((string id, long timestampUs, JobId job) in schedule.RecentRuns)
+        foreach (RecentRun recent in schedule.RecentRuns)
         {
+            (string id, long timestampUs, JobId job) = recent;
             (string? queue, JobStatus status) = broker.Groups.ListStates(job)
                 .Where(each => caller.May(ClientAction.DescribeGroup, each.Queue))
                 .OrderBy(each => Array.IndexOf(WorstFirst, each.Status)).ThenBy(each => each.Queue, StringComparer.Ordinal)
                 .FirstOrDefault();
+            RunSummary? whole = new RunReader(broker, clocks, caller).Describe(recent);
             (int topic, int partition) = job.Partition;
             var run = new ScheduleRun
             {
@@ -147,7 +150,10 @@ internal sealed class ScheduleJsonWriter(
                 Time = clocks.FindDate(new Timestamp(timestampUs)).Date,
                 Job = new() { Topic = schedule.Definition.Topic, TopicNumber = topic, Partition = partition, Offset = job.Offset },
                 Queue = queue,
-                State = queue is null ? null : status.ToName(),
+                State = queue is null ? null
+                    : whole is null || status is < JobStatus.Done or JobStatus.Expired ? status.ToName()
+                    : whole.State,
+                Run = whole,
             };
 
             // Serializing into the writer would flush it synchronously, which Kestrel rejects.
@@ -175,10 +181,16 @@ internal sealed class ScheduleJsonWriter(
         ScheduleState.Active when schedule.Definition.SkipsIfUnfinished && FindPausedQueue(schedule) is { } queue =>
             $"queue \"{queue}\" is paused, so its last run cannot finish, and it skips occurrences until you resume the queue",
         ScheduleState.Active when skipWatch.Skipping.TryGetValue(schedule.Name, out long skips) =>
-            $"its last run is unfinished, so it has skipped {(skips == 1 ? "an occurrence" : $"{skips} occurrences in a row")}; "
-                + "if that job hangs, cancel it and give the worker a time limit",
+            $"{DescribeUnfinished(schedule)} is unfinished, so it has skipped "
+                + (skips == 1 ? "an occurrence" : $"{skips} occurrences in a row")
+                + "; if a job of that run hangs, cancel it and give the worker a time limit",
         _ => null,
     };
+
+    private string DescribeUnfinished(StoredSchedule schedule) =>
+        broker.Groups.ListUnfinishedRuns(schedule) is [var id, ..] && schedule.RecentRuns is [var last, ..] && id != last.Id
+            ? $"its run {id}"
+            : "its last run";
 
     private string? FindPausedQueue(StoredSchedule schedule) => broker.Groups.ListAwaitedQueues(schedule)
         .FirstOrDefault(queue => broker.Groups.IsPaused(queue) && caller.May(ClientAction.DescribeGroup, queue));

@@ -119,7 +119,10 @@ internal sealed class SchedulesEndpoint(
         PublishResult result = await proposer.ProposeAsync([new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, run))]);
         IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result, context.Request);
         ScheduleProblems.RequireDone(schedule.Name, outcomes[0]);
-        await PublishAnswer.WriteAsync(context.Response, broker, outcomes, [new MessagePart(0, 0)], AnswerShape.Single);
+        string? overlaps = broker.Schedules.Find(schedule.Name) is { Definition.SkipsIfUnfinished: true } current
+            ? Array.Find(broker.Groups.ListUnfinishedRuns(current), id => id != $"{schedule.Name}@{runId}")
+            : null;
+        await PublishAnswer.WriteAsync(context.Response, broker, outcomes, [new MessagePart(0, 0)], AnswerShape.Single, overlaps: overlaps);
     }
 
     private string ChooseOwner(Caller caller, StoredSchedule? old) =>

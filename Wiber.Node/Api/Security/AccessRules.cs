@@ -20,6 +20,7 @@ internal static class AccessRules
             "GET /v1/groups",
             "GET /v1/transactions",
             "GET /v1/schedules",
+            "GET /v1/jobs",
             "GET /v1/ordering",
             "GET /v1/nodes",
             "GET /v1/status",

@@ -15,7 +15,7 @@ internal sealed class SkipWatch(MessageBroker broker) : IJob
     /// <summary>After this time one skip suffices, so that a nightly schedule is reported in the first night.</summary>
     private const long SingleSkipMs = TimeSpan.MillisecondsPerHour;
 
-    private Dictionary<(string Name, JobId Job), (long SkippedBefore, long SinceMs)> _runs = [];
+    private Dictionary<(string Name, JobId? Job), (long SkippedBefore, long SinceMs)> _runs = [];
     private volatile Dictionary<string, long> _skipping = [];
 
     public string Name => "skip_watch";
@@ -25,15 +25,17 @@ internal sealed class SkipWatch(MessageBroker broker) : IJob
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        Dictionary<(string Name, JobId Job), (long SkippedBefore, long SinceMs)> runs = [];
+        Dictionary<(string Name, JobId? Job), (long SkippedBefore, long SinceMs)> runs = [];
         Dictionary<string, long> skipping = [];
-        foreach (StoredSchedule schedule in broker.Schedules.ToArray().Where(each => each is { IsActive: true, LastJob: not null }))
+        foreach (StoredSchedule schedule in broker.Schedules.ToArray()
+            .Where(each => each is { IsActive: true, Definition.SkipsIfUnfinished: true }))
         {
-            JobId job = schedule.LastJob!.Value;
+            JobId? job = schedule.LastJob;
             (long before, long sinceMs) = _runs.GetValueOrDefault((schedule.Name, job), (schedule.SkippedCount, nowMs));
             long skips = schedule.SkippedCount - before;
             runs[(schedule.Name, job)] = (before, skips == 0 ? nowMs : sinceMs);
-            if (skips > 0 && nowMs - sinceMs > (skips >= SkipsMin ? SkippingMsMin : SingleSkipMs) && broker.Groups.IsUnfinished(job))
+            if (skips > 0 && nowMs - sinceMs > (skips >= SkipsMin ? SkippingMsMin : SingleSkipMs)
+                && broker.Groups.ListUnfinishedRuns(schedule).Length > 0)
             {
                 skipping[schedule.Name] = skips;
             }

@@ -4,7 +4,7 @@ using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Background.Retention;
 
-/// <summary>On the leader, ends and removes the rows of jobs that retention has passed.</summary>
+/// <summary>On the leader, ends and removes the rows of jobs that retention has passed, and maintains the runs.</summary>
 internal sealed class QueueUpkeepJob(RetentionParts parts) : IJob
 {
     /// <summary>Leaves the lane to the other jobs in time.</summary>
@@ -32,6 +32,14 @@ internal sealed class QueueUpkeepJob(RetentionParts parts) : IJob
                     yield break;
                 }
             }
+        }
+
+        var runs = new MaintainRuns(Math.Max(0, parts.Ages.FindExpired(AgeMsMin).Us));
+        for (int left = EntriesPerQueueMax; left > 0 && parts.IsLeader && broker.Groups.ReadRuns(each => each.Table.HasUpkeep(runs.NowUs)); left--)
+        {
+            var batch = ProposalBatch.Of(runs);
+            yield return batch;
+            left = batch.IsApplied ? left : 0;
         }
     }
 }

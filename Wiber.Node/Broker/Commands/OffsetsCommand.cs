@@ -99,7 +99,7 @@ internal sealed record CommitOffsets(
 /// <summary>
 /// Sets where a group without members goes on, backwards or forwards: for all partitions given or, if one is wrong, for none.
 /// <code>
-/// text group, offsets
+/// text group, offsets; only if it is not empty: text by
 /// </code>
 /// </summary>
 /// <param name="Group">The group's name; it is made if it is not there.</param>
@@ -109,17 +109,29 @@ internal sealed record ResetOffsets(string Group, IReadOnlyList<PartitionOffset>
     /// <summary>Whether a queue skips its unfinished jobs before the offsets, instead of keeping them.</summary>
     public bool SkipsJobs { get; init; }
 
+    /// <summary>Who cancels the jobs that a queue skips, or empty.</summary>
+    public string By { get; init; } = "";
+
+    public override bool IsValid => base.IsValid && FieldWriter.IsText(By, GroupLimits.ClientBytesMax);
+
     public override CommandInfo Info => new(
         SkipsJobs ? BrokerCommandType.SkipJobs : BrokerCommandType.ResetOffsets,
-        SkipsJobs ? ClusterFeature.JobRows : ClusterFeature.Baseline,
+        SkipsJobs || By.Length > 0 ? ClusterFeature.JobRows : ClusterFeature.Baseline,
         ClientAction.ManageGroup,
         RunsOnFullDisk: true);
 
     public static ResetOffsets Read(ref FieldReader reader)
     {
         string group = reader.ReadText();
-        return new ResetOffsets(group, ReadOffsets(ref reader));
+        return new ResetOffsets(group, ReadOffsets(ref reader)) { By = reader.RemainingBytes > sizeof(ushort) ? reader.ReadText() : "" };
     }
 
-    private protected override void WriteRest(ref FieldWriter writer) => WriteOffsets(ref writer);
+    private protected override void WriteRest(ref FieldWriter writer)
+    {
+        WriteOffsets(ref writer);
+        if (By.Length > 0)
+        {
+            writer.Write(By);
+        }
+    }
 }

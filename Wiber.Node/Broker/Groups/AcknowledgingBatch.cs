@@ -19,7 +19,7 @@ namespace Wiber.Node.Broker.Groups;
 /// </remarks>
 internal static class AcknowledgingBatch
 {
-    public static bool IsIn(in MessageBatchReader batch) => batch.ExpectedOffset < -1 && batch.Witness is not null;
+    public static bool IsIn(in MessageBatchReader batch) => BatchKinds.Of(batch) == BatchKind.Acknowledging;
 
     /// <param name="records">A batch of records of one queue.</param>
     /// <param name="poll">Identifies the member and its last lease.</param>

@@ -35,7 +35,7 @@ internal sealed partial class ConsumerGroups
     /// <summary>Replaces the store and the groups. Readers wait if they could combine the old groups with the new store's rows.</summary>
     public void ReplaceStore(Action replace)
     {
-        if (!Read(_ => _table.Queues.Any(group => group.Queue!.Rows.Count > 0)))
+        if (!Read(_ => HasRuns || _table.Queues.Any(group => group.Queue!.Rows.Count > 0)))
         {
             replace();
             return;

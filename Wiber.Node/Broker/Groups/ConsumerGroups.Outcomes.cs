@@ -10,10 +10,6 @@ internal sealed partial class ConsumerGroups
     /// <summary>Whether a queue has cancelled the job of a message.</summary>
     public bool IsCancelled(JobId id) => Read(_ => FindJobs(id).Any(job => job.Status is JobStatus.Cancelling or JobStatus.Cancelled));
 
-    /// <summary>Whether a message's topic has a queue, and none of its queues knows a job of the message.</summary>
-    public bool IsUnknown(JobId id) =>
-        Read(_ => FindJobs(id).ToArray() is [_, ..] jobs && Array.TrueForAll(jobs, job => job.Status == JobStatus.Unknown));
-
     /// <summary>
     /// Whether a queue has yet to end the job of a message. Other groups count only if the topic has no queue, because they may just
     /// watch it. A message without any group waits for the first one.
@@ -28,9 +24,8 @@ internal sealed partial class ConsumerGroups
                 .Select(group => group.FindOffset(id.Partition)?.Offset ?? 0).DefaultIfEmpty().Any(offset => offset <= id.Offset);
     });
 
-    /// <summary>Whether a group has no members, and no other group reads a topic.</summary>
-    public bool IsIdleAndOnlyReader(string group, int topic) =>
-        Read(_ => _table.Find(group)?.Members.Count == 0 && _table.ReadersOf(topic).All(each => each.Name == group));
+    /// <summary>Whether no other group reads a topic.</summary>
+    public bool IsOnlyReader(string group, int topic) => Read(_ => _table.ReadersOf(topic).All(each => each.Name == group));
 
     /// <summary>The state of a message's job in each queue.</summary>
     public (string Queue, JobStatus Status)[] ListStates(JobId id) =>

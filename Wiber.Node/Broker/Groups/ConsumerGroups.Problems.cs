@@ -25,10 +25,6 @@ internal sealed partial class ConsumerGroups
 
     public bool IsPaused(string group) => Read(_ => _table.Find(group)?.IsPaused == true);
 
-    /// <summary>The queues that have yet to end a job of a schedule's recent runs.</summary>
-    public IEnumerable<string> ListAwaitedQueues(StoredSchedule schedule) => schedule.RecentRuns
-        .SelectMany(run => ListStates(run.Job)).Where(each => each.Status < JobStatus.Done).Select(each => each.Queue).Distinct();
-
     /// <summary>The queues with letters from before cluster version 8, by name, each with the number of dead jobs that it forgot.</summary>
     public (string Queue, long ForgottenCount, OldLetters[] Letters)[] ListOldLetters() => Read(_ => _table.Queues
         .Select(each => (each.Name, each.Queue!.DeadCount, Letters: each.Queue.ListOldLetters().ToArray()))

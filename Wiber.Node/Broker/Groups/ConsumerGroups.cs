@@ -325,12 +325,19 @@ internal sealed partial class ConsumerGroups
         LogIndex at, GroupChanges changes, Action<GroupApplier> change, long timestampUs = 0)
     {
         GroupStep step;
+        bool isRunAwaited;
         lock (_gate)
         {
             step = new GroupStep(_table, _topics, at, changes, timestampUs);
             change(new GroupApplier(step));
+            isRunAwaited = _table.Runs.HasChanges && new RunApplier(step).Complete();
             _table.EndEdits();
             changes.JobRowCount = _table.JobRows.ChangeCount;
+        }
+
+        if (isRunAwaited)
+        {
+            OnRunAwaited?.Invoke();
         }
 
         var digest = default(GroupDigest);

@@ -190,7 +190,11 @@ internal sealed class OffsetApplier(GroupStep step)
 
     private GroupOutcome ResetQueue(GroupEdit edit, ResetOffsets command)
     {
-        var jobs = new JobTransitions(step, edit) { Totals = new OutcomeTotals(0, edit.Group.Totals.Cancelled, 0, 0) };
+        var jobs = new JobTransitions(step, edit)
+        {
+            Totals = new OutcomeTotals(0, edit.Group.Totals.Cancelled, 0, 0),
+            SkippedBy = command.By,
+        };
         int budget = step.Table.Bounds.RowsPerEntry;
         foreach (PartitionOffset offset in command.Offsets)
         {

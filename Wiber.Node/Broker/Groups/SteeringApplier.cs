@@ -62,6 +62,14 @@ internal sealed class SteeringApplier(GroupStep step)
         return new GroupOutcome(GroupStatus.Steered, group.Name);
     }
 
+    public void Change(ConsumerGroup group, Action<JobTransitions> change)
+    {
+        var jobs = new JobTransitions(step, step.Edit(group));
+        change(jobs);
+        jobs.Complete();
+        jobs.Edit.Complete();
+    }
+
     /// <summary>Gives rows to the delayed jobs and the copies among messages that were just stored.</summary>
     public void NoteStored(int topic, IReadOnlyList<JobArrival> arrivals)
     {
@@ -137,12 +145,4 @@ internal sealed class SteeringApplier(GroupStep step)
 
     private ConsumerGroup[] FindQueues(int topic) =>
         step.Table.Supports(ClusterFeature.JobControl) ? Sort(step.Table.ReadersOf(topic).Where(group => group.Queue is not null)) : [];
-
-    private void Change(ConsumerGroup group, Action<JobTransitions> change)
-    {
-        var jobs = new JobTransitions(step, step.Edit(group));
-        change(jobs);
-        jobs.Complete();
-        jobs.Edit.Complete();
-    }
 }

@@ -64,6 +64,12 @@ internal readonly record struct JobId(TopicPartition Partition, long Offset)
 /// <param name="Kibibytes">The size of the message, rounded up.</param>
 internal readonly record struct JobState(long Sequence, long Key, int Kibibytes)
 {
+    /// <summary>The time of a delayed job that waits for a run.</summary>
+    public const long HeldUs = long.MaxValue;
+
+    /// <summary>Its time once that run has ended: before every calendar time.</summary>
+    public const long ReleasedUs = 1;
+
     public JobPhase Phase { get; init; }
 
     /// <summary>The number of failed attempts.</summary>
@@ -82,6 +88,8 @@ internal readonly record struct JobState(long Sequence, long Key, int Kibibytes)
     public long TimeUs { get; init; }
 
     public Timestamp Time => new(TimeUs);
+
+    public bool IsHeld => this is { Phase: JobPhase.Delayed, TimeUs: HeldUs };
 
     public JobNote? Note { get; init; }
 
@@ -120,7 +128,9 @@ internal enum JobPhase : byte
     /// <summary>It was cancelled while leased. It blocks its key until its holder has stopped it.</summary>
     Cancelling = 7,
 
-    /// <summary>It was started with a delay. Its time is calendar time, and it joins the line of its key when it is due.</summary>
+    /// <summary>
+    /// It was started with a delay, or waits for a run. Its time is calendar time, and it joins the line of its key when it is due.
+    /// </summary>
     Delayed = 8,
 
     /// <summary>It has a row, because an earlier job with its key is unfinished.</summary>

@@ -112,6 +112,7 @@ internal sealed partial class JobTransitions
     private void CancelUnread(JobId id, JobNote? note)
     {
         Count(JobPhase.Cancelled, 1);
+        NoteForRuns(id, id.Offset + 1);
         AddAhead(new JobSpan(id, new JobState { Phase = JobPhase.Cancelled, TimeUs = Step.TimestampUs, Note = note }));
     }
 
@@ -153,6 +154,7 @@ internal sealed partial class JobTransitions
     /// <summary>Ends the jobs at offsets that the scan has passed without adding them.</summary>
     private void EndUnread(TopicPartition partition, long from, long to, JobPhase phase)
     {
+        NoteForRuns(new JobId(partition, from), to);
         long front = Math.Min(to, Step.Topics.FindFront(partition));
         if (from < front)
         {
@@ -188,7 +190,9 @@ internal sealed partial class JobTransitions
         Count(JobPhase.Cancelled, jobs - expired);
         phase = phase == JobPhase.Expired && expired == 0 ? JobPhase.Cancelled : phase;
 
-        JobState RangeTo(long offset, long timeUs) => new() { Phase = phase, TimeUs = timeUs, Note = new JobNote { End = offset } };
+        JobState RangeTo(long offset, long timeUs) =>
+            new() { Phase = phase, TimeUs = timeUs, Note = SignIfSkipped(new JobNote { End = offset }, phase) };
+
         if (first.Offset > 0 && Queue.FindSpan(first with { Offset = first.Offset - 1 }) is { } previous
             && previous.State == RangeTo(first.Offset, previous.State.TimeUs))
         {

@@ -8,6 +8,9 @@ namespace Wiber.Node.Broker.Queues;
 // What a person does to jobs: cancel, retry and reset.
 internal sealed partial class JobTransitions
 {
+    /// <summary>Who resets the queue, or empty.</summary>
+    public string SkippedBy { get; init; } = "";
+
     public override GroupOutcome Steer(SteerJobs command)
     {
         JobNote Sign(JobNote note) => note with { ChangedBy = command.By, ChangedUs = Step.TimestampUs };
@@ -33,6 +36,9 @@ internal sealed partial class JobTransitions
             : skips || (!IsDeclared && offset > scanOffset) ? Skip(partition, offset, budget)
             : budget;
     }
+
+    private JobNote SignIfSkipped(JobNote note, JobPhase phase) =>
+        phase == JobPhase.Skipped && SkippedBy.Length > 0 ? note with { ChangedBy = SkippedBy, ChangedUs = Step.TimestampUs } : note;
 
     private bool TryCancel(JobId id, Func<JobNote, JobNote> sign)
     {
@@ -67,7 +73,7 @@ internal sealed partial class JobTransitions
                 Move(job, Enqueue(
                     id, new JobState(0, state.Key, state.Kibibytes) { TimeUs = Step.TimestampUs, Note = sign(JobNote.None) }));
                 return true;
-            case { Phase: JobPhase.Delayed }:
+            case { Phase: JobPhase.Delayed, IsHeld: false }:
                 Wake(job, sign(state.Details));
                 return true;
             case { Phase: JobPhase.Retrying or JobPhase.Postponed } or { Phase: JobPhase.Waiting, Attempts: > 0 }:
@@ -110,20 +116,23 @@ internal sealed partial class JobTransitions
         return Queue.FindSpan(copy) is { State.IsRecord: false } job ? Annotate(job, sign(job.State.Details)).Id : null;
     }
 
-    private JobSpan Annotate(JobSpan job, JobNote note)
+    private JobSpan Annotate(JobSpan job, JobNote note) => Relist(job, job.State with { Note = note });
+
+    /// <summary>Changes a job's note or time, but not its phase.</summary>
+    private JobSpan Relist(JobSpan job, JobState state)
     {
-        JobSpan noted = job with { State = job.State with { Note = note } };
+        JobSpan changed = job with { State = state };
         if (Queue.Find(job.Id) is { } loaded)
         {
-            Edit.UpdateJob(loaded, noted.State);
+            Edit.UpdateJob(loaded, state);
         }
         else
         {
             RemoveRow(job);
-            AddRow(noted);
+            AddRow(changed);
         }
 
-        return noted;
+        return changed;
     }
 
     /// <summary>Ends a delay. A job past the scan offset waits for the scan, or it would overtake earlier jobs of its key.</summary>
@@ -154,6 +163,7 @@ internal sealed partial class JobTransitions
             RowsOf(partition)[JobMark.Ahead, partition.Partition] +=
                 ListRows(first, end, JobRows.All).Sum(row => row.CountBetween(first.Offset, end));
             ScanOffsets[partition] = first.Offset;
+            NoteForRuns(first, end);
             SetHorizon(partition, Math.Min(first.Offset, Queue.FindHorizon(partition)!.Value));
             budget -= rows.Length + 1;
         }

@@ -35,6 +35,21 @@ internal sealed partial class JobTransitions
         }
     }
 
+    /// <summary>
+    /// Ends the backoff of retrying jobs, or the wait of jobs for a run. Those then run like any delayed job that is due, because one
+    /// entry can number only a limited number of jobs.
+    /// </summary>
+    public void MakeDue(IEnumerable<JobId> jobs)
+    {
+        foreach (JobSpan job in jobs.Select(id => Queue.FindSpan(id)).OfType<JobSpan>())
+        {
+            if (job.State.IsHeld || (job.State.Phase == JobPhase.Retrying && job.State.TimeUs > Step.TimestampUs))
+            {
+                Relist(job, job.State with { TimeUs = job.State.IsHeld ? JobState.ReleasedUs : Step.TimestampUs });
+            }
+        }
+    }
+
     /// <summary>A job that was sent back keeps its message, which has its id, until its copy has ended.</summary>
     private void FreeMessage(JobSpan job)
     {

@@ -128,7 +128,7 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
             Lease = default,
             IsSuspect = false,
             TimeUs = Step.TimestampUs,
-            Note = note with
+            Note = SignIfSkipped(note, phase) with
             {
                 End = hasOwnRow ? 0 : job.End,
                 Link = letter ?? note.Link,
@@ -157,6 +157,7 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
     {
         (JobId id, JobState before) = job;
         Touch(id.Partition);
+        NoteForRuns(id, job.End);
         Job? loaded = Queue.Find(id);
         JobId? kept = (loaded?.State ?? before).Note?.Record;
         bool staysInMemory = isLoaded || (next?.Phase == JobPhase.Waiting && (loaded is not null || Queue.Count < Bounds.RowsPerEntry));
@@ -254,6 +255,15 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
             .Where(job => job.Id.Offset >= from).ToArray() ?? [])
         {
             yield return job.Id;
+        }
+    }
+
+    /// <summary>Notes the jobs whose outcomes may change, from one up to, but not including, an offset.</summary>
+    private void NoteForRuns(JobId from, long to)
+    {
+        if (Step.Table.Runs.Count > 0)
+        {
+            Step.Table.Runs.Touch(RowsOf(from.Partition).Owner, from, to);
         }
     }
 

@@ -56,6 +56,10 @@ internal sealed class ScheduleTable
         }
     }
 
+    /// <summary>Finds one of the last runs of a schedule by its message id.</summary>
+    public RecentRun? FindRecent(string id) =>
+        Find(id.Split('@')[0])?.RecentRuns.Where(run => run.Id == id).Cast<RecentRun?>().FirstOrDefault();
+
     public IReadOnlyDictionary<string, int> CountByOwner()
     {
         lock (_gate)

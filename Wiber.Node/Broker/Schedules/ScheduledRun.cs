@@ -26,7 +26,7 @@ internal readonly record struct ScheduledRun(string Name, string Id, LogIndex Ve
     private const string NameHeader = "wiber-schedule";
     private const string TimeHeader = "wiber-schedule-time";
 
-    public static bool IsIn(in MessageBatchReader batch) => batch.ExpectedOffset < -1 && batch.Witness is null;
+    public static bool IsIn(in MessageBatchReader batch) => BatchKinds.Of(batch) == BatchKind.Scheduled;
 
     public static ScheduledRun Read(MessageBatchReader batch)
     {

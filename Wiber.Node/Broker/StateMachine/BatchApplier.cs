@@ -77,7 +77,7 @@ internal sealed partial class BatchApplier(AppliedState state)
                 AcknowledgingBatch.ToCommand(batch, state.Groups), entry.Index, state.Changes.Groups, entry.Header.TimestampUs));
         }
 
-        if (batch.ExpectedOffset is not null
+        if (BatchKinds.Of(batch) == BatchKind.Conditional
             && !(batch.Witness is null ? partition.HasKeyIndex : topic.Partitions.All(each => each.HasKeyIndex)))
         {
             return Refuse(step, ApplyStatus.NotCompacted, batch.Count);
@@ -89,7 +89,12 @@ internal sealed partial class BatchApplier(AppliedState state)
     private ApplyOutcome ApplyRun(ApplyStep step, MessageBatchReader batch, BatchSummary summary)
     {
         var run = ScheduledRun.Read(batch);
-        if (!run.TryAdvance(state.Schedules, step.Entry))
+
+        // A job can be retried, or a run be requested, after the leader has decided not to skip the occurrence.
+        bool overlaps = state.Has(ClusterFeature.JobRows) && run.NextUs != ScheduledRun.OnRequest
+            && state.Schedules.Find(run.Name) is { Definition.SkipsIfUnfinished: true } schedule
+            && state.Groups.ListUnfinishedRuns(schedule).Length > 0;
+        if (overlaps || !run.TryAdvance(state.Schedules, step.Entry))
         {
             return Refuse(step, ApplyStatus.ScheduleConflict, batch.Count);
         }
@@ -98,6 +103,10 @@ internal sealed partial class BatchApplier(AppliedState state)
         if (outcome.StoredCount > 0)
         {
             run.NoteStored(state.Schedules, new(new(step.Topic.Number, batch.Partition), outcome.BaseOffset), state.ClusterVersion);
+            if (state.Has(ClusterFeature.JobRows))
+            {
+                state.Groups.AddScheduled(state.Schedules.FindRecent(run.Id)!.Value, step.Entry, state.Changes.Groups);
+            }
         }
 
         return outcome;
@@ -129,6 +138,11 @@ internal sealed partial class BatchApplier(AppliedState state)
 
             default:
                 ApplyOutcome outcome = Store(step, batch, summary);
+                if (!outcome.IsStored && RunLink.IsIn(batch))
+                {
+                    return outcome;
+                }
+
                 int count = outcome.IsStored ? batch.Count : ProducedBatch.Conflict;
                 var produced = new ProducedBatch(
                     batch.Sequence, step.Entry.Index, outcome.BaseOffset, count, outcome.StoredCount, summary.Fingerprint);
@@ -170,15 +184,23 @@ internal sealed partial class BatchApplier(AppliedState state)
     private ApplyOutcome Store(ApplyStep step, MessageBatchReader batch, BatchSummary summary)
     {
         PartitionState partition = step.Partition;
-        if (batch.ExpectedOffset is >= -1 and long expected && IsConflict(step, batch, expected))
+        if (BatchKinds.Of(batch) == BatchKind.Conditional && IsConflict(step, batch, batch.ExpectedOffset!.Value))
         {
             partition.NoteConflict();
             return Refuse(step, ApplyStatus.ConditionFailed, batch.Count);
         }
 
+        ChildPlan? children = RunLink.IsIn(batch) ? PlanChildren(step, batch, step.Entry.Index) : null;
+        if (children?.Rejection is { } rejection)
+        {
+            return Refuse(step, rejection, batch.Count);
+        }
+
         long baseOffset = partition.EndOffset;
         int storedCount = batch.Count;
-        MessageOutcome[]? messages = summary.HasIds ? FindDuplicates(partition, batch, baseOffset, out storedCount) : null;
+        MessageOutcome[]? messages = children is not null ? AddChildIds(partition.Topic, batch, children, out storedCount)
+            : summary.HasIds ? FindDuplicates(partition, batch, baseOffset, out storedCount)
+            : null;
         SkippedPositions? skipped = messages is null ? null : SkippedPositions.Of(messages);
         if (partition.TracksKeys)
         {
@@ -204,6 +226,15 @@ internal sealed partial class BatchApplier(AppliedState state)
             && state.Groups.HasQueues && JobArrival.MayBeIn(step.Entry.Body.Span))
         {
             NoteArrivals(step, batch, skipped, baseOffset);
+        }
+
+        if (children is not null)
+        {
+            state.Groups.AddChildren(children, step.Entry, state.Changes.Groups);
+        }
+        else if (summary.HasIds && batch.Numbers is null && state.Groups.HasRuns)
+        {
+            NotePrefixed(step, batch, skipped, baseOffset);
         }
 
         return ApplyOutcome.Stored(step.Entry, partition, batch.Count, baseOffset, storedCount, messages);
@@ -345,11 +376,16 @@ internal sealed partial class BatchApplier(AppliedState state)
 
         var messages = new MessageOutcome[count];
         long nextStored = original.BaseOffset;
+        MessageOutcome[] children = skipped is not null && RunLink.IsIn(batch) ? PlanChildren(step, batch, original.Index).Outcomes : [];
         while (batch.MoveNext())
         {
             if (skipped is null || !skipped.Contains(batch.Position))
             {
                 messages[batch.Position] = new MessageOutcome(partition.Partition, nextStored++, true);
+            }
+            else if (children.ElementAtOrDefault(batch.Position) is { Duplicate: true } child)
+            {
+                messages[batch.Position] = child;
             }
             else if (TryFindId(partition.Topic, batch.Current.Id, out MessagePlace place))
             {

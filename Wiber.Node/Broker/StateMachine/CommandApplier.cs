@@ -38,6 +38,7 @@ internal sealed class CommandApplier(AppliedState state)
             DeleteMessage delete => _topics.Apply(entry, delete),
             DeclareQueue { Topics.Count: > 0 } declare => _topics.Apply(entry, declare),
             DeleteGroup delete => Apply(entry, delete),
+            MaintainRuns maintain => Apply(entry, maintain),
             ReportSilence report => Apply(entry, report),
             GroupCommand group => ApplyOutcome.OfGroup(
                 entry,
@@ -104,6 +105,10 @@ internal sealed class CommandApplier(AppliedState state)
         if (status == ApplyStatus.ScheduleChanged)
         {
             state.Schedules.Set(command.Name, changed);
+            if (command is SkipOccurrence && changed != old && state.Has(ClusterFeature.JobRows))
+            {
+                state.Groups.EndBackoffs(changed!, entry, state.Changes.Groups);
+            }
         }
 
         return ApplyOutcome.OfCommand(entry, status, changed?.Definition.Topic ?? "");
@@ -119,6 +124,12 @@ internal sealed class CommandApplier(AppliedState state)
         }
 
         return ApplyOutcome.OfGroup(entry, outcome);
+    }
+
+    private ApplyOutcome Apply(LogEntry entry, MaintainRuns command)
+    {
+        state.Groups.MaintainRuns(command.NowUs, run => state.Schedules.FindRecent(run.Id)?.Job == run.First, entry, state.Changes.Groups);
+        return ApplyOutcome.Advanced(entry);
     }
 
     private ApplyOutcome Apply(LogEntry entry, ReportSilence command)

@@ -104,8 +104,7 @@ internal sealed partial class MessageBroker
 
     /// <summary>Whether a message is a duplicate of a cancelled job. A value that compaction removed was only superseded.</summary>
     public bool RepeatsCancelledJob(ApplyOutcome outcome, MessageOutcome message) =>
-        message.Duplicate
-        && (IsCancelledJob(outcome.Topic, message.Partition, message.Offset) || WentWithItsQueue(outcome, message));
+        message.Duplicate && IsCancelledJob(outcome.Topic, message.Partition, message.Offset);
 
     /// <summary>The position of the message whose ID would make a delayed message a duplicate on delivery, or null.</summary>
     public (int Partition, long Offset)? FindTakenId(string topic, string id) =>
@@ -157,11 +156,4 @@ internal sealed partial class MessageBroker
 
         return gaps;
     }
-
-    /// <summary>Whether a duplicate is of a delayed job that is not due yet, and that no queue has, because its own was deleted.</summary>
-    private bool WentWithItsQueue(ApplyOutcome outcome, MessageOutcome message) =>
-        _state.Topics.Find(outcome.Topic) is { } topic
-        && Groups.IsUnknown(new JobId(new(topic.Number, message.Partition), message.Offset))
-        && FindMessage(outcome.Topic, message.Partition, message.Offset) is { } original
-        && JobArrival.FindDueUs(original.Open()) > outcome.Entry.Header.TimestampUs;
 }

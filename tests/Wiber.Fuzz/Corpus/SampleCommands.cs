@@ -80,7 +80,8 @@ internal static class SampleCommands
         new LimitQueue("jobs", 4),
         new MaintainQueue("jobs") { CalendarUs = 5, ExpiredUs = 3 },
         new SteerJobs("jobs") { Retried = [new(new(1, 0), 7)], By = "ana" },
-        new ResetOffsets("jobs", [new PartitionOffset(new(1, 0), 7)]) { SkipsJobs = true },
+        new ResetOffsets("jobs", [new PartitionOffset(new(1, 0), 7)]) { SkipsJobs = true, By = "ana" },
+        new MaintainRuns(5),
         new RestoreDeadJobs("jobs", 1, new(new(2, 0), 9)) { Jobs = [new(new(new(1, 0), 7), 8, 3, 5, "failed")] },
         new PutToken(
             new TokenEntry("shop", ApiRole.Read, new byte[ApiToken.HashBytes])

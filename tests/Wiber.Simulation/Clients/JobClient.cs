@@ -4,17 +4,19 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Cluster;
+using Wiber.Simulation.Runs;
 using QueueJob = Wiber.Client.Api.Groups.QueueJob;
 
 namespace Wiber.Simulation.Clients;
 
 /// <summary>
-/// Starts delayed jobs, and checks that none is woken early. It also stops the workers and resets the queue. It abandons some resets
-/// that are incomplete, so the workers meet every state in between.
+/// Starts delayed jobs, and checks that none is woken early. It starts children, repeats them, and starts jobs that wait for their run.
+/// It also stops the workers and resets the queue. It abandons some resets that are incomplete, so the workers meet every state in between.
 /// </summary>
 internal sealed class JobClient(World world, int client, IReadOnlyList<SimulatedNode> nodes, LogModel model)
 {
@@ -23,6 +25,7 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
 
     private readonly LeaderCall _call = new(world, new Random(world.Random.Next()), nodes, nodes[0]);
     private ResetOffsets? _reset;
+    private byte[]? _lastChild;
     private bool _isInFlight;
     private int _operation;
     private long _nextUs;
@@ -57,13 +60,15 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
         if (progress == CallProgress.Answered && _call.Pending[0].Task.Result.Outcome is { } outcome)
         {
             world.Oracle.Told("the client of delayed jobs and resets", outcome);
-            world.Tally.Add(outcome.Group is { } group ? $"resets: {group.Status}" : "delayed jobs");
+            world.Tally.Add(outcome.Group is { } group ? $"resets: {group.Status}"
+                : RunLink.IsIn(outcome.OpenBatch()) ? $"children: {outcome.Status}"
+                : "delayed jobs");
             if (outcome.Group is { Status: var status } && (status != GroupStatus.ResetIncomplete || world.Chance(50)))
             {
                 (_reset, _stopsUntilUs) = (null, 0);
             }
 
-            _nextUs = NowUs + (StopsWorkers ? 0 : world.Random.Next(600_000));
+            _nextUs = NowUs + (StopsWorkers ? 0 : world.Random.Next(300_000));
         }
     }
 
@@ -77,8 +82,10 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
             return _reset is null ? null : Proposal.Of(EntryKind.Command, JobMutants.Change(world.Mutant, _reset).Encode());
         }
 
-        (_reset, _stopsUntilUs) = (null, world.Chance(50) ? NowUs + StopUsMax : 0);
-        return model.Topics.Find(world.Oracle.Topics[0]) is { } topic ? CreateDelayedJob(topic) : null;
+        (_reset, _stopsUntilUs) = (null, world.Chance(25) ? NowUs + StopUsMax : 0);
+        return model.Queue.ListParents() is [_, ..] parents && world.Chance(600) ? CreateChild(parents[world.Random.Next(parents.Length)])
+            : model.Topics.Find(world.Oracle.Topics[0]) is { } topic ? CreateDelayedJob(topic)
+            : null;
     }
 
     private ResetOffsets CreateReset()
@@ -93,25 +100,41 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
         return new ResetOffsets(QueueModel.Name, offsets) { SkipsJobs = skips };
     }
 
+    private Proposal CreateChild(JobId parent)
+    {
+        if (_lastChild is null || world.Chance(800))
+        {
+            bool waits = world.Chance(400);
+            var link = new RunLink(
+                $"{QueueModel.Name}/{parent.Offset}", parent.Partition.Partition, parent.Offset, waits && world.Mutant != Mutant.JobIgnoresItsRun);
+            _lastChild = link.AddTo(Encode(model.Topics.Find(parent.Partition.Topic)!, waits ? QueueModel.WaitMark : "", link.Header));
+        }
+
+        return Proposal.Of(EntryKind.Messages, _lastChild);
+    }
+
     private Proposal CreateDelayedJob(ModelTopic topic)
+    {
+        string dueUs = (NowUs + world.Random.Next(1, 5_000_000)).ToString(CultureInfo.InvariantCulture);
+        return Proposal.Of(EntryKind.Messages, Encode(topic, idSuffix: "", new MessageHeader(QueueJob.DueHeader, dueUs)));
+    }
+
+    private byte[] Encode(ModelTopic topic, string idSuffix, MessageHeader header)
     {
         ulong number = ClientOracle.NumberOf(client, ++_operation, 0);
         world.Oracle.Sent(topic.Name, number);
         world.Oracle.Abandoned(number);
         var content = new MessageContent
         {
-            Id = number.ToString("x", CultureInfo.InvariantCulture),
+            Id = number.ToString("x", CultureInfo.InvariantCulture) + idSuffix,
             Key = $"{world.Random.Next(3)}",
-            Headers = new MessageHeader[]
-            {
-                new(QueueJob.DueHeader, (NowUs + world.Random.Next(1, 5_000_000)).ToString(CultureInfo.InvariantCulture))
-            },
+            Headers = new[] { header },
             Payload = BitConverter.GetBytes(number),
         };
         var writer = new MessageBatchWriter();
         writer.Begin(topic.Name, world.Random.Next(topic.Partitions.Count));
         bool isAdded = writer.TryAdd(content, out MessageBatchError error);
-        Check.That(isAdded, $"cannot encode a delayed job: {error}");
-        return Proposal.Of(EntryKind.Messages, writer.Body.ToArray());
+        Check.That(isAdded, $"cannot encode a job: {error}");
+        return writer.Body.ToArray();
     }
 }

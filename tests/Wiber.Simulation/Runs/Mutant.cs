@@ -218,6 +218,9 @@ public enum Mutant
     /// <summary>The leader ends the delays of jobs two seconds early.</summary>
     DelayedJobWokenEarly,
 
+    /// <summary>A job that must wait for a run starts like any other child.</summary>
+    JobIgnoresItsRun,
+
     /// <summary>A checkpoint omits the rows of jobs.</summary>
     JobRowsNotStored,
 

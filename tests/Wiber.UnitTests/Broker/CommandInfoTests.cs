@@ -20,7 +20,7 @@ public sealed class CommandInfoTests
         [17, 18, 19, 26, 27, 33, 34, 62, 63, 64, 70, 71, 72],
         [35, 36, 37, 73],
         [28, 38],
-        [39, 45, 46, 47],
+        [39, 45, 46, 47, 48],
     ];
 
     [Fact]
@@ -62,8 +62,8 @@ public sealed class CommandInfoTests
     [Fact]
     public void Only_background_jobs_propose_the_internal_commands() => Assert.Equal(
         [
-            "ExpireGroup", "ExpireProducers", "IndexKeys", "MaintainQueue", "RaiseVersion", "ReportSilence", "RestoreDeadJobs",
-            "SkipOccurrence", "TrimLog",
+            "ExpireGroup", "ExpireProducers", "IndexKeys", "MaintainQueue", "MaintainRuns", "RaiseVersion",
+            "ReportSilence", "RestoreDeadJobs", "SkipOccurrence", "TrimLog",
         ],
         SampleCommands.All.Where(each => each.Info.Right == ClientAction.None).Select(each => each.GetType().Name).Order());
 

@@ -36,8 +36,10 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
             && int.TryParse(partitionText, NumberStyles.None, CultureInfo.InvariantCulture, out int partition)
             && long.TryParse(offsetText, NumberStyles.None, CultureInfo.InvariantCulture, out long offset)
             ? new JobId(new TopicPartition(topic, partition), offset)
-        : throw new ProblemException(GroupProblems.Invalid(
-            $"\"{text}\" is not a cursor; set \"after\" to the field \"next\" of the previous page"));
+        : throw NotCursor(text);
+
+    public static ProblemException NotCursor(string text) =>
+        new(GroupProblems.Invalid($"\"{text}\" is not a cursor; set \"after\" to the field \"next\" of the previous page"));
 
     public JobPage List(JobId first, int limit)
     {
@@ -94,6 +96,7 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
         JobMessage? message = reader.FindMessage(topic, job);
         return message is not { IsForOtherGroup: true }
             && query.IsInPeriod(job, message)
+            && (query.Run is not { } run || query.HasPrefix(message) || reader.Runs.Contains(run, reader.Queue, job.Id))
             && (query.Key is null || message?.Key?.AsSpan().SequenceEqual(query.Key) == true)
             && (_id is null || message?.Id == _id || reader.FindMessage(topic, job with { Id = candidate })?.Id == _id);
     }

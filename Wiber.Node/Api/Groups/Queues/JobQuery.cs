@@ -1,3 +1,4 @@
+using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
@@ -14,7 +15,9 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// <summary>Selects jobs. Without any condition, it selects the unfinished ones.</summary>
 internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
 {
-    /// <summary>The message id of a schedule's run.</summary>
+    private const int LimitDefault = 100;
+
+    /// <summary>The id of a run, or any other prefix of ids.</summary>
     public string? Run { get; private init; }
 
     /// <summary>A job must have been published, or have failed, at or after this timestamp.</summary>
@@ -25,21 +28,26 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
 
     public bool HasPeriod => Run is not null || (SinceUs ?? UntilUs) is not null;
 
+    public static JobStatus? ParseStatus(HttpRequest request) =>
+        Query.Text(request, "state") is null ? null : JobStatusNames.Parse(Query.Choice(request, "state", JobStatusNames.All.AsSpan(..^1)));
+
+    public static int ParseLimit(HttpRequest request) => (int)(Query.Number(request, "limit", 1, WiberClient.JobsPerRequest) ?? LimitDefault);
+
     /// <exception cref="ProblemException">A parameter is not valid.</exception>
-    public static JobQuery Parse(HttpRequest request, ScheduleTable schedules, ClockSynchronizer clocks)
+    public static JobQuery Parse(HttpRequest request, ScheduleTable schedules, ClockSynchronizer clocks, RunReader runs)
     {
         // Jobs show calendar time, which differs from their timestamps after a clock step.
         long? ReadTime(string name) => Query.Time(request, name) is { } us ? us - (clocks.FindDate(new Timestamp(us)).Us - us) : null;
 
-        JobStatus? status = Query.Text(request, "state") is null
-            ? null
-            : JobStatusNames.Parse(Query.Choice(request, "state", JobStatusNames.All.AsSpan(..^1)));
-        var query = new JobQuery(status, Query.Utf8(request, "key", int.MaxValue), Query.Utf8(request, "id", MessageBatchLimits.IdBytesMax))
+        var query = new JobQuery(
+            ParseStatus(request), Query.Utf8(request, "key", int.MaxValue), Query.Utf8(request, "id", MessageBatchLimits.IdBytesMax))
         {
             SinceUs = ReadTime("since"),
             UntilUs = ReadTime("until"),
         };
-        return Query.Text(request, "run") is { } run ? query.WithRun(run, schedules, Caller.Of(request)) : query;
+        return Query.Text(request, "run") is not { } run ? query
+            : run.Contains('/', StringComparison.Ordinal) ? query with { Run = runs.Find(run)?.Id ?? run }
+            : query.WithRun(run, schedules, Caller.Of(request));
     }
 
     public bool IsInPeriod(FoundJob job, JobMessage? message)
@@ -47,9 +55,11 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
         // A job whose message was removed counts by its last change.
         long? publishedUs = message?.TimestampUs ?? job.State?.TimeUs;
         return (SinceUs is null || publishedUs >= SinceUs || job.State?.FailedUs >= SinceUs)
-            && (UntilUs is null || publishedUs < UntilUs)
-            && (Run is null || $"{message?.Id}/".StartsWith($"{Run}/", StringComparison.Ordinal));
+            && (UntilUs is null || publishedUs < UntilUs);
     }
+
+    /// <summary>Whether a message has the id of <see cref="Run"/>, alone or before a slash.</summary>
+    public bool HasPrefix(JobMessage? message) => $"{message?.Id}/".StartsWith($"{Run}/", StringComparison.Ordinal);
 
     /// <summary>The time of a recent run saves the search through all earlier jobs.</summary>
     private JobQuery WithRun(string run, ScheduleTable schedules, Caller caller)

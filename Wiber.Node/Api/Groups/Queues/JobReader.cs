@@ -36,6 +36,8 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
 
     public string Queue => queue;
 
+    public RunReader Runs { get; } = new(broker, clocks, caller);
+
     public AttemptReader Attempts => _attempts;
 
     public DateTimeOffset Now => clocks.ToCalendar(clocks.Timestamp).Date;
@@ -83,6 +85,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
         JobAttempt? attempt = CanRead ? _attempts.Find(topic, job) : null;
         string? client = state.Holder is { } holder ? Read(jobs => jobs.FindMember(holder)?.Client) : note.Client;
         bool isDelayed = job.Status is JobStatus.Retrying or JobStatus.Postponed;
+        (string? parent, RunSummary? run) = Runs.DescribeMember(queue, job.Id);
         return new QueueJob
         {
             Queue = queue,
@@ -104,7 +107,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
                     ? state.TimeUs
                     : message?.TimestampUs),
             NextRetry = state.Phase == JobPhase.Delayed
-                ? new CalendarTime(state.TimeUs).Date
+                ? state.TimeUs is JobState.HeldUs or JobState.ReleasedUs ? null : new CalendarTime(state.TimeUs).Date
                 : isDelayed ? clocks.ToCalendar(state.Time).Date : null,
             ChangedBy = note.ChangedBy.Length > 0 ? note.ChangedBy : null,
             ChangedAt = ToTime(note.ChangedUs),
@@ -113,6 +116,9 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
             FailedAt = ToTime(state.FailedUs),
             Progress = progress.Find(queue, job),
             LastAttempt = attempt,
+            Parent = parent,
+            WaitsFor = state.IsHeld ? parent : null,
+            Run = run,
         };
     }
 

@@ -13,6 +13,9 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// <summary>Proposes a caller's cancellations and retries under its name, and logs them.</summary>
 internal sealed class JobSteering(MessageBroker broker, LogProposer proposer, DeadJobSender sender, ILogger logger)
 {
+    public static string NameOf(HttpRequest request) =>
+        Caller.Of(request).Grant?.Name ?? request.HttpContext.Connection.RemoteIpAddress?.ToString() ?? "unknown";
+
     /// <summary>Returns the jobs that were changed.</summary>
     public Task<JobSpan[]> CancelAsync(HttpRequest request, string queue, FoundJob[] jobs) =>
         SteerAsync(
@@ -56,8 +59,14 @@ internal sealed class JobSteering(MessageBroker broker, LogProposer proposer, De
         }
     }
 
-    private static string NameOf(HttpRequest request) =>
-        Caller.Of(request).Grant?.Name ?? request.HttpContext.Connection.RemoteIpAddress?.ToString() ?? "unknown";
+    /// <summary>A reset of a queue cancels or retries its jobs.</summary>
+    public void LogReset(HttpRequest request, string group, string topic)
+    {
+        if (broker.Groups.TryFindJobs(group, _ => true, out _))
+        {
+            logger.LogInformation("JOBS -> {By} reset queue {Queue} in topic {Topic}", NameOf(request), group, topic);
+        }
+    }
 
     /// <summary>In order, so that cancellations advance the scan offset, and retries keep the order of a key.</summary>
     private static JobId[] Select(FoundJob[] jobs, Func<JobStatus, bool> applies) =>

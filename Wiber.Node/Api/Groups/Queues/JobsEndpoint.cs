@@ -26,16 +26,14 @@ internal sealed class JobsEndpoint(
     MessageBroker broker, Leadership leadership, NodeLimits limits, ClockSynchronizer clocks,
     ProgressTable progressTable, ReadGate gate, JobSteering steering, DelayedMessages delayedMessages, CancellationToken stopping)
 {
-    private const int LimitDefault = 100;
-
     public async Task HandleListAsync(HttpContext context)
     {
         HttpRequest request = context.Request;
         Query.AllowOnly(request, "state", "key", "id", "run", "since", "until", "after", "limit");
         JobId from = JobLister.ParseCursor(Query.Text(request, "after"));
-        int limit = (int)(Query.Number(request, "limit", 1, WiberClient.JobsPerRequest) ?? LimitDefault);
+        int limit = JobQuery.ParseLimit(request);
         JobReader reader = await OpenAsync(context);
-        var query = JobQuery.Parse(request, broker.Schedules, clocks);
+        var query = JobQuery.Parse(request, broker.Schedules, clocks, reader.Runs);
         JobPage page = new JobLister(broker, reader, Caller.Of(request), query).List(from, limit);
         await WriteAsync(context, new DelayedJobs(broker, delayedMessages, reader, Caller.Of(request)).Append(page, query, from, limit));
     }
@@ -66,9 +64,9 @@ internal sealed class JobsEndpoint(
         JobReader reader = await OpenAsync(context);
         var delayed = new DelayedJobs(broker, delayedMessages, reader, Caller.Of(context.Request));
         JobRange[] ranges = [.. wanted.Jobs.Select(delayed.Complete)];
-        if (cancels)
+        if (change is not null)
         {
-            steering.Log(context.Request, "cancelled", reader.Queue, await delayed.CancelAsync(context, ranges));
+            steering.Log(context.Request, "cancelled", reader.Queue, await delayed.AdoptAsync(context, ranges, cancels));
         }
 
         (JobRange? Delivered, QueueJob? Undelivered)[] found =

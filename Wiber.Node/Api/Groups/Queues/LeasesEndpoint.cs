@@ -8,6 +8,7 @@ using Wiber.Node.Api.Reading;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 
@@ -56,6 +57,8 @@ internal sealed class LeasesEndpoint(
             Exit(group, queue);
         }
 
+        RunSummary?[]? runs = new RunReader(broker, clocks, Caller.Of(context.Request)).DescribeAwaited(
+            group, result.Messages.Select(message => new JobId(new(result.Topic!.Value.Number, message.Partition), message.Offset)));
         if (result.Messages.Count > 1 && EncodedListAnswer.Accepts(context.Request, "partial") && AreConsecutive(result.Messages))
         {
             // The worker reads the other messages while it requests its next lease.
@@ -64,19 +67,19 @@ internal sealed class LeasesEndpoint(
 
         using MemoryUse held = limits.HoldAnswer(Caller.Of(context.Request), result.Messages);
         await (EncodedListAnswer.IsWanted(context.Request)
-            ? EncodedListAnswer.WriteAsync(context.Response, result.Messages, json => WriteEnd(json, result))
+            ? EncodedListAnswer.WriteAsync(context.Response, result.Messages, json => WriteEnd(json, result, runs))
             : MessageListAnswer.WriteAsync(
                 context.Response,
                 result.Messages,
                 (json, message) => MessageJsonWriter.Write(json, result.Topic!.Value.Name, message),
-                json => WriteEnd(json, result)));
+                json => WriteEnd(json, result, runs)));
     }
 
     private static bool AreConsecutive(List<StoredMessage> messages) =>
         messages.Zip(messages.Skip(1))
             .All(pair => pair.Second.Offset == pair.First.Offset + 1 && pair.Second.Partition == pair.First.Partition);
 
-    private static void WriteEnd(Utf8JsonWriter json, LeaseResult result)
+    private static void WriteEnd(Utf8JsonWriter json, LeaseResult result, RunSummary?[]? runs)
     {
         json.WriteNumber("lease"u8, result.Lease);
         json.WriteString("topic"u8, result.Topic?.Name);
@@ -96,6 +99,12 @@ internal sealed class LeasesEndpoint(
         if (result.IsLimited)
         {
             json.WriteBoolean("limited"u8, true);
+        }
+
+        if (runs is not null)
+        {
+            json.WritePropertyName("runs"u8);
+            JsonSerializer.Serialize(json, runs, WiberJsonContext.Default.IReadOnlyListRunSummary!);
         }
 
         json.WritePropertyName("failed"u8);

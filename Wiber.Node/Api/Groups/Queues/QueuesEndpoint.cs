@@ -6,9 +6,12 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Queues;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.StateMachine;
+using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Groups.Queues;
 
@@ -17,14 +20,16 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// its topic. All run on the leader. Workers and jobs use the routes of groups.
 /// </summary>
 internal sealed class QueuesEndpoint(
-    MessageBroker broker, Leadership leadership, QueueStepRunner steps, ReadGate gate, TopicChanges topics, PublishEndpoint publish)
+    MessageBroker broker, Leadership leadership, QueueStepRunner steps, ReadGate gate, TopicChanges topics, PublishEndpoint publish,
+    ClockSynchronizer clocks)
 {
     public async Task HandleDescribeAsync(HttpContext context) => await WriteAsync(context, await FindAsync(context));
 
     public async Task HandleStartAsync(HttpContext context)
     {
+        Query.AllowOnly(context.Request, "parent", "after");
         Caller.Of(context.Request).Require(ClientAction.DescribeGroup, GroupPath.Group(context));
-        await publish.StartJobsAsync(context, (await FindAsync(context)).Topic);
+        await publish.StartJobsAsync(context, (await FindAsync(context)).Topic, await FindParentAsync(context));
     }
 
     public Task HandleDeclareAsync(HttpContext context)
@@ -69,6 +74,26 @@ internal sealed class QueuesEndpoint(
         QueueDescription queue = DeclaredQueues.Describe(broker, name) ?? throw DeclaredQueues.Unknown(broker, caller, name);
         caller.Require(ClientAction.DescribeTopic, queue.Topic);
         return queue;
+    }
+
+    private async Task<JobParent?> FindParentAsync(HttpContext context)
+    {
+        (string? parent, string? after) = (Query.Text(context.Request, "parent"), Query.Text(context.Request, "after"));
+        if ((parent ?? after) is not { } name)
+        {
+            return null;
+        }
+
+        if (parent is not null && after is not null)
+        {
+            throw new ProblemException(GroupProblems.Invalid("parent and after cannot be used together; after also names the parent"));
+        }
+
+        // A new leader may not have applied the parent yet.
+        await gate.ConfirmTermAsync(context.RequestAborted);
+        return broker.Supports(ClusterFeature.JobRows)
+            ? new RunReader(broker, clocks, Caller.Of(context.Request)).FindParent(name, waits: after is not null)
+            : throw new ProblemException(Problem.NotUpgraded(ClusterFeature.JobRows, broker.ClusterVersion));
     }
 
     /// <summary>Runs a change that returns a warning or null, and responds with the queue.</summary>

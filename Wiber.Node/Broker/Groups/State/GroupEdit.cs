@@ -297,6 +297,7 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
         if (Group.Queue?.Rows.Remove(topic, out JobRows? rows) == true)
         {
             Group.Table!.JobRows.Drop(rows);
+            Group.Table.Runs.Abandon(rows.Owner);
         }
     }
 

@@ -48,6 +48,8 @@ internal sealed class GroupTable(JobRowTable jobRows, JobBounds bounds)
 
     public JobRowTable JobRows => jobRows;
 
+    public RunTable Runs { get; } = new(jobRows);
+
     public JobBounds Bounds => bounds;
 
     public int ClusterVersion { get; set; }

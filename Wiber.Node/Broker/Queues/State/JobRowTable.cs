@@ -3,8 +3,9 @@ using Wiber.Node.Broker.StateStore;
 namespace Wiber.Node.Broker.Queues.State;
 
 /// <summary>
-/// The ordered table of all queues' <see cref="JobRows"/>. It is in the state store, and only the changes since the last written
-/// checkpoint are in memory. An entry that is added and removed between two checkpoints never reaches the store. Not thread-safe.
+/// The ordered table of all queues' <see cref="JobRows"/>, and of the <see cref="RunTable"/>. It is in the state store, and only the
+/// changes since the last written checkpoint are in memory. An entry that is added and removed between two checkpoints never reaches
+/// the store. Not thread-safe.
 /// </summary>
 /// <param name="seekStored">See <see cref="IBrokerStore.SeekJobRow"/>.</param>
 internal sealed class JobRowTable(Func<JobRowKey, JobRowEntry?> seekStored)
@@ -41,9 +42,12 @@ internal sealed class JobRowTable(Func<JobRowKey, JobRowEntry?> seekStored)
     public void Drop(JobRows rows)
     {
         _changedOwners.Remove(rows);
-        _dropped.Add(rows.Owner);
+        Drop(rows.Owner);
         Remove(SummaryKeyOf(rows));
     }
+
+    /// <summary>The owner's entries must not be read or changed again.</summary>
+    public void Drop(long owner) => _dropped.Add(owner);
 
     public void NoteChanged(JobRows rows) => _changedOwners.Add(rows);
 
@@ -83,7 +87,10 @@ internal sealed class JobRowTable(Func<JobRowKey, JobRowEntry?> seekStored)
     /// <summary>Adds an entry that does not exist.</summary>
     public void Add(JobRowKey key, byte[] value) => Put(key, value, isNew: true);
 
-    public void Remove(JobRowKey key) => Put(key, value: null, isNew: false);
+    public void Remove(JobRowKey key) => Replace(key, value: null);
+
+    /// <summary>Sets or removes an entry that may exist.</summary>
+    public void Replace(JobRowKey key, byte[]? value) => Put(key, value, isNew: false);
 
     /// <summary>Takes the changes for a checkpoint. They stay readable until <see cref="Written"/>.</summary>
     public JobRowDelta Freeze()

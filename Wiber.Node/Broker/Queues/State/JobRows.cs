@@ -44,6 +44,8 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
 
     public static long ScopeOf(TopicPartition partition) => ((long)partition.Topic << 32) | (uint)partition.Partition;
 
+    public static long Pack(JobId id) => ((long)id.Partition.Partition << OffsetBits) | id.Offset;
+
     public static TopicPartition PartitionOf(long scope) => new((int)(scope >> 32), (int)scope);
 
     public static JobRows Decode(JobRowTable table, long owner, byte[] summary)
@@ -158,8 +160,6 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
             Change(key, [], sign);
         }
     }
-
-    private static long Pack(JobId id) => ((long)id.Partition.Partition << OffsetBits) | id.Offset;
 
     private static JobList ListOf(in JobState state) => state.Details.End > 0 ? JobList.Outcomes : state.Phase switch
     {

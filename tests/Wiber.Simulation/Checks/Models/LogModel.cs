@@ -28,8 +28,8 @@ internal sealed class LogModel
         _transactions = new TransactionModel(Topics, _groups);
         _owners = new OwnerModel(Topics, _transactions);
         Schedule = new ScheduleModel(Topics);
-        Messages = new MessageModel(Topics, _transactions, Schedule);
         Queue = new QueueModel(Topics);
+        Messages = new MessageModel(Topics, _transactions, Schedule, Queue);
         Finished = new FinishedModel(Topics, Queue);
     }
 
@@ -195,7 +195,7 @@ internal sealed class LogModel
         OwnerCommand owner => _owners.Apply(index, owner),
         CompactPartitions compaction => Offsets.Apply(index, compaction),
         IndexKeys chunk => Offsets.Apply(index, chunk),
-        ReportSilence => new Expectation(ApplyStatus.Advanced),
+        ReportSilence or MaintainRuns => new Expectation(ApplyStatus.Advanced),
         Reclaim => Offsets.Reclaim(index),
         ReserveProducerIds => ReserveIds(entry),
         _ => throw new SimulationException($"nobody expects a {command.GetType().Name} in entry {index}"),

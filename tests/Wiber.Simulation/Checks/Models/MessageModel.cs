@@ -1,6 +1,7 @@
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Queues;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
@@ -13,7 +14,7 @@ namespace Wiber.Simulation.Checks.Models;
 /// payload. A batch with a producer's sequence is stored once, and so is one whose messages the producer numbered; a message with
 /// an id is stored once in all of a topic, and again only if retention has removed it since.
 /// </summary>
-internal sealed class MessageModel(ModelTopics topics, TransactionModel transactions, ScheduleModel schedule)
+internal sealed class MessageModel(ModelTopics topics, TransactionModel transactions, ScheduleModel schedule, QueueModel queue)
 {
     private readonly HashSet<ulong> _stored = [];
     private readonly HashSet<LogIndex> _conflicts = [];
@@ -61,6 +62,11 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
             return schedule.ApplyRun(entry.Index, batch)
                 ? new Expectation(ApplyStatus.Stored, topic, StoreNew(entry.Index, topic, batch))
                 : new Expectation(ApplyStatus.ScheduleConflict, topic);
+        }
+
+        if (RunLink.IsIn(batch))
+        {
+            return queue.FindRepeatedChild(topic, batch) ?? new Expectation(ApplyStatus.Stored, topic, StoreNew(entry.Index, topic, batch));
         }
 
         if (batch.ExpectedOffset >= -1 && !partition.Keys.IsIndexed)

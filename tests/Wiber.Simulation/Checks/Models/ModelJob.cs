@@ -56,6 +56,9 @@ internal sealed class ModelJob(JobId id, string? key, int order)
     /// <summary>When a cancellation ended it, or null.</summary>
     public long? CancelledUs { get; set; }
 
+    /// <summary>The job as which it continues after it was sent back.</summary>
+    public ModelJob? Copy { get; set; }
+
     public JobId? Letter { get; set; }
 
     /// <summary>Its latest record.</summary>

@@ -67,6 +67,7 @@ internal sealed partial class QueueModel
             else if (!_all.ContainsKey(id))
             {
                 hasChangedQueue |= Add(entry.Index, id, batch.Current, topic.Name);
+                hasChangedQueue |= RunLink.IsIn(batch) && AddChild(_all[id], batch.Current);
             }
         }
 
@@ -153,7 +154,7 @@ internal sealed partial class QueueModel
                 _balance.Restart();
             }
 
-            (original.End, original.CancelledUs) = (JobEnd.SentBack, null);
+            (original.End, original.CancelledUs, original.Copy) = (JobEnd.SentBack, null, copy);
         }
         else if (copy is { End: null, Turn: null } && !IsRemoved(copy.Id) && Find(copy.Id).Status == JobStatus.Cancelled)
         {

@@ -36,7 +36,7 @@ internal sealed partial class QueueModel
             }
         }
 
-        foreach (ModelJob job in FindJobs(command.Retried))
+        foreach (ModelJob job in FindJobs(command.Retried).Where(job => job.DelayedUntilUs != JobState.HeldUs))
         {
             bool isRevived = job.End == JobEnd.Dead && !IsRemoved(job.Id) && Owns(job);
             RevivedCount += isRevived ? 1 : 0;

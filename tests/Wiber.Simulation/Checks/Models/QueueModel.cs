@@ -55,7 +55,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
     /// <summary>Whether deleting the topic of the declared queue removes its members.</summary>
     public bool EndsWithTopic { get; set; }
 
-    public bool HasDelayedJobs => _jobs.Exists(job => job.DelayedUntilUs is not null);
+    public bool HasDelayedJobs => _jobs.Exists(job => job.DelayedUntilUs < JobState.HeldUs);
 
     public bool Owns(ModelTopic? topic) => topic is not null && topic.Name == _policy?.Topic;
 
@@ -123,6 +123,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
         _offsets = offsets ?? new Dictionary<TopicPartition, CommittedOffset>();
         GroupDescription? queue = Groups.DescribeGroup(Name);
         CheckDead(index, queue?.Jobs?.Dead ?? 0);
+        CheckRuns(index);
         if (_exists)
         {
             CheckJobs(index);

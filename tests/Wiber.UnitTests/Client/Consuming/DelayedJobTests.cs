@@ -44,19 +44,6 @@ public sealed class DelayedJobTests(SingleNode node) : IClassFixture<SingleNode>
     }
 
     [Fact]
-    public async Task A_delayed_job_that_went_with_its_queue_is_cancelled_for_a_second_start()
-    {
-        await _client.CreateQueueAsync(_queue);
-        OutgoingMessage[] jobs = [Tomorrow with { Id = "delayed" }, Tomorrow with { Id = "immediate", Delay = null }];
-        await _client.StartJobsAsync(_queue, jobs);
-        await _client.DeleteGroupAsync(_queue);
-        await _client.CreateQueueAsync(_queue);
-
-        // The new queue cannot know whether the other job ran.
-        Assert.Equal([true, false], (await _client.StartJobsAsync(_queue, jobs)).Select(job => job.Published.Cancelled));
-    }
-
-    [Fact]
     public async Task A_second_start_reports_the_existing_job_and_its_time()
     {
         await _client.CreateQueueAsync(_queue);
@@ -92,15 +79,45 @@ public sealed class DelayedJobTests(SingleNode node) : IClassFixture<SingleNode>
         Assert.Empty((await _client.GetJobsAsync(_queue, "waiting")).Jobs);
         await WaitForPostponedAsync(4);
 
-        var control = new JobControl(_client, _queue, _ => { });
-        await control.RetryAsync((await _client.GetJobsAsync(_queue, id: "ana")).Jobs, _deadline.Token);
-        Assert.Contains("delayed message", Assert.Single(control.Errors).Value, StringComparison.Ordinal);
-
         JobRange bare = new() { Topic = sent[1].Topic, Partition = 0, Offset = sent[1].Offset!.Value };
         IReadOnlyList<QueueJob> cancelled =
             await _client.CancelJobsAsync(_queue, [new JobHandle(_client, _queue, sent[0]).ToRange(), bare]);
         Assert.Equal(["cancelled", "cancelled"], cancelled.Select(job => job.State));
         await WaitForPostponedAsync(2);
+        QueueJob found = Assert.Single((await _client.GetJobsAsync(_queue, id: "ana")).Jobs);
+        Assert.True(found is { State: "cancelled", ChangedBy: not null, ChangedAt: not null });
+        Assert.Equal(found.Offset, (await new JobHandle(_client, _queue, sent[0]).GetAsync()).Offset);
+        Assert.True((await _client.StartJobAsync(_queue, Tomorrow with { Id = "ana" })).Published.Cancelled);
+    }
+
+    [Fact]
+    public async Task A_delayed_message_runs_early_unless_another_job_has_its_id()
+    {
+        await _client.CreateQueueAsync(_queue);
+        JobHandle other = await _client.StartJobAsync(_queue, Tomorrow with { Id = "taken", Delay = TimeSpan.FromDays(2) });
+        JobHandle[] jobs =
+        [
+            .. (await _client.PublishAsync(_queue, [Tomorrow, Tomorrow with { Id = "taken" }]))
+                .Select(sent => new JobHandle(_client, _queue, sent)),
+        ];
+        var control = new JobControl(_client, _queue, _ => { });
+
+        await control.RetryAsync([.. jobs.Select(job => job.ToRange())], _deadline.Token);
+
+        Assert.True(await jobs[0].GetAsync() is { State: "waiting", ChangedBy: not null } job && job.Id == jobs[0].Published.Id);
+        Assert.Equal("taken", Assert.Single(control.Errors).Key.Id);
+        Assert.Equal(("cancelled", "postponed"), ((await jobs[1].CancelAsync()).State, (await other.GetAsync()).State));
+    }
+
+    [Fact]
+    public async Task Another_group_does_not_receive_a_cancelled_delayed_message()
+    {
+        await _client.CreateQueueAsync(_queue);
+        await _client.ResetGroupAsync($"{_queue}-audit", new GroupReset { Topic = _queue, To = "earliest" });
+        var job = new JobHandle(_client, _queue, await _client.PublishAsync(_queue, Tomorrow));
+
+        Assert.Equal("cancelled", (await job.CancelAsync()).State);
+        Assert.Equal(0, (await _client.GetGroupAsync($"{_queue}-audit")).Lag);
     }
 
     [Fact]

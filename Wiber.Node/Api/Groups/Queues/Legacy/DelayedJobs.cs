@@ -3,11 +3,11 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
-using MessageFilter = Wiber.Node.Broker.Reading.MessageFilter;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Groups.Queues.Legacy;
@@ -87,11 +87,33 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
     public JobRange Complete(JobRange range) =>
         IsDelayed(range) && range.Id is null && FindPending(range) is { } pending ? Describe(pending).Job.ToRange() : range;
 
-    /// <summary>Deletes and returns the messages of the jobs that have not been delivered. The queue cancels the others.</summary>
-    public async Task<JobId[]> CancelAsync(HttpContext context, IEnumerable<JobRange> ranges) =>
-        ranges.Where(IsDelayed).ToArray() is [_, ..] delayed
-            ? await messages.DeleteAsync(context, () => delayed.Select(FindPending).OfType<StoredMessage>())
-            : [];
+    /// <summary>
+    /// Moves pending messages into the queue's topic as delayed jobs, so that the queue can cancel or run them like any other. A
+    /// cancellation only deletes a message that another group would receive there, or that cannot become a job, and returns it.
+    /// </summary>
+    public async Task<JobId[]> AdoptAsync(HttpContext context, IEnumerable<JobRange> ranges, bool cancels)
+    {
+        if (ranges.Where(IsDelayed).ToArray() is not [_, ..] delayed)
+        {
+            return [];
+        }
+
+        HashSet<long> adopted = [];
+        JobId[] deleted = await messages.DeleteAsync(context, async () =>
+        {
+            StoredMessage[] pending = [.. delayed.Select(FindPending).OfType<StoredMessage>().DistinctBy(each => each.Offset)];
+            if (broker.Supports(ClusterFeature.JobRows) && broker.FindTopic(Topic) is { } topic
+                && (!cancels || broker.Groups.IsOnlyReader(reader.Queue, topic.Number)))
+            {
+                bool[] areJobs = await Task.WhenAll(
+                    pending.Select(each => messages.TryStoreAsJobAsync(each, IdOf(each), topic, context.Request)));
+                adopted.UnionWith(pending.Where((_, i) => areJobs[i]).Select(each => each.Offset));
+            }
+
+            return pending.Where(each => cancels || adopted.Contains(each.Offset));
+        });
+        return Array.FindAll(deleted, each => !adopted.Contains(each.Offset));
+    }
 
     /// <summary>Returns the position of a job that has been delivered, or else its description.</summary>
     public (JobRange? Delivered, QueueJob? Undelivered) Find(JobRange range)
@@ -102,9 +124,9 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
             return (null, Describe(pending).Job);
         }
 
-        // Before the job is due, its id can only belong to an earlier job. The margin covers the difference between the nodes' clocks.
+        // The margin covers the difference between the nodes' clocks.
         bool isDue = reader.Now + TimeSpan.FromSeconds(5) >= range.DeliverAt;
-        return isDue && FindDelivered(range.Id!) is { } delivered ? (delivered, null) : (null, new QueueJob
+        return range.Id is not null && FindDelivered(range, isDue) is { } delivered ? (delivered, null) : (null, new QueueJob
         {
             Queue = reader.Queue,
             Topic = range.Topic,
@@ -117,16 +139,14 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
 
     private static bool Matches(JobQuery query, JobMessage message) =>
         query.IsInPeriod(new FoundJob(default, JobStatus.Postponed, null), message)
+        && (query.Run is null || query.HasPrefix(message))
         && (query.Key is null || message.Key?.AsSpan().SequenceEqual(query.Key) == true)
         && (query.Id is null || message.Id == Encoding.UTF8.GetString(query.Id));
 
     private (QueueJob Job, JobMessage Message) Describe(StoredMessage pending)
     {
         PlannedDelivery planned = messages.FindDelivery(pending, Topic) ?? throw new ProblemException(Problem.UnknownTopic(Topic));
-        JobMessage message = reader.Summarize(Topic, pending, isLetter: false) with
-        {
-            Id = planned.Id ?? broker.GenerateDelayedId(pending.Open(), pending.Entry.Index, pending.Position, pending.TimestampUs),
-        };
+        JobMessage message = reader.Summarize(Topic, pending, isLetter: false) with { Id = IdOf(pending) };
         return (new QueueJob
         {
             Queue = reader.Queue,
@@ -140,6 +160,9 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
             NextRetry = planned.Time,
         }, message);
     }
+
+    private string IdOf(StoredMessage pending) => messages.FindDelivery(pending, Topic)?.Id
+        ?? broker.GenerateDelayedId(pending.Open(), pending.Entry.Index, pending.Position, pending.TimestampUs);
 
     private string RequireTopic()
     {
@@ -155,14 +178,10 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
             ? message
             : null;
 
-    private JobRange? FindDelivered(string id)
-    {
-        var read = new TopicRead
-        {
-            Topic = Topic, Filter = new MessageFilter { Id = Encoding.UTF8.GetBytes(id) }, MessagesMax = 1, BytesMax = 1
-        };
-        return broker.Read(read, TopicCursor.Start).Messages is [var found]
+    /// <summary>Before the job is due, its id belongs to an earlier job, unless the message also has its time.</summary>
+    private JobRange? FindDelivered(JobRange range, bool isDue) =>
+        broker.FindMessageById(Topic, range.Id!) is { } found && (isDue || DelayedMessages.IsDueAt(found, range.DeliverAt!.Value))
             ? new JobRange { Topic = Topic, Partition = found.Partition, Offset = found.Offset }
-            : DeadJobs[id].LastOrDefault()?.ToRange();
-    }
+        : isDue ? DeadJobs[range.Id].LastOrDefault()?.ToRange()
+        : null;
 }

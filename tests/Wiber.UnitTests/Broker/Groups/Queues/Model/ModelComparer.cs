@@ -3,6 +3,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Background.Leases;
+using Wiber.Node.Broker.Model;
 using GroupDescription = Wiber.Node.Broker.Groups.GroupDescription;
 using QueueCounts = Wiber.Node.Broker.Queues.QueueCounts;
 
@@ -68,14 +69,16 @@ internal sealed class ModelComparer(ModelWorld world)
             Assert.Equal(job.Worker, found.Worker);
         }
 
-        if (job.State is JobStatus.Retrying or JobStatus.Postponed)
+        Assert.Equal(job.IsHeld, found.WaitsFor is not null);
+        if (job is { State: JobStatus.Retrying or JobStatus.Postponed, IsHeld: false, Due.LatestUs: > JobState.ReleasedUs })
         {
             Assert.InRange(ToMicroseconds(found.NextRetry)!.Value, job.Due.EarliestUs, job.Due.LatestUs);
         }
 
         if (job is { Change: { } change, MayBeForgotten: false })
         {
-            Assert.Equal((change.By, change.AtUs), (found.ChangedBy, ToMicroseconds(found.ChangedAt)));
+            long foundUs = ToMicroseconds(found.ChangedAt) ?? 0;
+            Assert.Equal((change.By, change.AtUs ?? Math.Max(job.StartedUs, foundUs)), (found.ChangedBy, foundUs));
         }
     }
 

@@ -26,6 +26,10 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
 
     public bool IsDelayed { get; set; }
 
+    public bool IsHeld => IsDelayed && Due.LatestUs == JobState.HeldUs;
+
+    public int LeaseCount { get; set; }
+
     /// <summary>The time in its message. A scan before that time delays the job, unless it was retried by hand or is a copy.</summary>
     public long? HeaderDueUs =>
         Original is null && MessageHeader.ToTexts(Message.Headers ?? []).TryGetValue(QueueJob.DueHeader, out string? due)
@@ -54,8 +58,8 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
     /// <summary>Whether it was retried by hand, and so runs even without attempts left.</summary>
     public bool MustRun { get; set; }
 
-    /// <summary>Who cancelled or retried it and when, or null if it need not show that.</summary>
-    public (string By, long AtUs)? Change { get; set; }
+    /// <summary>Who cancelled or retried it and when, or null if it need not show that. A reset has several entries, and so times.</summary>
+    public (string By, long? AtUs)? Change { get; set; }
 
     /// <summary>When it ended, or null if it has not or did so before cluster version 8.</summary>
     public long? EndedUs { get; set; }

@@ -3,6 +3,7 @@ using Wiber.Client.Configuration;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.StateStore.Sqlite;
@@ -57,6 +58,13 @@ internal sealed class ModelNode : IClockSource, IDisposable
 
     public ApplyOutcome Publish(string topic, int partition, params TestMessage[] messages) =>
         Apply(Log.AppendBatch(topic, partition, producerId: 0, sequence: 0, messages));
+
+    public ApplyOutcome Publish(string topic, int partition, RunLink link, ulong sequence, TestMessage[] messages)
+    {
+        LogEntry plain = new TestLog().AppendBatch(
+            topic, partition, producerId: 1, sequence, [.. messages.Select(each => each with { Headers = [link.Header] })]);
+        return Apply(Log.Append(Proposal.Of(EntryKind.Messages, link.AddTo(plain.Body.Span))));
+    }
 
     /// <summary>Does the next half of a checkpoint, so that entries are also applied while one is being written.</summary>
     public void AdvanceCheckpoint()

@@ -140,7 +140,7 @@ internal sealed class ModelOperator(ModelWorld world)
         offsets = isLatest ? offsets : [DrawOffset(world.Pick(offsets))];
         long[] scanned = [.. offsets.Select(each => world.FindScanOffset(each.Partition))];
         world.Note($"reset to {(isLatest ? "latest" : $"{offsets[0].Partition.Partition}/{offsets[0].Offset}")}, scanned to {scanned[0]}");
-        var command = new ResetOffsets(ModelWorld.Queue, offsets) { SkipsJobs = isLatest };
+        var command = new ResetOffsets(ModelWorld.Queue, offsets) { SkipsJobs = isLatest, By = $"operator {world.History.Count}" };
         for (int entries = 1; world.Node.Apply(command).Group!.Status != GroupStatus.Reset; entries++)
         {
             Assert.True(entries < 1_000, "the reset does not end");
@@ -150,7 +150,7 @@ internal sealed class ModelOperator(ModelWorld world)
         Model.ResetTotals();
         foreach ((PartitionOffset reset, long scanOffset) in offsets.Zip(scanned))
         {
-            Follow(reset, scanOffset, skips: isLatest || (!Model.Policy.IsDeclared && reset.Offset > scanOffset));
+            Follow(reset, scanOffset, skips: isLatest || (!Model.Policy.IsDeclared && reset.Offset > scanOffset), command.By);
         }
     }
 
@@ -164,7 +164,7 @@ internal sealed class ModelOperator(ModelWorld world)
         return end with { Offset = world.Chance(30) ? first : world.Random.NextInt64(first, end.Offset + 1) };
     }
 
-    private void Follow(PartitionOffset reset, long scanOffset, bool skips)
+    private void Follow(PartitionOffset reset, long scanOffset, bool skips, string by)
     {
         long rewound = world.FindScanOffset(reset.Partition);
         foreach (ModelJob job in Model.Current.Where(each => each.Position.Partition == reset.Partition).ToArray())
@@ -172,7 +172,7 @@ internal sealed class ModelOperator(ModelWorld world)
             long offset = job.Position.Offset;
             if (skips && offset < reset.Offset)
             {
-                Model.Skip(job, wasRead: offset < scanOffset);
+                Model.Skip(job, wasRead: offset < scanOffset, by);
             }
             else if (offset >= reset.Offset && offset < scanOffset)
             {

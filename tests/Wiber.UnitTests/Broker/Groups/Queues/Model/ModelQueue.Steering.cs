@@ -22,6 +22,11 @@ internal sealed partial class ModelQueue
     /// <summary>A dead job stays dead in an undeclared queue, without its message, or if it died before cluster version 8.</summary>
     public void Retry(ModelJob job, string by)
     {
+        if (job.IsHeld)
+        {
+            return;
+        }
+
         if (job.IsDelayed || (Policy.IsDeclared && job is { State: JobStatus.Dead, Removal: null, EndedUs: not null }))
         {
             RemoveLetter(job);
@@ -75,22 +80,23 @@ internal sealed partial class ModelQueue
         {
             RemoveLetter(job);
             Enqueue(job);
-            job.Change = null;
+            (job.Change, job.KeepsRecord) = (null, false);
         }
         else if (job.Removal is not null)
         {
-            (job.WasDeletedUnread, job.IsSkipped) = (job.IsSkipped, false);
+            (job.WasDeletedUnread, job.Change, job.IsSkipped) = (job.IsSkipped, job.IsSkipped ? null : job.Change, false);
         }
     }
 
     /// <param name="job">A job before the offset of a reset that skips jobs.</param>
     /// <param name="wasRead">Whether the queue had read it before the reset.</param>
-    public void Skip(ModelJob job, bool wasRead)
+    /// <param name="by">The operator.</param>
+    public void Skip(ModelJob job, bool wasRead, string by)
     {
         if (IsInLine(job))
         {
             End(job, JobStatus.Cancelled);
-            (job.IsSkipped, job.Change) = (true, null);
+            (job.IsSkipped, job.Change) = (true, (by, null));
         }
 
         job.IsSkipped |= job.WasDeletedUnread && !wasRead;

@@ -36,9 +36,11 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
 
     public int RunningCount => Current.Count(job => job.Worker is not null);
 
-    public int UncountedDeletions => Current.Count(job => job.WasDeletedUnread && !isRead(job.Position));
+    public int UncountedDeletions => Current.Count(IsUncounted);
 
     private long NowUs => readTimeUs();
+
+    public bool IsUncounted(ModelJob job) => job.WasDeletedUnread && !isRead(job.Position);
 
     public ModelJob[] FindHeld(string worker) => [.. Current.Where(job => job.Worker == worker)];
 
@@ -106,7 +108,7 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
         Assert.True(HasFreeSlot(), $"{job} was leased while the queue is paused or at its limit");
         Assert.True(IsDue(job, job.Due.EarliestUs), $"{job} was leased, but is not due");
         Assert.True(FindBlocker(job) is null, $"{job} was leased before {FindBlocker(job)}, which has its key");
-        (job.State, job.Worker) = (JobStatus.Running, worker);
+        (job.State, job.Worker, job.LeaseCount) = (JobStatus.Running, worker, job.LeaseCount + 1);
         job.AwaitsLetter = (job.HasFailedForGood || job.Attempts >= Policy.Attempts) && !job.MustRun;
     }
 

@@ -12,6 +12,7 @@ internal sealed class ModelRun(ModelWorld world)
     private readonly ModelUser _user = new(world);
     private readonly ModelOperator _operator = new(world);
     private readonly ModelRetention _retention = new(world);
+    private readonly ModelFamilies _families = new(world);
     private readonly ModelComparer _comparer = new(world);
 
     private ModelWorker Worker => world.Pick(world.Workers)!;
@@ -28,6 +29,7 @@ internal sealed class ModelRun(ModelWorld world)
         {
             (step == upgradeStep ? _operator.Upgrade : world.Pick(operations)!)();
             _retention.Follow();
+            _families.Follow();
             _comparer.Compare();
         }
 
@@ -37,6 +39,8 @@ internal sealed class ModelRun(ModelWorld world)
     private (int Weight, Action Run)[] ListOperations() =>
     [
         (60, _user.Start),
+        (25, _families.StartChildren),
+        (2, _families.RemoveOldRuns),
         (50, () => Worker.Lease(world.Random.Next(1, 4))),
         (20, () => Report((worker, job) => worker.Acknowledge(job))),
         (30, () => Report((worker, job) => worker.Fail(job, isPermanent: false))),
@@ -128,12 +132,24 @@ internal sealed class ModelRun(ModelWorld world)
         }
 
         Wait(TimeSpan.MillisecondsPerHour);
-        _retention.EndDelays();
         ModelWorker last = world.Workers[0];
-        while (last.Lease(max: 3))
+        do
         {
-            Array.ForEach(last.Held, last.Acknowledge);
+            _families.Follow();
+            _retention.EndDelays();
+            while (last.Lease(max: 3))
+            {
+                _families.Follow();
+                foreach (ModelJob job in last.Held)
+                {
+                    last.Acknowledge(job);
+                    _families.Follow();
+                }
+            }
+
+            _families.Follow();
         }
+        while (world.Model.Current.Any(job => job is { IsDelayed: true, IsHeld: false }));
 
         _retention.Follow();
         _retention.Run();

@@ -23,7 +23,14 @@ internal sealed class ModelWorld : IDisposable
         Random = new Random(seed);
         Node = new ModelNode(
             usesSqlite,
-            new JobBounds { WorkingSet = Random.Next(3, 9), RowsPerEntry = Random.Next(1, 5), OutcomesKept = Random.Next(1, 6) });
+            new JobBounds
+            {
+                WorkingSet = Random.Next(3, 9),
+                RowsPerEntry = Random.Next(1, 5),
+                OutcomesKept = Random.Next(1, 6),
+                JobsPerRun = Random.Next(6, 30),
+                RunDepth = Random.Next(2, 5),
+            });
         Model = new ModelQueue(() => Node.WallUs, position => position.Offset < FindScanOffset(position.Partition));
         Workers = [new("w1", this), new("w2", this)];
     }

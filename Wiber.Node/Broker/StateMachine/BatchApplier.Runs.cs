@@ -1,0 +1,83 @@
+using System.Text;
+using Wiber.Client.Messages;
+using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Topics;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker.StateMachine;
+
+// Batches whose jobs join a run.
+internal sealed partial class BatchApplier
+{
+    /// <summary>A child whose id the topic knows, but its parent does not, would be dropped without counting in the run.</summary>
+    private ChildPlan PlanChildren(ApplyStep step, MessageBatchReader batch, LogIndex at)
+    {
+        var link = RunLink.Read(batch);
+        var children = new Child[batch.Count];
+        for (MessageBatchReader each = batch; each.MoveNext();)
+        {
+            MessageView message = each.Current;
+            int kibibytes = JobArrival.ToKibibytes(each.CurrentBytes.Length);
+            children[each.Position] = new Child(
+                message.Id.IsEmpty ? null : KeyHash.Of(step.Topic.Number, message.Id),
+                new JobState(0, JobArrival.HashKey(message), kibibytes) { Phase = JobPhase.Delayed, TimeUs = JobState.HeldUs });
+        }
+
+        var first = new JobId(new TopicPartition(step.Topic.Number, step.Partition.Partition), step.Partition.EndOffset);
+        ChildPlan plan = state.Groups.PlanChildren(link, first, children, at);
+        while (plan.Rejection is null && batch.MoveNext())
+        {
+            if (!plan.Outcomes[batch.Position].Duplicate && !batch.Current.Id.IsEmpty && TryFindId(step.Topic.Number, batch.Current.Id, out _))
+            {
+                plan.Rejection = ApplyStatus.IdOutsideRun;
+            }
+        }
+
+        return plan;
+    }
+
+    /// <summary>Adds the ids of the new children, and returns the outcomes; null if no message is a duplicate.</summary>
+    private MessageOutcome[]? AddChildIds(int topic, MessageBatchReader batch, ChildPlan plan, out int storedCount)
+    {
+        while (batch.MoveNext())
+        {
+            if (plan.Outcomes[batch.Position] is { Duplicate: false } outcome && !batch.Current.Id.IsEmpty)
+            {
+                state.Ids.Add(topic, batch.Current.Id, new MessagePlace(outcome.Partition, outcome.Offset));
+            }
+        }
+
+        storedCount = plan.Added.Count;
+        return storedCount == batch.Count ? null : plan.Outcomes;
+    }
+
+    /// <summary>Finds the new messages with an id of the form <c>SCHEDULE@TIME/TEXT</c>.</summary>
+    private void NotePrefixed(ApplyStep step, MessageBatchReader batch, SkippedPositions? skipped, long offset)
+    {
+        List<(string Run, long Offset)>? found = null;
+        while (batch.MoveNext())
+        {
+            if (skipped?.Contains(batch.Position) != true)
+            {
+                ReadOnlySpan<byte> run = batch.Current.Id[..Math.Max(0, batch.Current.Id.IndexOf((byte)'/'))];
+                if (run.Contains((byte)'@'))
+                {
+                    (found ??= []).Add((Encoding.UTF8.GetString(run), offset));
+                }
+
+                offset++;
+            }
+        }
+
+        var partition = new TopicPartition(step.Topic.Number, step.Partition.Partition);
+        foreach (IGrouping<string, JobId> jobs in found?.GroupBy(each => each.Run, each => new JobId(partition, each.Offset)) ?? [])
+        {
+            if (state.Schedules.FindRecent(jobs.Key) is { } recent)
+            {
+                state.Groups.AddPrefixed(recent, [.. jobs], step.Entry, state.Changes.Groups);
+            }
+        }
+    }
+}
