@@ -192,7 +192,7 @@ public sealed class SimulationTests
     [InlineData(Mutant.ScanOmitsGaps, 3, "counts do not add up")]
     [InlineData(Mutant.ReplayDropsEarlierJobs, 3, "is lost")]
     [InlineData(Mutant.DelayedJobWokenEarly, 3, "woken early")]
-    [InlineData(Mutant.JobIgnoresItsRun, 3, "but its delay is")]
+    [InlineData(Mutant.JobIgnoresItsRun, 3, "neither finished nor tracked")]
     [InlineData(Mutant.JobRowsNotStored, 3, "another than that of a node before it")]
     [InlineData(Mutant.AcknowledgementsNotStored, 3, "the groups queue")]
     [InlineData(Mutant.DelayedDeliveredEarly, 2, "delivered early")]

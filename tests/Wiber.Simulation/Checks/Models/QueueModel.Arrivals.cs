@@ -24,7 +24,7 @@ internal sealed partial class QueueModel
     {
         if (expected.Status != ApplyStatus.Stored
             || !MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out _)
-            || batch is not { ExpectedOffset: < -1 and long complement, Witness: { } after })
+            || batch is not { ExpectedOffset: < -1 and not BatchKinds.ChildrenMark and long complement, Witness: { } after })
         {
             return expected;
         }
