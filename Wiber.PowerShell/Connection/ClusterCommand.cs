@@ -106,11 +106,15 @@ public abstract class ClusterCommand : WiberCommand
     }
 
     /// <summary>The same, its client sending to the leader first: it knows what was acknowledged a moment ago.</summary>
-    internal ClusterConnection ConnectToLeader()
+    /// <param name="trustsPool">
+    /// Whether the node that a pooled connection has just used will do, even if it no longer leads.
+    /// </param>
+    internal ClusterConnection ConnectToLeader(bool trustsPool = false)
     {
         int before = _connections.Count;
         ClusterConnection connection = Connect();
-        if (_connections.Count > before)
+        if (_connections.Count > before
+            && !(trustsPool && _rented.Exists(each => each.Connection == connection && each.IdleSince > 0)))
         {
             Await(connection.Client.PreferLeaderAsync);
         }

@@ -42,7 +42,7 @@ internal sealed class PooledConnection
     /// <summary>The warning stream of that cmdlet, or null.</summary>
     public Action<string>? ReportThrottling { get; set; }
 
-    /// <summary>When it was last returned, in <see cref="Environment.TickCount64"/> milliseconds.</summary>
+    /// <summary>When it was last returned, in <see cref="Environment.TickCount64"/> milliseconds; 0 if it is new.</summary>
     public long IdleSince { get; set; }
 
     /// <summary>Whether a new connection would have the same nodes, token and CA.</summary>

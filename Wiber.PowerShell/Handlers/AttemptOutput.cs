@@ -1,13 +1,12 @@
 using System.Management.Automation;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Jobs;
-using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>
-/// The one path of everything that an attempt writes to its streams or its host. The handler's log and the job's progress and last
-/// error get a line for each object at once. Kept output and transcripts get the text of PowerShell's formatter.
+/// The one path of everything that an attempt writes to its streams or its host. The handler's log and the job's progress, last
+/// error and kept text get a line for each object. Only transcripts and the output of Format-Table need PowerShell's formatter.
 /// </summary>
 internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, HandlerLog log, HandlerLog warnings)
 {
@@ -16,8 +15,8 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private readonly KeptOutput? _kept = attempt.Kept;
 
-    /// <summary>Formats objects with their default views.</summary>
-    private OutputFormatter? _objects;
+    /// <summary>Writes objects to the transcripts, with their default views.</summary>
+    private OutputFormatter? _transcribed;
 
     /// <summary>Converts the output of Format-Table and similar cmdlets to lines.</summary>
     private OutputFormatter? _views;
@@ -36,8 +35,8 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
             return;
         }
 
-        _objects?.Close();
-        (_views ??= new OutputFormatter(host, line => Write(OutputKind.Success, PlainText.Of(line).TrimEnd('\n')))).Write(value, "");
+        _transcribed?.Close();
+        (_views ??= new OutputFormatter(host, line => Write(OutputKind.Success, PlainText.Of(line).TrimEnd('\n')))).Write(value);
         if (type.Name == "FormatEndData")
         {
             _views.Close();
@@ -67,7 +66,7 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
                 break;
             case InformationRecord information:
                 Write(OutputKind.Information, information.MessageData);
-                _echo = HandlerLog.Describe(information);
+                _echo = ObjectText.Of(information);
                 break;
             case ProgressRecord progress:
                 attempt.Message?.Stored.Job?.SetProgress(progress.RecordType == ProgressRecordType.Completed ? null : Describe(progress));
@@ -91,7 +90,7 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
     public void Flush()
     {
         _views?.Close();
-        _objects?.Close();
+        _transcribed?.Close();
     }
 
     /// <summary>Keeps the error that ended the attempt. The log and the job's last error get it as the reason.</summary>
@@ -100,9 +99,6 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
         _kept?.AddRecord(new OutputRecord(OutputKind.TerminatingError, error).Serialize());
         _kept?.AddText($"{PrefixOf(error)}{error}\n");
     }
-
-    /// <summary>Replaces <see cref="Flush"/> if the runspace is stuck. Thread-safe.</summary>
-    public void KeepPending() => _kept?.AddText(_objects?.TakePending() ?? "");
 
     private static bool IsOfProgram(ErrorRecord error) => error.FullyQualifiedErrorId is "NativeCommandError" or "NativeCommandErrorMessage";
 
@@ -128,29 +124,25 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
             return;
         }
 
-        string text = HandlerLog.Describe(value);
+        string text = ObjectText.Of(value, callsGetters: _kept is not null);
         string line = prefix + text + (endsLine ? "\n" : "");
         (kind == OutputKind.Warning ? warnings : log).Add(attempt.Message, text, prefix);
         attempt.Print(line);
-
-        // Text follows an open table through the formatter, to stay in order.
-        bool isObject = kind == OutputKind.Success && Argument.Base(value) is not (string or int or long or bool);
-        bool needsFormatter = host.Transcripts > 0 ? !isTranscribed
-            : _kept is { AcceptsText: true } && (isObject || (endsLine && _objects is { IsOpen: true }));
+        _kept?.AddText(line);
 
         // A thread job, or a script in a view, can write while the formatter is running.
-        bool canFormat = Environment.CurrentManagedThreadId == _thread && host.Redirect is null;
-        if (needsFormatter && canFormat)
+        if (Environment.CurrentManagedThreadId != _thread || host.Redirect is not null)
         {
-            (_objects ??= new OutputFormatter(host, shown => _kept?.AddText(shown))).Write(isObject ? value : prefix + text, line);
             return;
         }
 
-        if (canFormat)
+        if (host.Transcripts > 0 && !isTranscribed)
         {
-            _objects?.Close();
+            (_transcribed ??= new OutputFormatter(host, _ => { })).Write(value);
         }
-
-        _kept?.AddText(line);
+        else
+        {
+            _transcribed?.Close();
+        }
     }
 }

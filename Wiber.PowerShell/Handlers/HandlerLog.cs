@@ -1,5 +1,3 @@
-using System.Collections;
-using System.Management.Automation;
 using Wiber.PowerShell.Messages;
 
 namespace Wiber.PowerShell.Handlers;
@@ -59,23 +57,6 @@ internal sealed class HandlerLog
         lock (_entries)
         {
             return [.. _entries];
-        }
-    }
-
-    public static string Describe(object? written)
-    {
-        var value = PSObject.AsPSObject(written ?? "");
-        try
-        {
-            // A hashtable would print as its type name.
-            return value.BaseObject is IDictionary table
-                ? $"@{{{string.Join("; ", table.Keys.Cast<object>().Select(key => $"{key}={PSObject.AsPSObject(table[key] ?? "")}"))}}}"
-                : value.ToString();
-        }
-        catch (Exception error) when (error is RuntimeException or InvalidOperationException)
-        {
-            // A ToString method that throws, or a collection that another thread changes, must not fail the message.
-            return value.BaseObject.GetType().ToString();
         }
     }
 

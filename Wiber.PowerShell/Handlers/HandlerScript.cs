@@ -83,7 +83,6 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         var attempt = new ScriptAttempt(message, cancellationToken) { Kept = message.Stored.Job is { KeepsOutput: true } ? new() : null };
         int signals = _signals.Mark();
         await RunOrStopAsync(runner, attempt, cancellationToken).ConfigureAwait(false);
-        attempt.Output?.KeepPending();
         attempt.Kept?.CopyTo(message.Stored.Job!);
         Task<string?> outcome = attempt.Outcome.Task;
         if (!outcome.IsCompleted)

@@ -1,6 +1,4 @@
 using System.Management.Automation;
-using System.Text;
-using Wiber.Client.Api.Groups;
 
 namespace Wiber.PowerShell.Handlers;
 
@@ -15,32 +13,18 @@ internal sealed class OutputFormatter(HandlerHost host, Action<string> write)
     [ThreadStatic]
     private static ScriptBlock? _outHost;
 
-    /// <summary>The plain text of the objects that a table holds back while it measures its columns.</summary>
-    private readonly StringBuilder _pending = new();
     private SteppablePipeline? _pipeline;
 
-    public bool IsOpen => _pipeline is not null;
-
-    /// <param name="value">The object.</param>
-    /// <param name="fallback">The text to write if it cannot be formatted.</param>
-    public void Write(object value, string fallback)
+    public void Write(object value) => Step(() =>
     {
-        lock (_pending)
+        if (_pipeline is null)
         {
-            _pending.Append(_pending.Length <= JobOutput.BytesMax ? fallback : "");
+            _pipeline = (_outHost ??= ScriptBlock.Create(@"Microsoft.PowerShell.Core\Out-Host")).GetSteppablePipeline();
+            _pipeline.Begin(expectInput: true);
         }
 
-        Step(() =>
-        {
-            if (_pipeline is null)
-            {
-                _pipeline = (_outHost ??= ScriptBlock.Create(@"Microsoft.PowerShell.Core\Out-Host")).GetSteppablePipeline();
-                _pipeline.Begin(expectInput: true);
-            }
-
-            _pipeline.Process(value);
-        });
-    }
+        _pipeline.Process(value);
+    });
 
     /// <summary>Ends the current table or list.</summary>
     public void Close()
@@ -49,34 +33,13 @@ internal sealed class OutputFormatter(HandlerHost host, Action<string> write)
         {
             Step(() => open.End());
             _pipeline = null;
-            TakePending();
-        }
-    }
-
-    /// <summary>Returns the text of the objects that have not been written. Thread-safe.</summary>
-    public string TakePending()
-    {
-        lock (_pending)
-        {
-            string text = _pending.ToString();
-            _pending.Clear();
-            return text;
         }
     }
 
     private void Step(Action step)
     {
         Action<string>? previous = host.Redirect;
-        host.Redirect = text =>
-        {
-            // A table writes its leading blank line before it holds back any rows.
-            if (!string.IsNullOrWhiteSpace(text))
-            {
-                TakePending();
-            }
-
-            write(text);
-        };
+        host.Redirect = write;
         try
         {
             step();
@@ -86,7 +49,6 @@ internal sealed class OutputFormatter(HandlerHost host, Action<string> write)
             // A broken view must not fail the job. If the attempt is being stopped, its own pipeline reports that.
             _pipeline?.Dispose();
             _pipeline = null;
-            write(TakePending());
         }
         finally
         {

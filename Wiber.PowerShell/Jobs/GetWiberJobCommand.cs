@@ -118,6 +118,8 @@ public sealed class GetWiberJobCommand : ClusterCommand
     [NotBlank]
     public long Offset { get; set; }
 
+    internal override bool PoolsConnections => true;
+
     internal override void ProcessInput()
     {
         ClusterConnection connection = ConnectToLeader();

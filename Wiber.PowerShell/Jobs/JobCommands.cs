@@ -167,6 +167,8 @@ public abstract class JobCommand : ClusterCommand
     [NoScriptBlock]
     public string? Key { get; set; }
 
+    internal override bool PoolsConnections => true;
+
     internal override ObjectKind? RelatedKind => ObjectKind.Message;
 
     /// <summary>The action to confirm, or null if the cmdlet changes nothing.</summary>
@@ -178,7 +180,7 @@ public abstract class JobCommand : ClusterCommand
 
     internal override void ProcessInput()
     {
-        ClusterConnection connection = ConnectToLeader();
+        ClusterConnection connection = ConnectToLeader(trustsPool: true);
         if (ParameterSetName != ByPosition)
         {
             if (Piped?.Message is { } piped)

@@ -72,7 +72,8 @@ internal readonly record struct OutputRecord(OutputKind Kind, object? Value)
     private static string Escape(object? value) => TerminalText.EscapeLines(PlainText.Of($"{value}"));
 
     /// <summary>The serializer escapes all other characters that XML forbids.</summary>
-    private static string ToXmlText(object? value) => HandlerLog.Describe(value).Replace('\ufffe', '\ufffd').Replace('\uffff', '\ufffd');
+    private static string ToXmlText(object? value) =>
+        ObjectText.Of(value).Replace('\ufffe', '\ufffd').Replace('\uffff', '\ufffd');
 
     /// <summary>A message with properties, which readers of 0.5.0 take for the message alone.</summary>
     private static PSObject Flatten(ErrorRecord error, object? target)

@@ -57,11 +57,14 @@ Describe 'Kept output' {
     }
 
     It 'reads <Text> after <Code>' -ForEach @(
-        @{ Code = { 1, 2 | ForEach-Object { [pscustomobject] @{ N = $_ }; Write-Host "h$_" } }; Text = 'N|-|1|h1|2|h2' }
-        @{ Code = { [pscustomobject] @{ N = 1 }; [pscustomobject] @{ M = 2 } | Format-List; 'end' }; Text = 'N|-|1|M : 2|end' }
-        @{ Code = { [pscustomobject] @{ N = 1 }; [pscustomobject] @{ M = 2 } | Out-Host }; Text = 'N|-|1|M|-|2' }
-        @{ Code = { [pscustomobject] @{ N = 1 }; exit 1 }; Text = 'N|-|1' }
-        @{ Code = { [pscustomobject] @{ N = 1 }; throw 'no' }; Text = 'N|-|1|ERROR: no' }
+        @{ Code = { 1, 2 | ForEach-Object { [pscustomobject] @{ N = $_ }; Write-Host "h$_" } }; Text = '@{N=1}|h1|@{N=2}|h2' }
+        @{ Code = { [pscustomobject] @{ N = 1 }; [pscustomobject] @{ M = 2 } | Format-List; 'end' }; Text = '@{N=1}|M : 2|end' }
+        @{ Code = { [pscustomobject] @{ N = 1 }; [pscustomobject] @{ M = 2 } | Out-Host }; Text = '@{N=1}|M|-|2' }
+        @{ Code = { [pscustomobject] @{ N = 1 }; exit 1 }; Text = '@{N=1}' }
+        @{ Code = { [pscustomobject] @{ N = 1 }; throw 'no' }; Text = '@{N=1}|ERROR: no' }
+        @{ Code = { [pscustomobject] @{ A = 1..11; B = @{ C = $null } } }; Text = '@{A={1, 2, *, 10…}; B=@{C=}}' }
+        @{ Code = { 'a b' | Measure-Object -Word }; Text = '@{Lines=; Words=2; Characters=; Property=}' }
+        @{ Code = { $o = [pscustomobject] @{ N = 1 }; $o | Add-Member Me $o; $o }; Text = '@{N=1; Me=@{N=1; Me=*}}' }
         @{ Code = { Write-Host a -NoNewline; Write-Host b -ForegroundColor Red; $Host.UI.WriteErrorLine('c') }; Text = 'ab|c' }
         @{ Code = { Write-Warning a; Write-Verbose b -Verbose; Write-Information c -InformationAction 2 }; Text = 'WARNING: a|VERBOSE: b|c' }
         @{ Code = { 1 | ForEach-Object -Parallel { Write-Host once } }; Text = 'once' }
@@ -69,19 +72,7 @@ Describe 'Kept output' {
         @{ Code = { ([pscustomobject] @{ N = 1 } | Format-Table)[-1]; 'survived' }; Text = 'survived' }
     ) {
         $null = Invoke-Job $Code
-        (Get-Text) -split '\s*\n' -ne '' -join '|' | Should -BeExactly $Text
-    }
-
-    It 'of the single object <_> equals that of Out-Host' -ForEach @(
-        '@{ Name = "a b"; N = -1234567L; Valid = $true; Result = "x" }'
-        '@{ Count = 1 }'
-        '@{ A = 1; Long = "a b"; C = $false; D = 4; E = 5 }'
-        '@{ A = "x" * 200; B = 1.5; C = $null }'
-    ) {
-        $null = Invoke-Job ([scriptblock]::Create("[pscustomobject] $_ | Out-Host"))
-        $expected = Get-Text
-        $null = Invoke-Job ([scriptblock]::Create("[pscustomobject] $_"))
-        Get-Text | Should -BeExactly $expected
+        (Get-Text) -split '\s*\n' -ne '' -join '|' | Should -BeLikeExactly $Text
     }
 
     It 'is compressed before the limit applies' {
@@ -158,6 +149,10 @@ Describe 'The record of a job' {
         (Select-String 'line\d' job.log).Matches.Value | Should -Be line1, line2, line3, line4
     }
 
+    It 'does not wait for the properties of an object that is not kept' {
+        (Invoke-Job { [Threading.Tasks.TaskCompletionSource[int]]::new().Task } plain).State | Should -Be Done
+    }
+
     It 'has the cause, worker and payload without any option, and no control characters' {
         $job = Invoke-Job { [pscustomobject] @{ Disk = 'archive' } | Format-Table; Write-Host "`e[31mlocked`a"; exit 1 } plain
         $job.LastError | Should -BeLike 'exit code 1*archive*locked\x07'
@@ -166,6 +161,21 @@ Describe 'The record of a job' {
         $job | Out-String -Width 80 | Should -Match '(?s)\d\d:\d\d.*locked'
         $job | Send-WiberMessage alerts -AsJson
         (Get-WiberMessage alerts -AsJson).Payload.Queue | Should -Be plain
+    }
+
+    It 'is awaited and received without a survey of the nodes' {
+        $job = Invoke-Job { 1 }
+        $metrics = [uri]::new((Get-WiberNode).Uri, '/metrics')
+        function Measure-Request {
+            $lines = (Invoke-RestMethod $metrics -NoProxy) -split "`n" -match '^wiber_http_requests_total'
+            ($lines -replace '.* ' | Measure-Object -Sum).Sum
+        }
+
+        $before = Measure-Request
+        1..50 | ForEach-Object { $job | Receive-WiberJob -Wait } | Should -HaveCount 50
+
+        # Each call reads the state and the output. The rest is for the handlers' heartbeats and leases.
+        (Measure-Request) - $before | Should -BeLessThan 150
     }
 
     It 'is selected by time and by run, and has its start and duration' {

@@ -41,7 +41,9 @@ public sealed class JobOutput
 
     internal bool HasObjects => ContentType is PowerShellType or CompressedPowerShellType;
 
-    /// <summary>Returns the output for display: PowerShell objects as their worker formatted them, and binary output in base64.</summary>
+    /// <summary>
+    /// Returns the output for display: PowerShell objects as their worker described them, and binary output in base64.
+    /// </summary>
     public string GetText() =>
         !IsText ? Convert.ToBase64String(Payload.Span)
         : HasObjects && Payload.Span.IndexOf((byte)0) is >= 0 and var end ? Encoding.UTF8.GetString(Payload.Span[..end])

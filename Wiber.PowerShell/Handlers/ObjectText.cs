@@ -1,0 +1,68 @@
+using System.Collections;
+using System.Management.Automation;
+
+namespace Wiber.PowerShell.Handlers;
+
+/// <summary>
+/// Describes an object in one line, such as <c>@{Name=ana; Sizes={1, 2}}</c>. PowerShell's formatter would take twice as long as
+/// the rest of a short job.
+/// </summary>
+internal static class ObjectText
+{
+    private const int DepthMax = 2;
+    private const int NestedItemsMax = 10;
+
+    /// <param name="written">The object.</param>
+    /// <param name="callsGetters">
+    /// Whether to list the properties of a .NET object without a text of its own. They can block.
+    /// </param>
+    public static string Of(object? written, bool callsGetters = false) => Describe(written, depth: 0, callsGetters);
+
+    private static string Describe(object? written, int depth, bool callsGetters = false)
+    {
+        var value = PSObject.AsPSObject(written ?? "");
+        try
+        {
+            bool expands = depth < DepthMax;
+            return value.BaseObject switch
+            {
+                string line => line,
+                IDictionary table when expands => Join(table.Keys.Cast<object>().Select(key => Pair($"{key}", table[key]))),
+                ICollection items when expands && depth > 0 => List(items),
+                _ => value.ToString() is var text && expands && IsDefaultText(value, text, callsGetters) && value.Properties.Any()
+                    ? Join(value.Properties.Select(each => Pair(each.Name, Read(each))))
+                    : text,
+            };
+        }
+        catch (Exception error) when (error is RuntimeException or InvalidOperationException)
+        {
+            // A ToString method that throws, or a collection that another thread changes, must not fail the message.
+            return value.BaseObject.GetType().ToString();
+        }
+
+        string Pair(string name, object? item) => $"{name}={Describe(item, depth + 1)}";
+
+        string List(ICollection items) =>
+            $"{{{string.Join(", ", items.Cast<object?>().Take(NestedItemsMax).Select(item => Describe(item, depth + 1)))}"
+            + (items.Count > NestedItemsMax ? "…}" : "}");
+    }
+
+    private static string Join(IEnumerable<string> pairs) => $"@{{{string.Join("; ", pairs)}}}";
+
+    /// <summary>Whether the text is only a type name, or the summary of a custom object, which omits nested values.</summary>
+    private static bool IsDefaultText(PSObject value, string text, bool callsGetters) => value.BaseObject is PSCustomObject
+        ? text.Length == 0 || text.StartsWith("@{", StringComparison.Ordinal) || value.TypeNames.Contains($"Deserialized.{text}")
+        : callsGetters && text == value.BaseObject.GetType().ToString();
+
+    private static object? Read(PSPropertyInfo property)
+    {
+        try
+        {
+            return property.Value;
+        }
+        catch (GetValueException)
+        {
+            return null;
+        }
+    }
+}
