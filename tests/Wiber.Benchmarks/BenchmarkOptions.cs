@@ -68,7 +68,7 @@ internal sealed record BenchmarkOptions
           WIBER_PWSH                 the PowerShell of the cases (pwsh on the PATH)
           WIBER_MODULE               the Wiber.psd1 of the cases (that of the build)
           WIBER_BASELINE_NODE        the wiber-node of wiber-baseline, such as that of the last release
-          WIBER_BASELINE_MODULE      the Wiber.psd1 of the same build, for the cases handler and tls
+          WIBER_BASELINE_MODULE      the Wiber.psd1 of the same build, for the cases handler, queue and tls
           KAFKA_HOME                 the folder of Apache Kafka; java must be on the PATH, or its folder in JAVA_HOME
           NATS_SERVER                the nats-server to measure (that on the PATH); nats-sync needs 2.10 or later
         """;

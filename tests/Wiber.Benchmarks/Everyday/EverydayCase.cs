@@ -11,6 +11,10 @@ namespace Wiber.Benchmarks.Everyday;
 /// <param name="Goal">The lowest acceptable ratio of rates, or the highest of latencies. Null if the case is only reported.</param>
 internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Baseline, double? Goal)
 {
+    private const int FewJobs = 3_000;
+    private const int ManyJobs = 100_000;
+    private const int SingleJobs = 300;
+
     public static readonly string[] Ids = ["send-loop", "handler", "output", "queue", "ids", "keys", "ndjson", "tls", "follower"];
 
     public string GoalText => Goal is null ? "none" : $"{(Measured.IsLatency ? "at most" : "at least")} {Goal:0.##}";
@@ -44,6 +48,7 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
             System = WiberBuildSystem.Baseline,
             Obstacle = ModuleLoad.BaselineObstacle,
         };
+        CaseSide rows = Rows(FewJobs, isBaseline: false);
         EverydayCase[] all =
         [
             new("send-loop", loop, one, 0.7),
@@ -52,11 +57,14 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
             new("tls", Secure(handler), oldHandler, Goal: null),
             Kept("a string", "'copied 12 files'"),
             Kept("an object", "[pscustomobject] @{ Job = $_.Offset; Result = 'copied' }"),
+            new("queue", rows, OfBaseline(Rows(FewJobs, isBaseline: true)), 4),
             new(
                 "queue",
-                Script("`Start-WiberJob` and `Receive-WiberJob -Wait`, 4 at a time", module.RunRowsInQueueAsync),
-                Script("`ForEach-Object -Parallel`, 4 at a time", module.RunRowsInParallelAsync),
-                5),
+                rows,
+                Script("`ForEach-Object -Parallel`", (cluster, token) => module.RunRowsInParallelAsync(cluster, FewJobs, token)),
+                6),
+            new("queue", Single(isBaseline: false), OfBaseline(Single(isBaseline: true)), 1.0 / 3),
+            new("queue", Rows(ManyJobs, isBaseline: false) with { RunsOnce = true }, rows, 1),
             new("ids", ids, plain, 0.7),
             .. options.Lines.Except([fewest]).Select(
                 count => new EverydayCase("ids", SendIds(count) with { RunsOnce = true }, ids, 0.7)),
@@ -75,6 +83,24 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
 
         CaseSide Script(string name, Func<WiberCluster, CancellationToken, Task<double>> measure) =>
             OfWiber(name, measure) with { Obstacle = ModuleLoad.Obstacle };
+
+        CaseSide Rows(int count, bool isBaseline) => Script(
+            $"{count:N0} jobs, objects in and out",
+            (cluster, token) => module.RunRowsInQueueAsync(cluster, count, isBaseline, token)) with { JobCount = count };
+
+        CaseSide Single(bool isBaseline) =>
+            Script("one job, p50", (cluster, token) => module.TimeJobsAsync(cluster, SingleJobs, isBaseline, token)) with
+            {
+                IsLatency = true,
+                JobCount = SingleJobs,
+            };
+
+        CaseSide OfBaseline(CaseSide side) => side with
+        {
+            Name = $"{side.Name}, wiber-baseline",
+            System = WiberBuildSystem.Baseline,
+            Obstacle = ModuleLoad.BaselineObstacle,
+        };
 
         EverydayCase Kept(string output, string block) => new(
             "output",
@@ -116,6 +142,9 @@ internal sealed record CaseSide(
     public bool IsLatency { get; init; }
 
     public bool RunsOnce { get; init; }
+
+    /// <summary>The number of jobs that a measurement runs, if the report has their cost.</summary>
+    public int? JobCount { get; init; }
 
     /// <summary>Why it cannot be measured on this machine, or null.</summary>
     public string? Obstacle { get; init; }

@@ -24,6 +24,25 @@ internal static class EverydayReport
         return TextTable.Align([.. rows.Select(row => hasGoals ? row : row[..^GoalColumns])], textColumns: 2);
     }
 
+    /// <summary>Creates a blank line and a table of the median requests and log entries per job, if any side runs jobs.</summary>
+    public static IEnumerable<string> CostTable(
+        IEnumerable<CaseSide> sides, IReadOnlyList<Dictionary<CaseSide, SideResult>> rounds)
+    {
+        string[][] rows =
+        [
+            .. from side in sides
+               let results = rounds.Select(round => round.GetValueOrDefault(side)).OfType<SideResult>().ToArray()
+               where side.JobCount is not null && results.Length > 0
+               select (string[])[side.Name, PerJob(side, results, each => each.Requests),
+                   PerJob(side, results, each => each.Entries)],
+        ];
+        return rows is [] ? []
+            : ["", .. TextTable.Align([["case", "requests per job", "log entries per job"], .. rows], textColumns: 1)];
+
+        static string PerJob(CaseSide side, SideResult[] results, Func<SideResult, long> count) =>
+            FormattableString.Invariant($"{results.Select(each => (double)count(each)).Median() / side.JobCount:0.000}");
+    }
+
     public static string Section(BenchmarkOptions options, string commandLine, bool isNative, IEnumerable<string> table) => $"""
         {Heading}
 

@@ -1,5 +1,6 @@
 using Wiber.Benchmarks.Reports;
 using Wiber.Benchmarks.Systems;
+using Wiber.Benchmarks.Systems.Wiber;
 using Wiber.Testing;
 
 namespace Wiber.Benchmarks.Everyday;
@@ -31,7 +32,11 @@ internal static class EverydayRun
         notes.AddRange(failures);
 
         string[] Table(bool hasGoals) =>
-            [.. EverydayReport.Table(cases, rounds, hasGoals), .. notes.SelectMany(note => (string[])["", note])];
+        [
+            .. EverydayReport.Table(cases, rounds, hasGoals),
+            .. EverydayReport.CostTable(sides, rounds),
+            .. notes.SelectMany(note => (string[])["", note]),
+        ];
         Console.WriteLine($"\n{string.Join('\n', Table(hasGoals: true))}");
         if (options.MarkdownFile is { } file)
         {
@@ -49,10 +54,19 @@ internal static class EverydayRun
             side.System.Prepare(folder.FullName);
             await using IBenchmarkCluster cluster = await side.System.StartAsync(folder.FullName, cancellationToken);
             await cluster.ReviveAsync(cancellationToken);
+            (long Requests, long Entries) before = await CountAsync();
             double value = await side.MeasureAsync(cluster, cancellationToken);
+            (long Requests, long Entries) after = await CountAsync();
             Console.WriteLine($"  {side.Name}: {TextTable.Number(value)} {side.Unit}");
             return new SideResult(
-                value, ProcessUsage.PeakResidentBytes(cluster.ServerPids), ProcessUsage.ProportionalBytes(cluster.ServerPids));
+                value, ProcessUsage.PeakResidentBytes(cluster.ServerPids), ProcessUsage.ProportionalBytes(cluster.ServerPids))
+            {
+                Requests = after.Requests - before.Requests,
+                Entries = after.Entries - before.Entries,
+            };
+
+            async Task<(long, long)> CountAsync() =>
+                side.JobCount is null ? default : await ((WiberCluster)cluster).CountWorkAsync(cancellationToken);
         }
         finally
         {
@@ -62,4 +76,10 @@ internal static class EverydayRun
 }
 
 /// <summary>One measurement of a side, in its unit, and the peak RSS and final PSS of the three servers.</summary>
-internal sealed record SideResult(double Value, long PeakBytes, long ProportionalBytes);
+internal sealed record SideResult(double Value, long PeakBytes, long ProportionalBytes)
+{
+    /// <summary>The HTTP requests to all nodes, if the side counts jobs.</summary>
+    public long Requests { get; init; }
+
+    public long Entries { get; init; }
+}

@@ -14,6 +14,13 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
 {
     private const int OutstandingMax = 4096;
 
+    private const string DeclareReports = """
+        $null = New-WiberQueue reports
+        $null = Register-WiberHandler reports -Parallel 4 {
+            [pscustomobject] @{ Customer = $_.Payload.Customer; Result = 'copied' }
+        }
+        """;
+
     private const string SendInLoop = """
         $payload = 'x' * $bytes
         foreach ($time in $warmUp, $seconds) {
@@ -83,33 +90,53 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
         return RunAsync(cluster, Module, script, storedCount, cancellationToken);
     }
 
-    public Task<double> RunRowsInQueueAsync(WiberCluster cluster, CancellationToken cancellationToken) => RunRowsAsync(
-        cluster,
-        "New-WiberQueue reports; Register-WiberHandler reports { 'report ' + $_.Payload.Customer } -Parallel 4",
-        "Start-WiberJob reports | Receive-WiberJob -Wait",
-        cancellationToken);
-
-    public Task<double> RunRowsInParallelAsync(WiberCluster cluster, CancellationToken cancellationToken) =>
-        RunRowsAsync(cluster, "", "ForEach-Object -Parallel { 'report ' + $_.Customer } -ThrottleLimit 4", cancellationToken);
-
-    private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
-
-    /// <summary>Pipes 2,000 CSV rows at a time through a pipeline, and includes the wait for their output.</summary>
-    private Task<double> RunRowsAsync(WiberCluster cluster, string setup, string pipeline, CancellationToken cancellationToken)
+    /// <summary>
+    /// Pipes objects through a queue, and includes the wait for their output. The session is new, so there is no warm-up.
+    /// </summary>
+    public Task<double> RunRowsInQueueAsync(WiberCluster cluster, int count, bool isBaseline, CancellationToken cancellationToken)
     {
-        string script = $$"""
-            $null = & { {{setup}} }
-            $rows = 1..2000 | ConvertFrom-Csv -Header Customer
-            foreach ($time in $warmUp, $seconds) {
-                $done = 0
-                $clock = [Diagnostics.Stopwatch]::StartNew()
-                do { $done += ($rows | {{pipeline}}).Count } while ($clock.Elapsed.TotalSeconds -lt $time)
-            }
-            $done / $clock.Elapsed.TotalSeconds
-            Get-WiberHandler | Unregister-WiberHandler
+        string script = $"""
+            {DeclareReports}
+            {TimeRows(count, "Start-WiberJob reports | Receive-WiberJob -Wait")}
+            Unregister-WiberHandler reports
             """;
+        return RunAsync(cluster, isBaseline ? Path.GetFullPath(BaselineModule!) : Module, script, stored: 0, cancellationToken);
+    }
+
+    public Task<double> RunRowsInParallelAsync(WiberCluster cluster, int count, CancellationToken cancellationToken)
+    {
+        const string Block = "[pscustomobject] @{ Customer = $_.Customer; Result = 'copied' }";
+        string script = TimeRows(count, $"ForEach-Object -Parallel {{ {Block} }} -ThrottleLimit 4");
         return RunAsync(cluster, Module, script, stored: 0, cancellationToken);
     }
+
+    /// <summary>Runs one job after another, and returns the median milliseconds from the start to the received output.</summary>
+    public Task<double> TimeJobsAsync(WiberCluster cluster, int count, bool isBaseline, CancellationToken cancellationToken)
+    {
+        string script = $$"""
+            {{DeclareReports}}
+            $times = foreach ($i in 1..{{count}}) {
+                $clock = [Diagnostics.Stopwatch]::StartNew()
+                $result = [pscustomobject] @{ Customer = $i } | Start-WiberJob reports | Receive-WiberJob -Wait
+                $clock.Elapsed.TotalMilliseconds
+                if ($result.Customer -ne $i) { throw "job $i returned $result" }
+            }
+            ($times | Sort-Object)[{{count / 2}}]
+            Unregister-WiberHandler reports
+            """;
+        return RunAsync(cluster, isBaseline ? Path.GetFullPath(BaselineModule!) : Module, script, stored: 0, cancellationToken);
+    }
+
+    private static string? Variable(string name) =>
+        Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+
+    private static string TimeRows(int count, string pipeline) => $$"""
+        $rows = 1..{{count}} | ConvertFrom-Csv -Header Customer
+        $clock = [Diagnostics.Stopwatch]::StartNew()
+        $results = $rows | {{pipeline}}
+        {{count}} / $clock.Elapsed.TotalSeconds
+        if (($results.Customer | Sort-Object -Unique).Count -ne {{count}}) { throw 'results are missing' }
+        """;
 
     private async Task<double> RunAsync(WiberCluster cluster, string module, string script, long stored, CancellationToken cancellationToken)
     {

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Wiber.Benchmarks.Systems.Kafka;
 using Wiber.Client;
 using Wiber.Client.Api;
@@ -81,6 +82,21 @@ internal sealed class WiberCluster(ClusterConfig config, NodeProcessOptions opti
         NodeStatus[] all = await Task.WhenAll(config.Nodes.Select(node => _client.GetStatusAsync(node.ClientUri, cancellationToken)));
         return all.All(node =>
             node.Peers is { } peers && peers.EnumerateArray().All(peer => peer.GetProperty("connected").GetBoolean()));
+    }
+
+    /// <summary>
+    /// Counts the HTTP requests that all nodes have served, and the committed log entries. It needs a cluster without TLS.
+    /// </summary>
+    public async Task<(long Requests, long Entries)> CountWorkAsync(CancellationToken cancellationToken)
+    {
+        using var http = new HttpClient();
+        string[] pages =
+            await Task.WhenAll(
+                config.Nodes.Select(node => http.GetStringAsync(new Uri(node.ClientUri, "/metrics"), cancellationToken)));
+        long requests = pages.SelectMany(page => page.Split('\n'))
+            .Where(line => line.StartsWith("wiber_http_requests_total", StringComparison.Ordinal))
+            .Sum(line => long.Parse(line[(line.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture));
+        return (requests, (await _client.GetClusterStatusAsync(cancellationToken)).Nodes.Max(node => node.CommitIndex) ?? 0);
     }
 
     public async Task<int> FindLeaderPidAsync(CancellationToken cancellationToken)
