@@ -41,9 +41,11 @@ public sealed class LoadGenerator(LoadOptions options, Func<long, CancellationTo
         // Who fails stops the others: a load with a producer missing is not the one that was asked for.
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         _start = Stopwatch.GetTimestamp();
+        using var pacer = new Pacer(_start);
         try
         {
-            await Task.WhenAll(Enumerable.Range(0, options.Producers).Select(_ => ProduceAsync(stop))).ConfigureAwait(false);
+            await Task.WhenAll(Enumerable.Range(0, options.Producers).Select(_ => ProduceAsync(pacer, stop)))
+                .ConfigureAwait(false);
         }
         finally
         {
@@ -51,7 +53,7 @@ public sealed class LoadGenerator(LoadOptions options, Func<long, CancellationTo
         }
     }
 
-    private async Task ProduceAsync(CancellationTokenSource stop)
+    private async Task ProduceAsync(Pacer pacer, CancellationTokenSource stop)
     {
         // A publish that ends at once must not keep the other producers from their start.
         await Task.Yield();
@@ -59,7 +61,7 @@ public sealed class LoadGenerator(LoadOptions options, Func<long, CancellationTo
         {
             while (TakeNumber() is { } number)
             {
-                long began = await WaitForTurnAsync(number, stop.Token).ConfigureAwait(false);
+                long began = await WaitForTurnAsync(pacer, number, stop.Token).ConfigureAwait(false);
                 bool isAcknowledged = await publish(number, stop.Token).ConfigureAwait(false);
                 Count(isAcknowledged, began);
             }
@@ -90,20 +92,19 @@ public sealed class LoadGenerator(LoadOptions options, Func<long, CancellationTo
 
     /// <summary>Waits until a publish is due.</summary>
     /// <returns>The time from which it counts: when it was due if it is late, and not the timer's own lateness.</returns>
-    private async ValueTask<long> WaitForTurnAsync(long number, CancellationToken cancellationToken)
+    private async ValueTask<long> WaitForTurnAsync(Pacer pacer, long number, CancellationToken cancellationToken)
     {
         if (DueAfter(number) is not { } due)
         {
             return Stopwatch.GetTimestamp();
         }
 
-        TimeSpan early = due - Stopwatch.GetElapsedTime(_start);
-        if (early <= TimeSpan.Zero)
+        if (due <= Stopwatch.GetElapsedTime(_start))
         {
             return _start + (long)(due.TotalSeconds * Stopwatch.Frequency);
         }
 
-        await Task.Delay(early, cancellationToken).ConfigureAwait(false);
+        await pacer.WaitAsync(due, cancellationToken).ConfigureAwait(false);
         return Stopwatch.GetTimestamp();
     }
 

@@ -9,13 +9,13 @@ namespace Wiber.Benchmarks.Floor;
 
 /// <summary>
 /// The least that three synced copies of a message cost on this machine: a leader and two followers with blocking sockets, a
-/// thread for each connection, and nothing else: no ids, no elections, no reads.
+/// thread for each connection, and nothing else: no ids, no elections, no reads from disk.
 /// </summary>
 internal sealed class FloorCluster : IDisposable
 {
     public const string Description =
         "a baseline for three synced copies: a leader and two followers that only write and sync. Acknowledged when on two disks. "
-        + "Nothing is read back, so J ends at the acknowledgement";
+        + "In J, the leader then sends each round from memory to a consumer";
 
     private const int FollowerCount = 2;
 
@@ -47,20 +47,23 @@ internal sealed class FloorCluster : IDisposable
         }
     }
 
-    /// <summary>Publishes with producers that each wait for the answer to a message before they send the next.</summary>
+    /// <summary>
+    /// Publishes with producers that each wait for the answer to a message before they send the next. At a fixed rate, a
+    /// message's latency ends at a consumer, as in <see cref="HandlerLatencyWorkload"/>.
+    /// </summary>
     public async Task<Measurement> MeasureAsync(
         int producers, int payloadBytes, TimeSpan duration, double? rate, CancellationToken cancellationToken)
     {
         var latencies = new LatencyHistogram();
+        using FloorConnection? consumer = rate is null ? null : Subscribe();
+        Task consuming = consumer is null ? Task.CompletedTask : OnOwnThread(() => Consume(consumer, latencies));
         var meter = new UsageMeter([.. _servers.Select(server => server.Pid)]);
         long start = Stopwatch.GetTimestamp();
-
-        // They block, so each has a thread of its own.
-        await Task.WhenAll(Enumerable.Range(0, producers).Select(producer => Task.Factory.StartNew(
-            () => Produce(payloadBytes, number => WaitForTurn((number * producers) + producer), latencies, cancellationToken),
-            cancellationToken,
-            TaskCreationOptions.LongRunning,
-            TaskScheduler.Default)));
+        using var pacer = new Pacer(start);
+        await Task.WhenAll(Enumerable.Range(0, producers).Select(producer => OnOwnThread(() => Produce(
+            payloadBytes, number => WaitForTurn((number * producers) + producer), consumer is null ? latencies : null))));
+        consumer?.Send(new byte[FloorConnection.HeaderBytes]);
+        await consuming;
         return new Measurement
         {
             MessageCount = latencies.Count,
@@ -70,13 +73,17 @@ internal sealed class FloorCluster : IDisposable
             Usage = meter.Read(),
         };
 
+        Task OnOwnThread(Action blocking) =>
+            Task.Factory.StartNew(blocking, cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
         // Returns false when the time is up.
         bool WaitForTurn(long message)
         {
+            cancellationToken.ThrowIfCancellationRequested();
             if (rate is { } perSecond)
             {
-                double due = Math.Min(message / perSecond, duration.TotalSeconds);
-                Thread.Sleep((int)Math.Ceiling(1000 * Math.Max(0, due - Stopwatch.GetElapsedTime(start).TotalSeconds)));
+                var due = TimeSpan.FromSeconds(Math.Min(message / perSecond, duration.TotalSeconds));
+                pacer.WaitAsync(due, cancellationToken).Wait(cancellationToken);
             }
 
             return Stopwatch.GetElapsedTime(start) < duration;
@@ -93,19 +100,38 @@ internal sealed class FloorCluster : IDisposable
         await Deadline.WaitForPortAsync(port, "a process of the floor", cancellationToken);
     }
 
-    private void Produce(
-        int payloadBytes, Func<long, bool> waitForTurn, LatencyHistogram latencies, CancellationToken cancellationToken)
+    private FloorConnection Subscribe()
+    {
+        FloorConnection connection = FloorConnection.Open(_port);
+        Span<byte> frame = stackalloc byte[FloorConnection.HeaderBytes];
+        FloorConnection.WriteHeader(frame, FloorConnection.Subscribe);
+        connection.Send(frame);
+        connection.ReceiveAnswer();
+        return connection;
+    }
+
+    /// <summary>The number of a message is the timestamp of its publish.</summary>
+    private void Produce(int payloadBytes, Func<long, bool> waitForTurn, LatencyHistogram? latencies)
     {
         using FloorConnection connection = FloorConnection.Open(_port);
         byte[] message = [.. new byte[FloorConnection.HeaderBytes], .. Payload.Create(payloadBytes)];
         for (long number = 0; waitForTurn(number); number++)
         {
-            cancellationToken.ThrowIfCancellationRequested();
-            long began = Stopwatch.GetTimestamp();
-            FloorConnection.WriteHeader(message, number);
+            FloorConnection.WriteHeader(message, Stopwatch.GetTimestamp());
             connection.Send(message);
-            connection.ReceiveAnswer();
-            latencies.Record(Stopwatch.GetElapsedTime(began));
+            long began = connection.ReceiveAnswer();
+            latencies?.Record(Stopwatch.GetElapsedTime(began));
+        }
+    }
+
+    private static void Consume(FloorConnection connection, LatencyHistogram latencies)
+    {
+        while (connection.Receive() is { IsEmpty: false } round)
+        {
+            for (var rest = round[FloorConnection.HeaderBytes..]; !rest.IsEmpty; rest = rest[FloorConnection.SizeOf(rest)..])
+            {
+                latencies.Record(Stopwatch.GetElapsedTime(FloorConnection.NumberOf(rest)));
+            }
         }
     }
 }

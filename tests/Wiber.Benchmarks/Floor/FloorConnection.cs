@@ -12,6 +12,9 @@ internal sealed class FloorConnection(TcpClient client) : IDisposable
 {
     public const int HeaderBytes = sizeof(int) + sizeof(long);
 
+    /// <summary>The number of a frame that makes its connection the consumer. The connection's next frame ends it.</summary>
+    public const long Subscribe = -1;
+
     private readonly NetworkStream _stream = client.GetStream();
     private byte[] _frame = new byte[4096];
 
@@ -43,6 +46,9 @@ internal sealed class FloorConnection(TcpClient client) : IDisposable
 
     public static long NumberOf(ReadOnlySpan<byte> frame) => BinaryPrimitives.ReadInt64LittleEndian(frame[sizeof(int)..]);
 
+    /// <summary>Returns the size of the first of several frames.</summary>
+    public static int SizeOf(ReadOnlySpan<byte> frames) => HeaderBytes + BinaryPrimitives.ReadInt32LittleEndian(frames);
+
     public void Send(ReadOnlySpan<byte> frame) => _stream.Write(frame);
 
     /// <summary>Waits for a frame, header and content. It holds until the next one.</summary>
@@ -54,7 +60,7 @@ internal sealed class FloorConnection(TcpClient client) : IDisposable
             return [];
         }
 
-        int bytes = HeaderBytes + BinaryPrimitives.ReadInt32LittleEndian(_frame);
+        int bytes = SizeOf(_frame);
         if (_frame.Length < bytes)
         {
             Array.Resize(ref _frame, bytes * 2);

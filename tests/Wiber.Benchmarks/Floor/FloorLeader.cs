@@ -7,6 +7,8 @@ namespace Wiber.Benchmarks.Floor;
 internal sealed class FloorLeader(FloorLog log, FloorConnection[] followers)
 {
     private readonly Lock _gate = new();
+    private readonly Lock _delivering = new();
+    private volatile FloorConnection? _consumer;
     private FloorRound _next = new();
     private FloorRound? _current;
     private long _begun;
@@ -30,6 +32,15 @@ internal sealed class FloorLeader(FloorLog log, FloorConnection[] followers)
     {
         while (producer.Receive() is { IsEmpty: false } message)
         {
+            if (FloorConnection.NumberOf(message) == FloorConnection.Subscribe)
+            {
+                _consumer = producer;
+                producer.Answer(FloorConnection.Subscribe);
+                producer.Receive();
+                _consumer = null;
+                return;
+            }
+
             lock (_gate)
             {
                 _next.Add(producer, message);
@@ -72,7 +83,7 @@ internal sealed class FloorLeader(FloorLog log, FloorConnection[] followers)
         }
     }
 
-    /// <summary>A round is on a disk. If that makes two, its producers are answered.</summary>
+    /// <summary>A round is on a disk. If that makes two, it goes to the consumer, and its producers are answered.</summary>
     private bool TryFinish(ref long synced, long number)
     {
         FloorRound finished;
@@ -87,6 +98,14 @@ internal sealed class FloorLeader(FloorLog log, FloorConnection[] followers)
 
             finished = _current;
             _current = null;
+        }
+
+        if (_consumer is { } consumer)
+        {
+            lock (_delivering)
+            {
+                consumer.Send(finished.Frame);
+            }
         }
 
         finished.Answer();

@@ -34,6 +34,19 @@ public sealed class LoadGeneratorTests
     }
 
     [Fact]
+    public async Task No_publish_starts_before_its_time()
+    {
+        long start = Stopwatch.GetTimestamp();
+        var load = new LoadGenerator(
+            new LoadOptions { Producers = 16, MessagesPerSecond = 700, CountMax = 100 },
+            (number, _) => Task.FromResult(Stopwatch.GetElapsedTime(start).TotalSeconds >= number / 700.0));
+
+        await load.RunAsync(CancellationToken.None).WaitAsync(Patience);
+
+        Assert.Equal((100L, 0L), (load.AcknowledgedCount, load.FailedCount));
+    }
+
+    [Fact]
     public async Task Each_producer_has_one_publish_on_its_way()
     {
         var release = new TaskCompletionSource();
