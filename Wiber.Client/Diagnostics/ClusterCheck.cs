@@ -12,6 +12,8 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
 
     internal ClusterStatus Status => _survey.Status;
 
+    internal IReadOnlyList<NodeStatus> Responses => _survey.Responses;
+
     internal ClusterMargin Margin => new(_survey);
 
     /// <summary>

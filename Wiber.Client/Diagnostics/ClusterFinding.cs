@@ -10,6 +10,29 @@ namespace Wiber.Client.Diagnostics;
 /// <param name="Action">The suggested remedy, or null.</param>
 public sealed record ClusterFinding(FindingSeverity Severity, string Check, string Target, string Message, string? Action = null)
 {
+    /// <summary>
+    /// Identifies a problem while its message changes. Findings with one key are stages or parts of one problem. Receivers of alerts
+    /// store keys, so a released key must not change.
+    /// </summary>
+    internal string Key => Check is "Leader" or "Margin" or "Access" ? Cause : $"{Cause}/{KeyTarget ?? Target}";
+
+    /// <summary>Replaces the check in the key, if a target can have independent problems in one check.</summary>
+    internal string? Kind { get; init; }
+
+    /// <summary>Replaces the target in the key, if that is not stable or not specific enough.</summary>
+    internal string? KeyTarget { get; init; }
+
+    /// <summary>Orders the stages of a problem within one severity. A higher rank is worse.</summary>
+    internal int Rank { get; init; }
+
+    /// <summary>The number of affected jobs or messages, or 0.</summary>
+    internal long Count { get; init; }
+
+    /// <summary>Whether a node reports the problem only after watching it for some time, which a restart resets.</summary>
+    internal bool IsTimed { get; init; }
+
+    private string Cause => Kind ?? Check.ToLowerInvariant().Replace(' ', '-');
+
     /// <summary>Creates a finding for a check that passed.</summary>
     public static ClusterFinding Ok(string check, string target, string message) =>
         new(FindingSeverity.Ok, check, target, message);

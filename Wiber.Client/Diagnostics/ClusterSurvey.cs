@@ -5,6 +5,9 @@ namespace Wiber.Client.Diagnostics;
 /// <summary>The statuses that the checks of a cluster judge, and the facts that several checks derive from them.</summary>
 internal sealed class ClusterSurvey
 {
+    /// <summary>The name of a cluster that is known by addresses, while no node responds.</summary>
+    public const string UnknownName = "?";
+
     public ClusterSurvey(ClusterStatus status, IReadOnlyList<NodeStatus> responses)
     {
         NodeStatus? leader = responses.Where(node => node.Role == "leader").MaxBy(node => node.Term);
@@ -27,7 +30,7 @@ internal sealed class ClusterSurvey
 
     public ClusterLinks Links { get; }
 
-    public string Name => Status.Cluster ?? "?";
+    public string Name => Status.Cluster ?? UnknownName;
 
     /// <summary>The nodes that a start could bring back. One that returns a reason instead of its status is running.</summary>
     public ClusterNodeStatus[] Down =>

@@ -65,11 +65,12 @@ internal static class HealthFindings
         foreach (string job in node.FailingJobs ?? [])
         {
             string caution = job == "scrub" ? "A file may be corrupt, so restart this node only while all other voters are running. " : "";
-            yield return job == "state_digest" ? Dispute(node, advice) : ClusterFinding.Warning(
+            ClusterFinding failure = job == "state_digest" ? Dispute(node, advice) : ClusterFinding.Warning(
                 "Node",
                 node.Node,
                 $"the background job {job} keeps failing",
                 $"{caution}Look for JOB in the log: {advice.ShowLog(node.Node)}");
+            yield return failure with { Kind = job.Replace('_', '-') };
         }
     }
 

@@ -16,10 +16,12 @@ internal static class LimitCheck
         return usage.Owner is { } owner
             ? ClusterFinding.Warning(
                 "Quota", owner, $"the quota {amount}", $"Reduce the usage, or raise the quota: wiber quotas set {owner}")
+                with { KeyTarget = $"{owner}/{usage.Resource}" }
             : ClusterFinding.Warning(
                 "Limit",
                 nodes,
                 $"the limit {amount}",
-                "With tokens, wiber quotas shows the usage of each. For the remedy, see docs/reference/limits.md.");
+                "With tokens, wiber quotas shows the usage of each. For the remedy, see docs/reference/limits.md.")
+                with { KeyTarget = usage.Resource };
     }
 }

@@ -6,6 +6,8 @@ namespace Wiber.Client.Diagnostics;
 /// <summary>Checks that each node responds, is healthy, reaches its peers and is a member.</summary>
 internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
 {
+    public const string MemberCheck = "Member";
+
     public IEnumerable<ClusterFinding> CheckNodes()
     {
         bool isAllUp = true;
@@ -13,7 +15,7 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
         {
             isAllUp = false;
             string name = Name(node);
-            yield return node.State switch
+            ClusterFinding silence = node.State switch
             {
                 _ when node.Problem is not null => ClusterFinding.Error("Node", name, node.Problem, advice.ShowLog(name)),
                 "suspended" => ClusterFinding.Warning("Node", name, "the process is suspended", advice.Resume(name)),
@@ -22,6 +24,7 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
                         "the process is running but does not respond", $"{advice.ShowLog(name)}; {advice.Restart(name)}"),
                 _ => ClusterFinding.Warning("Node", name, $"the node is down or unreachable at {node.Url}", advice.Start(name)),
             };
+            yield return silence with { Rank = 1 };
         }
 
         foreach (NodeStatus node in cluster.Responses.Where(node => node.IsolatedFrom is { Count: > 0 }))
@@ -83,7 +86,7 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
         {
             isAsConfigured = false;
             yield return ClusterFinding.Warning(
-                "Member",
+                MemberCheck,
                 Name(node),
                 "the node is in the configuration file but is not a cluster member",
                 StaleConfig.WasRemoved(node, cluster.Status)
@@ -95,14 +98,14 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
         {
             isAsConfigured = false;
             yield return ClusterFinding.Warning(
-                "Member", Name(node), "the node is a cluster member but is not in the configuration file", "Add it to the file.");
+                MemberCheck, Name(node), "the node is a cluster member but is not in the configuration file", "Add it to the file.");
         }
 
         foreach (ClusterNodeStatus node in cluster.Status.Nodes.Where(node => node.ConfiguredUrl is not null))
         {
             isAsConfigured = false;
             yield return ClusterFinding.Warning(
-                "Member",
+                MemberCheck,
                 Name(node),
                 $"the node is at {node.Url}, but the local configuration file lists {node.ConfiguredUrl}",
                 "If the node has moved, update its address in the file.");
@@ -112,12 +115,12 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
         {
             isAsConfigured = false;
             yield return ClusterFinding.Warning(
-                "Member", retired.Id, $"a retired {retired.Id} still runs at {retired.Host}:{retired.Port}", HealthFindings.RetiredRemedy);
+                MemberCheck, retired.Id, $"a retired {retired.Id} still runs at {retired.Host}:{retired.Port}", HealthFindings.RetiredRemedy);
         }
 
         if (isAsConfigured)
         {
-            yield return ClusterFinding.Ok("Member", cluster.Name, "the membership matches the configuration");
+            yield return ClusterFinding.Ok(MemberCheck, cluster.Name, "the membership matches the configuration");
         }
     }
 

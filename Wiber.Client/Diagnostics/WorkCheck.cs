@@ -28,14 +28,16 @@ internal sealed class WorkCheck(ClusterSurvey cluster, IClusterAdvice advice)
             "Retention",
             group,
             "in the last 24 hours, messages expired before this group or queue finished them",
-            "Add consumers, raise the topic's retention, or let it delete only finished messages. Delete the group if it is unused.")),
+            "Add consumers, raise the topic's retention, or let it delete only finished messages. Delete the group if it is unused.")
+            with { Rank = 1 }),
         .. cluster.Responses.SelectMany(node => node.UnclaimedTopics ?? []).Distinct().Select(topic => ClusterFinding.Warning(
             "Retention",
             topic,
             "this topic keeps its finished messages, because no group is known to have received an earlier message",
             "Consume it from the earliest offset in a new group or queue; Kafka clients do not report where they started. To delete the "
                 + "earlier messages, even if no consumer has processed them, "
-                + $"stop a group's consumers and reset it to its current offsets: `{advice.ResetGroup(topic)}`.")),
+                + $"stop a group's consumers and reset it to its current offsets: `{advice.ResetGroup(topic)}`.")
+            with { Kind = "unclaimed" }),
     ];
 
     private IEnumerable<ClusterFinding> CheckSchedules() =>
@@ -45,7 +47,8 @@ internal sealed class WorkCheck(ClusterSurvey cluster, IClusterAdvice advice)
             "Schedule",
             name,
             $"the schedule is blocked: {node.ScheduleErrors?.GetValueOrDefault(name) ?? "it is late, or the cluster has paused it"}",
-            "Fix the cause, and resume the schedule if it is paused. Remove it if it is unused.");
+            "Fix the cause, and resume the schedule if it is paused. Remove it if it is unused.")
+            with { IsTimed = true };
 
     /// <summary>Each node scans its groups at its own time, so using the leader's lists keeps an entry from flapping.</summary>
     private ClusterFinding[] CheckConsumers() =>
@@ -54,12 +57,14 @@ internal sealed class WorkCheck(ClusterSurvey cluster, IClusterAdvice advice)
             "Queue",
             queue,
             "the queue is failing: none of its recent attempts succeeded",
-            "List its retrying and dead jobs to see their errors. Fix the cause, then retry or cancel them.")),
+            "List its retrying and dead jobs to see their errors. Fix the cause, then retry or cancel them.")
+            with { Kind = WorkFindings.JobsKind }),
         .. (cluster.Links.Center?.UnattendedQueues ?? []).Select(queue => ClusterFinding.Warning(
             "Queue",
             queue,
             "jobs are waiting, but the queue has no worker",
-            "Start a worker. Pause the queue if the jobs should wait, or delete it if it is unused.")),
+            "Start a worker. Pause the queue if the jobs should wait, or delete it if it is unused.")
+            with { Kind = "no-worker", IsTimed = true }),
         .. OmitDetailed(cluster.Links.Center?.StuckGroups, WorkProblem.StalledGroup).Select(group => ClusterFinding.Warning(
             "Group",
             group,

@@ -10,8 +10,21 @@ internal static class WorkFindings
     public const string DeadJobsCheck = "Dead jobs";
     public const string WorkerCheck = "Worker";
 
+    /// <summary>Jobs that keep failing and then die are one problem.</summary>
+    public const string JobsKind = "jobs";
+
     /// <summary>Returns null for a kind that only a newer client knows.</summary>
-    public static ClusterFinding? Of(WorkProblem problem, IClusterAdvice advice) => problem.Kind switch
+    public static ClusterFinding? Of(WorkProblem problem, IClusterAdvice advice) =>
+        Describe(problem, advice) is not { } finding ? null : problem.Kind switch
+        {
+            WorkProblem.DeadJobs => finding with { Kind = JobsKind, Rank = 1, Count = problem.Count },
+            WorkProblem.FailingJobs => finding with { Kind = JobsKind, Count = problem.Count },
+            WorkProblem.UnclearLetters => finding with { KeyTarget = $"{problem.Name}/{problem.Topic}" },
+            WorkProblem.StalledGroup => finding with { IsTimed = true },
+            _ => finding,
+        };
+
+    private static ClusterFinding? Describe(WorkProblem problem, IClusterAdvice advice) => problem.Kind switch
     {
         WorkProblem.DeadJobs when advice.HandleDeadJobs(problem.Name) is var (list, retry, cancel) => Warn(
             DeadJobsCheck,

@@ -13,11 +13,10 @@ internal static class ForwardProxy
 
     /// <summary>Returns the variables that select this process's proxy, as NAME=VALUE.</summary>
     public static string[] ListVariables() =>
-    [
-        .. (IsSystem(Environment.GetEnvironmentVariable(Variable)) ? SystemVariables : []).Prepend(Variable)
-            .Select(name => Environment.GetEnvironmentVariable(name) is { } value ? $"{name}={value}" : null)
-            .OfType<string>(),
-    ];
+        [.. ReadVariables([Variable]), .. IsSystem(Environment.GetEnvironmentVariable(Variable)) ? ListSystemVariables() : []];
+
+    /// <summary>Returns the variables that select the proxy of other HTTP clients, as NAME=VALUE.</summary>
+    public static IEnumerable<string> ListSystemVariables() => ReadVariables(SystemVariables);
 
     /// <summary>Returns the proxy to use, or null to connect directly.</summary>
     /// <exception cref="ClusterConfigException">The setting is invalid.</exception>
@@ -50,6 +49,9 @@ internal static class ForwardProxy
             Credentials = login[0].Length == 0 ? null : new NetworkCredential(login[0], login.ElementAtOrDefault(1)),
         };
     }
+
+    private static IEnumerable<string> ReadVariables(string[] names) =>
+        names.Select(name => Environment.GetEnvironmentVariable(name) is { } value ? $"{name}={value}" : null).OfType<string>();
 
     private static bool IsSystem(string? text) => "system".Equals(text, StringComparison.OrdinalIgnoreCase);
 }

@@ -3,8 +3,10 @@ using System.Security;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Diagnostics.Alerts;
 using Wiber.Client.Kafka;
 using Wiber.Client.Lifecycle;
+using Wiber.PowerShell.Diagnostics;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
@@ -109,6 +111,10 @@ internal sealed class ClusterConnection : IDisposable
 
     /// <summary>Creates a client that outlives the cmdlet, and therefore cannot write to its streams.</summary>
     public WiberClient Reopen(Action<string>? warn) => CreateClient(Options with { Report = null, ReportThrottling = warn });
+
+    /// <summary>Creates a reader that outlives the cmdlet.</summary>
+    public ProblemReader OpenProblemReader() => new(
+        Config ?? _target.Discovered, _target.Nodes, Options with { Report = null, ReportThrottling = null }, new ModuleAdvice());
 
     public void Dispose() => Client.Dispose();
 

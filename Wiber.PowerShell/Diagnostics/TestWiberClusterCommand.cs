@@ -113,6 +113,9 @@ internal sealed class ModuleAdvice : IClusterAdvice
 public sealed record WiberFinding(
     FindingSeverity Severity, string Check, string Target, string Message, string? RecommendedAction, string Config)
 {
+    /// <summary>Identifies a problem while its message changes, as in the alerts of Register-WiberHandler -Problem.</summary>
+    public string Key { get; private init; } = "";
+
     internal static WiberFinding Of(ClusterFinding finding, string config) =>
-        new(finding.Severity, finding.Check, finding.Target, finding.Message, finding.Action, config);
+        new(finding.Severity, finding.Check, finding.Target, finding.Message, finding.Action, config) { Key = finding.Key };
 }

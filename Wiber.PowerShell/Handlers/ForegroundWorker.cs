@@ -24,7 +24,7 @@ internal sealed class ForegroundWorker : IDisposable
     /// <exception cref="CommandException">A handler failed.</exception>
     public void Run(CancellationToken stop)
     {
-        HandlerRun[] runs = [.. HandlerList.Find(_session)];
+        IHandlerRun[] runs = [.. HandlerList.Find(_session)];
         if (runs.Length == 0)
         {
             // SIGTERM has arrived during the registration.

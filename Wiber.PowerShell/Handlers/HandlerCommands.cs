@@ -12,6 +12,7 @@ namespace Wiber.PowerShell.Handlers;
 /// The Output and Warnings properties each hold the last 100 entries that the script block wrote, as text of up to 1,000 characters,
 /// with the time and the message's partition and offset.
 ///
+/// A handler of problems has the topic (problems), and its Lag is the number of alerts that it has yet to deliver.
 /// If a topic has no handler, the cmdlet returns nothing for it and does not report an error.
 /// </remarks>
 /// <example>
@@ -39,16 +40,9 @@ public sealed class GetWiberHandlerCommand : WiberCommand
     internal override void ProcessInput()
     {
         var pattern = new NamePattern(Topic);
-        foreach (HandlerRun run in HandlerList.Find(Session.Id).Where(each => each.Names.Any(pattern.IsMatch)))
+        foreach (IHandlerRun run in HandlerList.Find(Session.Id).Where(each => each.Names.Any(pattern.IsMatch)))
         {
-            run.IsWatched = true;
-            run.Idle.WriteOnce(this);
-            Advise(run.TextWarning.Take());
-            if (run.Stall is { } stall)
-            {
-                WriteWarning($"handler {run.Id} of topic {run.Topic}: {stall}");
-            }
-
+            run.Inspect(this);
             WriteObject(Await(run.DescribeAsync));
         }
     }
@@ -73,7 +67,7 @@ public sealed class UnregisterWiberHandlerCommand : WiberCommand
     private const string ByTopic = "Topic";
     private const string ById = "Id";
 
-    private readonly List<HandlerRun> _chosen = [];
+    private readonly List<IHandlerRun> _chosen = [];
 
     /// <summary>Specifies the topics or declared queues whose handlers to stop. Wildcards are permitted.</summary>
     [Parameter(Mandatory = true, Position = 0, ParameterSetName = ByTopic)]
@@ -90,7 +84,7 @@ public sealed class UnregisterWiberHandlerCommand : WiberCommand
     internal override void ProcessInput()
     {
         var pattern = new NamePattern(Topic);
-        HandlerRun[] found =
+        IHandlerRun[] found =
         [
             .. HandlerList.Find(Session.Id)
                 .Where(each => ParameterSetName == ById ? Id.Contains(each.Id) : each.Names.Any(pattern.IsMatch)),
@@ -106,7 +100,7 @@ public sealed class UnregisterWiberHandlerCommand : WiberCommand
                 $"this session has no handler with the ID or topic \"{name}\""));
         }
 
-        foreach (HandlerRun run in found)
+        foreach (IHandlerRun run in found)
         {
             if (ShouldProcess($"handler {run.Id} of topic {run.Topic}", "Unregister"))
             {

@@ -18,9 +18,10 @@ internal static class HandlerList
     /// <summary>Starts a handler of this session.</summary>
     /// <param name="begin">Creates the handler with its ID.</param>
     /// <param name="hasConsole">Whether the session may write to standard error, which in a background job would be a failure.</param>
-    public static HandlerRun Add(Func<int, HandlerRun> begin, bool hasConsole)
+    public static T Add<T>(Func<int, T> begin, bool hasConsole)
+        where T : IHandlerRun
     {
-        HandlerRun run;
+        T run;
         lock (Sync)
         {
             if (_termination is null)
@@ -47,20 +48,23 @@ internal static class HandlerList
         return run;
     }
 
-    public static IReadOnlyList<HandlerRun> Find(Guid session) =>
+    public static IReadOnlyList<IHandlerRun> Find(Guid session) =>
         [.. EntriesOf(session).Where(each => each.Stopping is null).Select(each => each.Run)];
+
+    /// <summary>This session's handlers of a group or queue.</summary>
+    public static IEnumerable<HandlerRun> FindMembers(string group) => Find(Session.Id).OfType<HandlerRun>().Where(each => each.Group == group);
 
     /// <summary>Records that this session waits for a group or queue.</summary>
     public static void Watch(string group)
     {
-        foreach (HandlerRun run in Find(Session.Id).Where(each => each.Group == group))
+        foreach (HandlerRun run in FindMembers(group))
         {
             run.IsWatched = true;
         }
     }
 
     /// <summary>Stops a handler, or waits for the stop that is in progress.</summary>
-    public static Task RemoveAsync(HandlerRun run, CancellationToken endGrace)
+    public static Task RemoveAsync(IHandlerRun run, CancellationToken endGrace)
     {
         run.EndGraceOn(endGrace);
         lock (Sync)
@@ -100,7 +104,7 @@ internal static class HandlerList
 
     private static void EndSession(Guid session, bool hasConsole)
     {
-        foreach (HandlerRun run in Find(session))
+        foreach (IHandlerRun run in Find(session))
         {
             run.WarnsIfUnfinished = hasConsole;
         }
@@ -116,7 +120,7 @@ internal static class HandlerList
         RemoveAll(session: null);
     }
 
-    private sealed record Entry(Guid Session, HandlerRun Run)
+    private sealed record Entry(Guid Session, IHandlerRun Run)
     {
         public Task? Stopping { get; set; }
     }

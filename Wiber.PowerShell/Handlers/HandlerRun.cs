@@ -10,10 +10,10 @@ using Wiber.PowerShell.Pipeline;
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>A handler at work: a member of its group, whose messages go through a script block.</summary>
-internal sealed class HandlerRun
+internal sealed class HandlerRun : IHandlerRun
 {
     /// <summary>How long to wait for the handler to end after its script block was stopped.</summary>
-    private static readonly TimeSpan StopPatience = ProcessTree.Notice + TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan StopPatience = ProcessTree.Notice + TimeSpan.FromSeconds(3);
 
     /// <summary>How long to wait for the cluster to confirm the last commit.</summary>
     private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(2);
@@ -96,6 +96,21 @@ internal sealed class HandlerRun
     /// <summary>Why the running handler's consumer is stalled, or null.</summary>
     public string? Stall => _handling.IsCompleted ? null : _failures.Stall;
 
+    public static string DescribeSessionEnd(string topic) =>
+        $"The end of the session stopped the handler of {topic}. Add -Wait to the last Register-WiberHandler to keep it running, or "
+        + "call Unregister-WiberHandler.";
+
+    public void Inspect(WiberCommand cmdlet)
+    {
+        IsWatched = true;
+        Idle.WriteOnce(cmdlet);
+        cmdlet.Advise(TextWarning.Take());
+        if (Stall is { } stall)
+        {
+            cmdlet.WriteWarning($"handler {Id} of topic {Topic}: {stall}");
+        }
+    }
+
     public bool SharesWorkWith(HandlerRun other) => other != this && !other.Completion.IsCompleted
         && (other.Topic, other.Group, other._cluster.ToString()) == (Topic, Group, _cluster.ToString());
 
@@ -143,7 +158,6 @@ internal sealed class HandlerRun
         WorkerSession.Log($"wiber: stopping the handler of {Topic} after its running messages");
     }
 
-    /// <summary>Lets a token end the shutdown grace early, even if another caller started the stop.</summary>
     public void EndGraceOn(CancellationToken token) => token.Register(() => _endGrace.CancelAfter(TimeSpan.Zero));
 
     /// <summary>
@@ -158,9 +172,7 @@ internal sealed class HandlerRun
         await _consumer.CloseAsync(ClosePatience).ConfigureAwait(false);
         if (WarnsIfUnfinished && !(IsWatched && await HasFinishedBatchAsync().ConfigureAwait(false)))
         {
-            await Console.Error.WriteLineAsync(
-                $"WARNING: The end of the session stopped the handler of {Topic}. Add -Wait to the last Register-WiberHandler to keep "
-                + "it running, or call Unregister-WiberHandler.").ConfigureAwait(false);
+            WorkerSession.Warn(DescribeSessionEnd(Topic));
         }
 
         _client.Dispose();

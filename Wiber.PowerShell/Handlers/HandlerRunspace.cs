@@ -63,7 +63,7 @@ internal sealed class HandlerRunspace : IDisposable
     {
         using var shell = Shell.Create();
         shell.Runspace = _runspace;
-        if (attempt.Message is not { } message)
+        if (attempt.Input is not { } input)
         {
             string? failure = Invoke(shell.AddCommand(InitializationName, useLocalScope: false), attempt);
             RunspaceTemplate.StopOnErrors(_session.PSVariable, stops: _source.File is null);
@@ -72,8 +72,12 @@ internal sealed class HandlerRunspace : IDisposable
         }
 
         _baseline!.Restore();
-        LastReceived.Note(message, _runspace);
-        AddCall(shell, message);
+        if (attempt.Message is { } message)
+        {
+            LastReceived.Note(message, _runspace);
+        }
+
+        AddCall(shell, input);
         int transcripts = _host.Transcripts;
         string? reason = Invoke(shell, attempt);
         for (; _host.Transcripts > transcripts; _host.Transcripts--)
@@ -95,22 +99,22 @@ internal sealed class HandlerRunspace : IDisposable
     private void Define(string name, ScriptBlock block) =>
         ((FunctionInfo)_session.InvokeProvider.Item.Set($"function:{name}", block)[0].BaseObject).Options = ScopedItemOptions.ReadOnly;
 
-    private void AddCall(Shell shell, WiberMessage message)
+    private void AddCall(Shell shell, object input)
     {
         if (_source.File is null)
         {
-            HandlerSource.SetMessage(_session.PSVariable, message);
+            HandlerSource.SetMessage(_session.PSVariable, input);
             shell.AddCommand(BlockName, useLocalScope: true);
 
             // [CmdletBinding()] param() rejects arguments.
             if (_source.Block.Ast is not ScriptBlockAst { ParamBlock: { Attributes.Count: > 0, Parameters.Count: 0 } })
             {
-                shell.AddArgument(message);
+                shell.AddArgument(input);
             }
         }
         else
         {
-            _source.File.AddCall(shell, _session, message.Payload);
+            _source.File.AddCall(shell, _session, ((WiberMessage)input).Payload);
         }
     }
 

@@ -63,15 +63,15 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         _replacementLimit ??= (timeLimit < ReplacementLimitMin ? ReplacementLimitMin : timeLimit) + Stopwatch.GetElapsedTime(start);
     }
 
-    /// <summary>Runs the block for a message, which is <c>$_</c> and the first argument.</summary>
-    /// <param name="message">The message.</param>
+    /// <summary>Runs the block for a message or an alert, which is <c>$_</c> and the first argument.</summary>
+    /// <param name="input">The message or the alert.</param>
     /// <param name="shutdown">Canceled when the handler needs no more runspaces.</param>
     /// <param name="cancellationToken">Stops the block and the programs that it started.</param>
     /// <returns>True if it succeeded, or false if its outcome is unknown, because its programs may have received a signal.</returns>
     /// <exception cref="MessageFailedException">The block failed.</exception>
     /// <exception cref="OperationCanceledException">The block was stopped.</exception>
     /// <exception cref="CommandException">The handler cannot continue, for a reason other than this message.</exception>
-    public async Task<bool> RunAsync(WiberMessage message, CancellationToken shutdown, CancellationToken cancellationToken)
+    public async Task<bool> RunAsync(object input, CancellationToken shutdown, CancellationToken cancellationToken)
     {
         ScriptRunner? runner;
         while (!_idle.TryPop(out runner) || !runner.IsOpen)
@@ -80,10 +80,11 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
             await AddRunspaceAsync(_replacementLimit, shutdown).ConfigureAwait(false);
         }
 
-        var attempt = new ScriptAttempt(message, cancellationToken) { Kept = message.Stored.Job is { KeepsOutput: true } ? new() : null };
+        var message = input as WiberMessage;
+        var attempt = new ScriptAttempt(input, cancellationToken) { Kept = message?.Stored.Job is { KeepsOutput: true } ? new() : null };
         int signals = _signals.Mark();
         await RunOrStopAsync(runner, attempt, cancellationToken).ConfigureAwait(false);
-        attempt.Kept?.CopyTo(message.Stored.Job!);
+        attempt.Kept?.CopyTo(message!.Stored.Job!);
         Task<string?> outcome = attempt.Outcome.Task;
         if (!outcome.IsCompleted)
         {
@@ -158,7 +159,7 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
             opened.SetResult();
             return runspace;
         });
-        var attempt = new ScriptAttempt(message: null, deadline.Token);
+        var attempt = new ScriptAttempt(input: null, deadline.Token);
         Task running = RunOrStopAsync(runner, attempt, deadline.Token);
 
         // Only the script can hang. Opening a runspace is merely slow on a busy machine.

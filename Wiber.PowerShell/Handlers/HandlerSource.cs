@@ -1,6 +1,5 @@
 using System.Management.Automation;
 using System.Management.Automation.Language;
-using Wiber.PowerShell.Messages;
 
 namespace Wiber.PowerShell.Handlers;
 
@@ -57,7 +56,7 @@ internal sealed class HandlerSource
     }
 
     /// <summary>Defines the variables from which the block takes its message. Default values of parameters inherit <c>$_</c>.</summary>
-    public static void SetMessage(PSVariableIntrinsics globals, WiberMessage message)
+    public static void SetMessage(PSVariableIntrinsics globals, object message)
     {
         globals.Set("_", message);
         globals.Set("wiberMessage", message);

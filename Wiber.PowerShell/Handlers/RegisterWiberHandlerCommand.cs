@@ -2,6 +2,7 @@ using System.Management.Automation;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
+using Wiber.Client.Diagnostics.Alerts;
 using Wiber.Client.Services;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
@@ -12,7 +13,7 @@ using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Handlers;
 
-/// <summary>Registers a script block or file that processes the jobs of a queue, or the messages of a topic, in the background.</summary>
+/// <summary>Registers a background handler for the jobs of a queue, the messages of a topic, or the cluster's problems.</summary>
 /// <remarks>
 /// With only a name, the handler is a worker of the queue that New-WiberQueue has declared, and payloads that were sent as objects
 /// arrive as objects. In a declared queue, the parameters that you omit follow the queue's policy instead of their defaults.
@@ -34,6 +35,10 @@ namespace Wiber.PowerShell.Handlers;
 ///
 /// A handler processes one message at a time, unless you specify -Parallel. It survives node failures, and runs until you call
 /// Unregister-WiberHandler, remove or reload the module, or end the session. In a worker script, add -Wait to the last handler.
+///
+/// With -Problem, the script block receives an alert when a problem of Test-WiberCluster appears, gets worse or ends, even if the
+/// cluster is down. $_ has Text, Change (New, Worse or Ended), Key, Cluster, Time, Severity, Check, Target, Message and
+/// RecommendedAction, and converts to its Text. An alert is retried until the script block succeeds.
 /// </remarks>
 /// <example>
 /// <code>New-WiberQueue reports
@@ -56,6 +61,10 @@ namespace Wiber.PowerShell.Handlers;
 /// <code>Register-WiberHandler orders { $_.Payload | Add-Content packed.txt } -Queue packing -Attempts 3</code>
 /// Adds a worker to a queue. Run it in several sessions or on several machines to share the jobs.
 /// </example>
+/// <example>
+/// <code>Register-WiberHandler -Problem { $_.Text | Add-Content alerts.txt }</code>
+/// Appends a line to a file for each alert. Replace Add-Content with the command that notifies you.
+/// </example>
 [Cmdlet(VerbsLifecycle.Register, "WiberHandler", SupportsShouldProcess = true, DefaultParameterSetName = nameof(Queue))]
 [OutputType(typeof(WiberHandler))]
 public sealed class RegisterWiberHandlerCommand : ClusterCommand
@@ -66,7 +75,10 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     private ForegroundWorker? _foreground;
 
     /// <summary>Specifies the declared queue, or with -Group or -Queue the topic to consume.</summary>
-    [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
+    [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true, ParameterSetName = nameof(Queue))]
+    [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true, ParameterSetName = nameof(Group))]
+    [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true, ParameterSetName = QueueFile)]
+    [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true, ParameterSetName = GroupFile)]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [ValidateNotNullOrEmpty]
     public string Topic { get; set; } = "";
@@ -87,6 +99,11 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [NoScriptBlock]
     public string? FilePath { get; set; }
 
+    /// <summary>Specifies the script block to run for each alert about a problem of the cluster. The alert is available as $_.</summary>
+    [Parameter(Mandatory = true, ParameterSetName = nameof(Problem))]
+    [ValidateNotNull]
+    public ScriptBlock? Problem { get; set; }
+
     /// <summary>Specifies the consumer group that the handler joins.</summary>
     [Parameter(Mandatory = true, ParameterSetName = nameof(Group))]
     [Parameter(Mandatory = true, ParameterSetName = GroupFile)]
@@ -104,14 +121,20 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public string? Queue { get; set; }
 
     /// <summary>Specifies where the group starts if it has no committed offset: Earliest or Latest. Default: Earliest.</summary>
-    [Parameter]
+    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = nameof(Group))]
+    [Parameter(ParameterSetName = QueueFile)]
+    [Parameter(ParameterSetName = GroupFile)]
     [FetchStartTransformation]
     [ArgumentCompleter(typeof(StartCompleter))]
     [Alias("F")] // -FilePath would make this abbreviation ambiguous.
     public object From { get; set; } = FetchStart.Earliest;
 
     /// <summary>Specifies the number of failed attempts after which a message is dead-lettered. Default: unlimited.</summary>
-    [Parameter]
+    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = nameof(Group))]
+    [Parameter(ParameterSetName = QueueFile)]
+    [Parameter(ParameterSetName = GroupFile)]
     [ValidateRange(1, 1_000)]
     public int? Attempts { get; set; }
 
@@ -119,7 +142,10 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     /// Specifies the member name. A handler that rejoins a group with the same name keeps its partitions. Default: a generated
     /// name.
     /// </summary>
-    [Parameter]
+    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = nameof(Group))]
+    [Parameter(ParameterSetName = QueueFile)]
+    [Parameter(ParameterSetName = GroupFile)]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(NoCompleter))]
     public string? Member { get; set; }
@@ -128,14 +154,20 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     /// Specifies the backoff after the first failed attempt, in seconds or as a duration such as 500ms or 2m. The backoff doubles after
     /// each further attempt.
     /// </summary>
-    [Parameter]
+    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = nameof(Group))]
+    [Parameter(ParameterSetName = QueueFile)]
+    [Parameter(ParameterSetName = GroupFile)]
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
     public object Pause { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Specifies the maximum backoff between two attempts, in seconds or as a duration such as 500ms or 2m.</summary>
-    [Parameter]
+    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = nameof(Group))]
+    [Parameter(ParameterSetName = QueueFile)]
+    [Parameter(ParameterSetName = GroupFile)]
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
@@ -143,7 +175,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
     /// <summary>
     /// Specifies how long one attempt may take, in seconds or as a duration such as 90s or 5m. At the limit, the script block and the
-    /// programs that it runs are stopped, and the attempt fails. 0 removes a declared queue's limit. Default: no limit.
+    /// programs that it runs are stopped, and the attempt fails. 0 removes a declared queue's limit. Default: no limit, or
+    /// 1m with -Problem.
     /// </summary>
     [Parameter]
     [DurationTransformation]
@@ -156,7 +189,10 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     /// Specifies after how long without a heartbeat this member's work is reassigned, from 1s to 5m. Running jobs survive an
     /// outage of at least half that time.
     /// </summary>
-    [Parameter]
+    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = nameof(Group))]
+    [Parameter(ParameterSetName = QueueFile)]
+    [Parameter(ParameterSetName = GroupFile)]
     [DurationTransformation]
     [ValidateDuration(1_000, 300_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
@@ -173,7 +209,10 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public object ShutdownGrace { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Specifies the dead-letter topic. Default: the topic name followed by .dead.</summary>
-    [Parameter]
+    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = nameof(Group))]
+    [Parameter(ParameterSetName = QueueFile)]
+    [Parameter(ParameterSetName = GroupFile)]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [NoScriptBlock]
     public string? DeadLetterTopic { get; set; }
@@ -182,13 +221,19 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     /// Specifies how many messages to process concurrently, from 1 to 256, each in a separate runspace. Messages with the same key run
     /// one at a time, in order. The runspaces share the objects of $using: variables.
     /// </summary>
-    [Parameter]
+    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = nameof(Group))]
+    [Parameter(ParameterSetName = QueueFile)]
+    [Parameter(ParameterSetName = GroupFile)]
     [ValidateRange(1, 256)]
     [Alias("ThrottleLimit")]
     public int Parallel { get; set; } = 1;
 
     /// <summary>Parses JSON payloads into objects. A payload that is not JSON remains text.</summary>
-    [Parameter]
+    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = nameof(Group))]
+    [Parameter(ParameterSetName = QueueFile)]
+    [Parameter(ParameterSetName = GroupFile)]
     public SwitchParameter AsJson { get; set; }
 
     /// <summary>
@@ -216,13 +261,13 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
     private bool IsQueue => Group.Length == 0;
 
-    private bool IsDeclared => IsQueue && Queue is null;
+    private bool IsDeclared => Problem is null && IsQueue && Queue is null;
 
     private string GroupName => IsQueue ? Queue ?? Topic : Group;
 
     private string Consumers => $"{(IsQueue ? "queue" : "group")} {GroupName}";
 
-    internal override void ProcessInput() => Guard(Topic, Register);
+    internal override void ProcessInput() => Guard(Topic, Problem is null ? Register : RegisterForProblems);
 
     internal override bool EndsScript(Failure failure) => Wait || failure.Id == HandlerScript.InitializationFailed.Id;
 
@@ -249,7 +294,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
             throw CommandException.InvalidArgument("-From requires -Group or -Queue", "Use Reset-WiberQueue to move a declared queue.");
         }
 
-        string subject = IsDeclared ? Consumers : $"topic {Topic} for {Consumers}";
+        string subject = Problem is not null ? "problems" : IsDeclared ? Consumers : $"topic {Topic} for {Consumers}";
         if (!ShouldProcess($"{subject}, cluster of {connection.ConfigOrAddresses}", "Register handler"))
         {
             return false;
@@ -267,13 +312,13 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     private HandlerScript CreateScript()
     {
         ScriptFile? file = FilePath is null ? null : new(ResolvePath(FilePath));
-        bool allowsWhatIf = file is not null || ScriptSwitches.ReadOwn(this, ScriptSwitches.WhatIf) is false;
+        bool allowsWhatIf = file is not null || Problem is not null || ScriptSwitches.ReadOwn(this, ScriptSwitches.WhatIf) is false;
         if (!allowsWhatIf && new ScriptSwitches(ScriptBlock.Ast, ScriptSwitches.WhatIf, this).FindCommands().FirstOrDefault() is { } name)
         {
             throw HandlerScript.DryRunError(name);
         }
 
-        var source = new HandlerSource(ScriptBlock ?? ScriptBlock.Create(""), InitializationScript, SessionState) { File = file };
+        var source = new HandlerSource(Problem ?? ScriptBlock ?? ScriptBlock.Create(""), InitializationScript, SessionState) { File = file };
         foreach (string warning in source.Warnings)
         {
             WriteWarning(warning);
@@ -376,7 +421,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         Announce(run.JoinWarning);
 
         // With -Member, the user has named a second worker on purpose.
-        if (Member is null && HandlerList.Find(Session.Id).FirstOrDefault(run.SharesWorkWith) is { } earlier)
+        if (Member is null && HandlerList.FindMembers(run.Group).FirstOrDefault(run.SharesWorkWith) is { } earlier)
         {
             Announce($"Handler {earlier.Id} of this session still runs its own code for {Consumers}, and shares the work with the new one. "
                 + $"To replace it, run Unregister-WiberHandler -Id {earlier.Id}.");
@@ -384,6 +429,46 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
         // The handler keeps running even if this output stops the pipeline.
         run.Idle.WriteOnce(this);
+        WriteRegistered(run);
+    }
+
+    /// <summary>Sends no request, because the handler must also start while the cluster is down.</summary>
+    private void RegisterForProblems()
+    {
+        EngineInternals.Require(EngineFeatures.Handlers);
+        ClusterConnection connection = Target.Kafka is null
+            ? Connect()
+            : throw CommandException.InvalidArgument("-Problem requires a Wiber cluster", "Connect to a Wiber cluster.");
+        if (!ShouldRegister(connection))
+        {
+            return;
+        }
+
+        HandlerScript script = CreateScript();
+        _foreground ??= Wait && !ServiceLink.IsOpen ? new ForegroundWorker() : null;
+        ProblemHandlerRun run;
+        try
+        {
+            Await(script.AddRunspaceAsync);
+            run = HandlerList.Add(
+                id => new ProblemHandlerRun(id, connection.OpenProblemReader(), script, (TimeSpan?)TimeLimit ?? ProblemWatcher.DefaultTimeLimit)
+                {
+                    Config = connection.ConfigOrAddresses,
+                    ShutdownGrace = (TimeSpan)ShutdownGrace,
+                },
+                hasConsole: Host.Name == "ConsoleHost");
+        }
+        catch
+        {
+            script.CloseAsync().GetAwaiter().GetResult();
+            throw;
+        }
+
+        WriteRegistered(run);
+    }
+
+    private void WriteRegistered(IHandlerRun run)
+    {
         if (_foreground is null)
         {
             // This view has fixed widths. A table that measures its columns would not appear until a later -Wait ends.

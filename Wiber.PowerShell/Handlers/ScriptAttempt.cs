@@ -8,9 +8,9 @@ using Shell = System.Management.Automation.PowerShell;
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>One run of a handler's script block, or of its initialization script. It has failed unless success was observed.</summary>
-/// <param name="message">The message, or null for the initialization script.</param>
+/// <param name="input">The message or the alert, or null for the initialization script.</param>
 /// <param name="cancellationToken">Canceled before <see cref="Stop"/> is called.</param>
-internal sealed class ScriptAttempt(WiberMessage? message, CancellationToken cancellationToken)
+internal sealed class ScriptAttempt(object? input, CancellationToken cancellationToken)
 {
     private const string Stopped = "the script block was stopped before it finished";
 
@@ -18,12 +18,14 @@ internal sealed class ScriptAttempt(WiberMessage? message, CancellationToken can
     private const int EndFrames = 4;
 
     private readonly object _gate = new();
-    private readonly LastText? _initializationOutput = message is null ? new() : null;
+    private readonly LastText? _initializationOutput = input is null ? new() : null;
     private string? _location;
     private (Shell Shell, ChildProcesses Children)? _running;
     private Task? _stopping;
 
-    public WiberMessage? Message => message;
+    public object? Input => input;
+
+    public WiberMessage? Message => input as WiberMessage;
 
     /// <summary>The output for -KeepOutput, or null.</summary>
     public KeptOutput? Kept { get; init; }
@@ -115,7 +117,7 @@ internal sealed class ScriptAttempt(WiberMessage? message, CancellationToken can
                 {
                     try
                     {
-                        children.StopNew(() => message?.Stored.Job?.StopNotice ?? ProcessTree.Notice);
+                        children.StopNew(() => Message?.Stored.Job?.StopNotice ?? ProcessTree.Notice);
                     }
                     finally
                     {
@@ -131,7 +133,7 @@ internal sealed class ScriptAttempt(WiberMessage? message, CancellationToken can
     /// <summary>Adds text to the output whose end explains a failure.</summary>
     public void Print(string text)
     {
-        message?.Stored.Job?.Print(text);
+        Message?.Stored.Job?.Print(text);
         _initializationOutput?.Add(text);
     }
 }

@@ -24,7 +24,7 @@ public static class WorkerSession
     /// <summary>Waits until the service stops or a handler ends, stops all handlers, and returns the exit code.</summary>
     public static int Run()
     {
-        IReadOnlyList<HandlerRun> runs = HandlerList.Find(Session.Id);
+        IReadOnlyList<IHandlerRun> runs = HandlerList.Find(Session.Id);
         if (runs.Count == 0)
         {
             Log("wiber: the script registered no handler; call Register-WiberHandler in it");

@@ -210,7 +210,7 @@ public abstract class JobCommand : ClusterCommand
         {
             (ClusterConnection connection, string queue) = jobs.Key;
             Guard(queue, () => Apply(connection, CreateControl(connection, queue), [.. jobs]));
-            foreach (HandlerRun run in HandlerList.Find(Session.Id).Where(each => each.Group == queue))
+            foreach (HandlerRun run in HandlerList.FindMembers(queue))
             {
                 Advise(run.TextWarning.Take());
             }

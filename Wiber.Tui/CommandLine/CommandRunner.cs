@@ -156,7 +156,7 @@ internal sealed class CommandContext(
     public ClusterConfig? LoadedConfig { get; private set; }
 
     /// <summary>The node addresses that the user specified instead of a file, or null.</summary>
-    private IReadOnlyList<Uri>? Addresses => ClusterAddresses.TryParse(
+    public IReadOnlyList<Uri>? Addresses => ClusterAddresses.TryParse(
         ConfigPath is { Length: > 0 } ? ConfigPath : Environment.GetEnvironmentVariable(ClusterConfig.PathVariable),
         out IReadOnlyList<Uri>? addresses) ? addresses : null;
 

@@ -5,6 +5,7 @@ using Wiber.Client.Diagnostics;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Members;
 using Wiber.Client.Mirroring;
+using Wiber.Tui.Doctor;
 
 namespace Wiber.Tui.Formatting;
 
@@ -116,7 +117,7 @@ internal sealed record DoctorDocument(bool Ok, IReadOnlyList<DoctorFinding> Find
         findings.All(finding => finding.Severity != FindingSeverity.Error),
         [
             .. findings.Select(finding => new DoctorFinding(
-                DoctorText.ResultOf(finding.Severity), finding.Check, finding.Target, finding.Message, finding.Action)),
+                DoctorText.ResultOf(finding.Severity), finding.Check, finding.Target, finding.Message, finding.Action, finding.Key)),
         ]);
 }
 
@@ -126,7 +127,8 @@ internal sealed record DoctorDocument(bool Ok, IReadOnlyList<DoctorFinding> Find
 /// <param name="Target">The node, cluster or machine.</param>
 /// <param name="Message">What was found.</param>
 /// <param name="Action">What to do; null if nothing.</param>
-internal sealed record DoctorFinding(string Result, string Check, string Target, string Message, string? Action);
+/// <param name="Key">Identifies a problem while its message changes.</param>
+internal sealed record DoctorFinding(string Result, string Check, string Target, string Message, string? Action, string Key);
 
 /// <summary>What <c>wiber gateway --json</c> prints.</summary>
 internal sealed record GatewayDocument(string Url);
@@ -228,6 +230,7 @@ internal sealed record RestoreDocument(string Node, string DataDirectory, Backup
 [JsonSerializable(typeof(DemoDocument))]
 [JsonSerializable(typeof(BenchDocument))]
 [JsonSerializable(typeof(DoctorDocument))]
+[JsonSerializable(typeof(AlertDocument))]
 [JsonSerializable(typeof(BackupSummary))]
 [JsonSerializable(typeof(RestoreDocument))]
 [JsonSerializable(typeof(ReclaimDocument))]

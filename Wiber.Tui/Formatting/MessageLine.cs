@@ -7,6 +7,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Backups;
 using Wiber.Client.Members;
 using Wiber.Client.Text;
+using Wiber.Tui.Doctor;
 
 namespace Wiber.Tui.Formatting;
 
@@ -136,6 +137,8 @@ internal static class JsonLine
     public static string Of(ClusterTimeStatisticsDocument time) => Write(time, Tui.ClusterTimeStatisticsDocument);
 
     public static string Of(DoctorDocument doctor) => Write(doctor, Tui.DoctorDocument);
+
+    public static string Of(AlertDocument alert) => Write(alert, Tui.AlertDocument);
 
     private static string Write<T>(T value, JsonTypeInfo<T> type) => JsonSerializer.Serialize(value, type);
 }

@@ -2,7 +2,9 @@ using System.CommandLine;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Consuming;
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Diagnostics.Alerts;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Doctor;
 using Wiber.Tui.Formatting;
@@ -22,16 +24,54 @@ internal static class DoctorVerb
 
             Prints one line per check: ok, warn (working, but with less margin than it should have) or fail, with a suggested fix.
             The exit code is 1 if a check failed, 2 if cluster.toml is missing or invalid, and 0 otherwise.
-            With --json: {"ok", "findings": [{"result": "ok|warn|fail", "check", "target", "message", "action"}]}.
+            With --json: {"ok", "findings": [{"result": "ok|warn|fail", "check", "target", "message", "action", "key"}]}.
+
+            With --watch, runs until it is interrupted, and reports each problem of the cluster when it appears, gets worse and ends.
+            It prints each alert, and sends it to --webhook, or to the standard input of PROGRAM. A delivery is retried until the
+            webhook returns a 2xx status, or the program exits with 0. To run it as a service, use wiber worker install --watch.
+            A webhook, and with --json also the output and the program, receives {"text", "change": "new|worse|ended", "key",
+            "cluster", "time", "result", "check", "target", "message", "action"}.
 
             Examples:
               wiber doctor
               wiber doctor --machine && wiber up
               wiber doctor --json | jq -r '.findings[] | select(.result != "ok") | .message'
+              wiber doctor --watch --webhook https://chat.example.org/hooks/ops
+              wiber doctor --watch -- mail -s Wiber ops@example.org
             """);
         var machine = new Option<bool>("--machine") { Description = "Check only this machine. The cluster does not have to be running." };
-        verb.Options.Add(machine);
-        runner.Bind(verb, context => RunAsync(context, context.Arguments.GetValue(machine)));
+        var watch = new WatchArguments("Send an alert for each problem of the cluster, until interrupted.");
+        var timeLimit = new Option<long?>("--time-limit")
+        {
+            Description = "With --watch, end a delivery after this time and retry it, up to 7d, or 0 for no limit. Default: 1m.",
+            HelpName = "TIME",
+            CustomParser = QuantityRule.Time("--time-limit", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
+        };
+        var program = new Argument<string[]>("PROGRAM")
+        {
+            Description = "With --watch, the program to run for each alert and its arguments, after --.",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        verb.Arguments.Add(program);
+        Array.ForEach<Option>([machine, watch.Watch, watch.Webhook, timeLimit], verb.Options.Add);
+        runner.Bind(verb, context =>
+        {
+            ParseResult given = context.Arguments;
+            string[] command = given.GetValue(program) ?? [];
+            if (given.GetValue(watch.Watch))
+            {
+                TimeSpan limit = given.GetValue(timeLimit) is { } ms ? TimeSpan.FromMilliseconds(ms) : ProblemWatcher.DefaultTimeLimit;
+                return given.GetValue(machine)
+                    ? throw new CommandException(ExitCode.Usage, "--watch checks only the cluster; remove --machine")
+                    : WatchRun.RunAsync(context, WatchArguments.ReadReceiver(given, command), command, limit);
+            }
+
+            return command is [var word, ..]
+                ? throw new CommandException(ExitCode.Usage, $"unexpected argument \"{word}\"; a program requires --watch")
+                : given.GetValue(watch.Webhook) is not null || given.GetValue(timeLimit) is not null
+                    ? throw new CommandException(ExitCode.Usage, "--webhook and --time-limit require --watch")
+                    : RunAsync(context, given.GetValue(machine));
+        });
         return verb;
     }
 

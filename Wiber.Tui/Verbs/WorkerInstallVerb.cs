@@ -15,27 +15,59 @@ internal static class WorkerInstallVerb
 {
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("install", "Install `wiber run` as a service and start it.", """
+        var verb = new Verb("install", "Install `wiber run`, or a watcher that sends alerts, as a service and start it.", """
             After NAME, the arguments are those of `wiber run`. The program runs in the current directory, with the current PATH and
             the token of this command. The command returns when the worker has joined. An existing worker of that name is replaced,
             which also upgrades its copy of the CLI. When the service stops, running jobs may finish within --shutdown-grace.
             With --json, the program receives JSON, and the result is a line of `wiber worker status --json`.
 
+            With --watch, the service runs `wiber doctor --watch` instead, and takes no TOPIC: only --webhook or a program, and
+            --time-limit. The URL is stored like the token, where other users cannot read it.
+
             Examples:
               sudo wiber worker install render videos --queue render --attempts 3 --token-file render.token -- ./render
               wiber worker install audit orders --group audit --user -- ./audit
+              sudo wiber worker install alerts --watch --webhook https://chat.example.org/hooks/ops
             """);
+        var watch = new WatchArguments("Send an alert for each problem of the cluster, instead of consuming a topic.");
         Bind(runner, verb, context =>
         {
+            if (context.Arguments.GetValue(watch.Watch))
+            {
+                return DescribeWatcher(context.Arguments);
+            }
+
             ProgramCheck.Require(context.Arguments.GetRequiredValue<string[]>("PROGRAM"));
-            return (ListRunArguments(context.Arguments), null);
+            return new WorkerProgram(ListRunArguments(context.Arguments));
         });
 
         // A service runs indefinitely, and has no copy of the Kafka bridge.
         Verb run = RunVerb.Create(runner);
         run.Options.Where(option => option.Name is not ("--max" or "--kafka")).ToList().ForEach(verb.Options.Add);
         run.Arguments.ToList().ForEach(verb.Arguments.Add);
-        verb.Validators.AddRange(run.Validators);
+        Array.ForEach<Option>([watch.Watch, watch.Webhook], verb.Options.Add);
+        run.Arguments[0].Arity = ArgumentArity.ZeroOrOne;
+        run.Arguments[1].Arity = ArgumentArity.ZeroOrMore;
+        verb.Validators.Add(result =>
+        {
+            if (result.GetValue(watch.Watch))
+            {
+                run.Options.Where(option => option.Name != "--time-limit" && result.GetResult(option) is { Implicit: false })
+                    .ToList().ForEach(option => result.AddError($"{option.Name} does not apply to --watch"));
+            }
+            else if (result.GetResult(watch.Webhook) is { Implicit: false })
+            {
+                result.AddError("--webhook requires --watch");
+            }
+            else if (run.Arguments.FirstOrDefault(argument => result.GetResult(argument) is not { Tokens.Count: > 0 }) is { } missing)
+            {
+                result.AddError($"{missing.Name} is missing; specify the topic and, after --, the program");
+            }
+            else
+            {
+                run.Validators.ForEach(validate => validate(result));
+            }
+        });
         return verb;
     }
 
@@ -51,29 +83,41 @@ internal static class WorkerInstallVerb
         {
             string[] given = context.Arguments.GetRequiredValue(words);
             ProgramCheck.Require(given[2]);
-            return (given[2..], (given[0], given[1]));
+            return new WorkerProgram(given[2..]) { Script = (given[0], given[1]) };
         });
         command.Arguments.Add(words);
         return command;
     }
 
     /// <summary>Translates the arguments of this command into those of <c>wiber run</c>.</summary>
-    internal static string[] ListRunArguments(ParseResult parsed) =>
-    [
-        "run",
-        .. parsed.CommandResult.Command.Options.Concat(parsed.RootCommandResult.Command.Options)
-            .Where(option => option.Name is not ("--account" or "--user" or "--config" or "--token-file"))
-            .Select(option => parsed.GetResult(option))
-            .OfType<OptionResult>()
-            .Where(result => !result.Implicit)
-            .SelectMany(result => result.Tokens.Select(token => token.Value).Prepend(result.Option.Name)),
-        "--",
-        parsed.GetRequiredValue<string>("TOPIC"),
-        .. parsed.GetRequiredValue<string[]>("PROGRAM"),
-    ];
+    internal static string[] ListRunArguments(ParseResult parsed) => ["run", .. ListOptions(parsed), "--", .. ListWords(parsed)];
 
-    private static void Bind(
-        CommandRunner runner, Command command, Func<CommandContext, (string[] Arguments, (string, string)? Script)> read)
+    /// <summary>The webhook goes into a variable, because every user can read the arguments of a service.</summary>
+    internal static WorkerProgram DescribeWatcher(ParseResult parsed)
+    {
+        string[] program = ListWords(parsed);
+        return WatchArguments.ReadReceiver(parsed, program) is { } webhook
+            ? new WorkerProgram(["doctor", .. ListOptions(parsed)])
+            {
+                Variables = [$"{WatchArguments.WebhookVariable}={webhook.AbsoluteUri}", .. ForwardProxy.ListSystemVariables()],
+            }
+            : program is [] ? throw new CommandException(ExitCode.Usage, "--watch requires --webhook, or a program after --")
+            : new WorkerProgram(["doctor", .. ListOptions(parsed), "--", .. program]);
+    }
+
+    private static IEnumerable<string> ListOptions(ParseResult parsed) => parsed.CommandResult.Command.Options
+        .Concat(parsed.RootCommandResult.Command.Options)
+        .Where(option => option.Name is not ("--account" or "--user" or "--config" or "--token-file" or "--webhook"))
+        .Select(option => parsed.GetResult(option))
+        .OfType<OptionResult>()
+        .Where(result => !result.Implicit)
+        .SelectMany(result => result.Tokens.Select(token => token.Value).Prepend(result.Option.Name));
+
+    /// <summary>The arguments after NAME. A watcher has no topic, so the first of them is its program.</summary>
+    private static string[] ListWords(ParseResult parsed) =>
+        parsed.GetValue<string>("TOPIC") is { } first ? [first, .. parsed.GetValue<string[]>("PROGRAM") ?? []] : [];
+
+    private static void Bind(CommandRunner runner, Command command, Func<CommandContext, WorkerProgram> read)
     {
         Argument<string> name = WorkerVerb.CreateName();
         Option<bool> user = ServiceVerb.CreateUser();
@@ -89,15 +133,14 @@ internal static class WorkerInstallVerb
         runner.Bind(command, async context =>
         {
             var installer = WorkerInstaller.Open(context.Arguments.GetValue(user));
-            (string[] arguments, (string, string)? script) = read(context);
-            WorkerRequest request = await ConnectAsync(context, arguments, context.Arguments.GetValue(account)) with { Script = script };
+            WorkerRequest request = await ConnectAsync(context, read(context), context.Arguments.GetValue(account));
             await installer.InstallAsync(context.Arguments.GetRequiredValue(name), request, context.CancellationToken);
             return await WorkerVerb.PrintAsync(context, installer, context.Arguments.GetRequiredValue(name));
         });
     }
 
     /// <summary>Uses the cluster once, so that a wrong address or token does not replace a running worker.</summary>
-    private static async Task<WorkerRequest> ConnectAsync(CommandContext context, string[] arguments, string? account)
+    private static async Task<WorkerRequest> ConnectAsync(CommandContext context, WorkerProgram program, string? account)
     {
         ClusterConfig config = await context.LoadClusterAsync();
         using WiberClient client = context.Connect(config);
@@ -117,12 +160,22 @@ internal static class WorkerInstallVerb
 
         string? authority = config.Addresses is null ? config.Tls?.Authority : Environment.GetEnvironmentVariable(WiberClient.AuthorityVariable);
         IEnumerable<Uri> addresses = config.Addresses ?? config.Nodes.Select(node => node.ClientUri);
-        return new WorkerRequest(ConsoleExecutable.Locate(), string.Join(',', addresses.Select(NodeAddress.Format)), arguments)
+        string[] proxy = ForwardProxy.Find(context.ClientOptions, config) is null ? [] : ForwardProxy.ListVariables();
+        return new WorkerRequest(ConsoleExecutable.Locate(), string.Join(',', addresses.Select(NodeAddress.Format)), program.Arguments)
         {
+            Script = program.Script,
             Account = account,
             Token = token,
-            Proxy = ForwardProxy.Find(context.ClientOptions, config) is null ? [] : ForwardProxy.ListVariables(),
+            Variables = [.. program.Variables.Union(proxy)],
             Authority = string.IsNullOrEmpty(authority) ? null : authority,
         };
+    }
+
+    /// <summary>The parts of a <see cref="WorkerRequest"/> that depend on what the service runs.</summary>
+    internal sealed record WorkerProgram(string[] Arguments)
+    {
+        public (string Path, string Manifest)? Script { get; init; }
+
+        public string[] Variables { get; init; } = [];
     }
 }

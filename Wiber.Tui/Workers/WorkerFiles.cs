@@ -15,11 +15,11 @@ internal sealed class WorkerFiles(string folder)
 
     public string Token => Path.Combine(folder, "token");
 
-    /// <summary>The proxy variables, as lines of NAME=VALUE. They may contain a password.</summary>
-    public string Proxy => Path.Combine(folder, "proxy");
+    /// <summary>The variables for the proxy and the webhook, as lines of NAME=VALUE. They may contain a password.</summary>
+    public string Variables => Path.Combine(folder, "proxy");
 
     /// <summary>The existing files that only the worker's account may read.</summary>
-    public IEnumerable<string> Secrets => ((string[])[Token, Proxy]).Where(File.Exists);
+    public IEnumerable<string> Secrets => ((string[])[Token, Variables]).Where(File.Exists);
 
     public string Authority => Path.Combine(folder, "ca.pem");
 

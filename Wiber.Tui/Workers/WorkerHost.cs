@@ -115,7 +115,7 @@ internal sealed class WorkerHost(WorkerFiles files, Action<string> log)
         start.Environment["PATH"] = definition.Path;
         start.Environment["NO_COLOR"] = "1";
         start.Environment.Remove("NOTIFY_SOCKET");
-        foreach (string line in File.Exists(files.Proxy) ? File.ReadAllLines(files.Proxy) : [])
+        foreach (string line in File.Exists(files.Variables) ? File.ReadAllLines(files.Variables) : [])
         {
             if (line.Split('=', 2) is [var name, var value])
             {

@@ -58,7 +58,7 @@ internal sealed class WorkerInstaller(IWorkerServices services)
         ProcessStartInfo start = ProgramFile.StartOf(Path.Combine(files.Programs, Path.GetFileName(request.Cli)));
         string[] cli = [start.FileName, .. start.ArgumentList];
         Store(files.Token, request.Token is { } token ? Encoding.UTF8.GetBytes(token) : null, isSecret: true);
-        Store(files.Proxy, request.Proxy is [] ? null : Encoding.UTF8.GetBytes(string.Join('\n', request.Proxy)), isSecret: true);
+        Store(files.Variables, request.Variables is [] ? null : Encoding.UTF8.GetBytes(string.Join('\n', request.Variables)), isSecret: true);
         Store(files.Authority, authority, isSecret: false);
         Store(files.Definition, Encoding.UTF8.GetBytes(SetupJson.Of(Define(files, request, cli))), isSecret: false);
         if (await services.StartAsync(files, [.. cli, "worker", "host", files.Folder], account, cancellationToken) is { } log)
@@ -147,8 +147,8 @@ internal sealed record WorkerRequest(string Cli, string Addresses, string[] Argu
 
     public string? Token { get; init; }
 
-    /// <summary>The proxy variables, as NAME=VALUE.</summary>
-    public string[] Proxy { get; init; } = [];
+    /// <summary>The variables for the proxy and the webhook, as NAME=VALUE.</summary>
+    public string[] Variables { get; init; } = [];
 
     /// <summary>The path of the CA certificate.</summary>
     public string? Authority { get; init; }

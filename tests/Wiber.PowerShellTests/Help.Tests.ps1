@@ -194,7 +194,7 @@ Describe 'An example' {
         }
         finally {
             $env:WIBER_CONFIG = $null
-            Get-WiberHandler videos, paths, reports, squares | Unregister-WiberHandler
+            Get-WiberHandler videos, paths, reports, squares, '(problems)' | Unregister-WiberHandler
             if (Test-Path node/cluster.toml) {
                 Stop-WiberNode n1 -Force -Config node/cluster.toml
                 Remove-Item node -Recurse -Force

@@ -1,4 +1,4 @@
-# Every kind of problem appears in doctor, Test-WiberCluster, the monitor, the dashboard and the manual's webhook script.
+# Every kind of problem appears in doctor, Test-WiberCluster, the monitor and the dashboard.
 
 Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -ErrorAction Ignore)) {
     BeforeAll {
@@ -8,11 +8,6 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
         $program, $prefix = $env:WIBER_CONSOLE ? ($env:WIBER_CONSOLE, @()) : ($start.FileName, @($start.ArgumentList))
         $socket = Join-Path ([IO.Path]::GetTempPath()) "wiber-tmux-$(New-Guid)"
         $ports = [Wiber.Client.Processes.FreePorts]::PickNodes(1)[0]
-        $webhook = "http://127.0.0.1:$($ports.PeerPort)/"
-        $listener = [Net.HttpListener]::new()
-        $listener.Prefixes.Add($webhook)
-        $listener.Start()
-        $script:request = $listener.GetContextAsync()
 
         # With addresses instead of a file, doctor does not check the machine.
         $addresses = $cluster.Nodes.Uri -join ','
@@ -54,34 +49,11 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
                 }
             }
         }
-
-        # Runs the script of the manual, and returns the texts that it posted.
-        function Invoke-Recipe {
-            $manual = Get-Content -Raw (Join-Path $PSScriptRoot '../../docs/guides/observability.md')
-            $recipe = [regex]::Match($manual, '(?s)## Webhook.*?```powershell\r?\n(.*?)\r?\n```').Groups[1].Value
-            ($recipe -split "`n").Count | Should -BeLessOrEqual 15
-            $run = Start-Pipeline $cluster.Config "& { $recipe } $webhook '$TestDrive/known.txt'"
-            $posted = [Collections.Generic.List[string]]::new()
-            Wait-Until -For 'the webhook script' {
-                if ($script:request.Wait(50)) {
-                    $posted.Add(([IO.StreamReader]::new($script:request.Result.Request.InputStream).ReadToEnd() | ConvertFrom-Json).text)
-                    $script:request.Result.Response.Close()
-                    $script:request = $listener.GetContextAsync()
-                }
-
-                $run.Running.IsCompleted
-            }
-
-            $null = $run.Shell.EndInvoke($run.Running)
-            $run.Shell.Dispose()
-            $posted
-        }
     }
 
     AfterAll {
         tmux -S $socket kill-server
         Remove-Item $socket -ErrorAction Ignore
-        $listener.Close()
         Stop-ScenarioCluster $cluster
     }
 
@@ -141,11 +113,6 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
         }
 
         Wait-Until { (Get-WiberLog $sick -Tail 1000).Text -match 'HEALTH -> disk_stalled' } 'the log line'
-        $backupText = 'Backup *: the last scheduled backup failed. Read the log*'
-        @(Invoke-Recipe) -like $backupText | Should -HaveCount 1
-        @(Invoke-Recipe) -like $backupText | Should -BeNullOrEmpty
-        Add-DeadJob
-        @(Invoke-Recipe) -like 'Dead jobs export: 2 jobs are dead; latest error: *Restart-WiberJob*' | Should -HaveCount 1
 
         Get-WiberJob export -State Dead | Stop-WiberJob
         Remove-Item $broken
@@ -155,7 +122,5 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
         Start-Terminal mail ('run', 'letters', '--queue', 'mail' + $handler)
         $null = & $program @prefix backup (New-Item $backups -ItemType Directory) --keep 1 --scheduled --config $cluster.Config
         Wait-Problem @()
-        $null = Invoke-Recipe
-        Get-Content -Raw "$TestDrive/known.txt" | Should -Not -Match Backup
     }
 }

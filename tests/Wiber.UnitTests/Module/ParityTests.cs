@@ -71,7 +71,7 @@ public sealed class ParityTests
         ["time stats"] = "Get-WiberTimeStatistic",
         ["logs"] = "Get-WiberLog",
         ["diagnostics"] = "Export-WiberDiagnostic FILE=Path",
-        ["doctor"] = "Test-WiberCluster",
+        ["doctor"] = "Test-WiberCluster Register-WiberHandler --watch=Problem --webhook=Problem PROGRAM=Problem",
         ["reclaim"] = "Optimize-WiberCluster --wait=Timeout",
         ["backup"] = "Backup-WiberCluster FILE=Path",
         ["backup verify"] = "Test-WiberBackup FILE=Path",
@@ -87,7 +87,7 @@ public sealed class ParityTests
         ["service uninstall"] = "Uninstall-WiberService",
         ["service status"] = "Get-WiberService",
         ["worker install"] = "Install-WiberWorker Register-WiberHandler PROGRAM=Path --latest=From --dead-topic=DeadLetterTopic "
-            + "--reply=Send-WiberReply",
+            + "--reply=Send-WiberReply --watch=Problem --webhook=Problem",
         ["worker status"] = "Get-WiberWorker",
         ["worker uninstall"] = "Uninstall-WiberWorker",
         ["cert"] = "New-WiberCertificate --write=EnableTls",

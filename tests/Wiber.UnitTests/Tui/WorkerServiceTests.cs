@@ -23,7 +23,7 @@ public sealed class WorkerServiceTests
         using var system = new FakeSystem();
         var installer = new WorkerInstaller(new SystemdWorkers(system.SystemPlace));
         var files = new WorkerFiles($"{system.SystemPlace.Programs}/wiber-worker-render");
-        WorkerRequest request = CreateRequest(system, "") with { Account = "ana", Token = "secret", Proxy = ["WIBER_PROXY=secret"] };
+        WorkerRequest request = CreateRequest(system, "") with { Account = "ana", Token = "secret", Variables = ["WIBER_PROXY=secret"] };
         system.SystemPlace.Write("wiber@n1.service", "");
 
         await Assert.ThrowsAsync<SetupException>(() => installer.InstallAsync("render", request, default));
@@ -35,11 +35,11 @@ public sealed class WorkerServiceTests
         string[] unit = await File.ReadAllLinesAsync($"{system.SystemPlace.Folder}/{files.Service}.service");
         Assert.Empty(((string[])["User=ana", "KillMode=mixed", "After=network-online.target wiber@n1.service"]).Except(unit));
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(files.Token));
-        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(files.Proxy));
-        Assert.Equal([$"-h -- ana {files.Token}", $"-h -- ana {files.Proxy}"], system.CallsOf("chown"));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(files.Variables));
+        Assert.Equal([$"-h -- ana {files.Token}", $"-h -- ana {files.Variables}"], system.CallsOf("chown"));
         Assert.DoesNotContain("secret", await File.ReadAllTextAsync(files.Definition), StringComparison.Ordinal);
 
-        await installer.InstallAsync("render", request with { Account = null, Token = null, Proxy = [] }, default);
+        await installer.InstallAsync("render", request with { Account = null, Token = null, Variables = [] }, default);
         Assert.Equal("ana", (await installer.FindAsync("render", default))!.Account);
         Assert.Empty(files.Secrets);
 
@@ -120,7 +120,7 @@ public sealed class WorkerServiceTests
     private static async Task<WorkerFiles> InstallAsync(FakeSystem system, string script)
     {
         var files = new WorkerFiles($"{system.UserPlace.Programs}/wiber-worker-w");
-        WorkerRequest request = CreateRequest(system, script) with { Proxy = ["WIBER_PROXY=system"] };
+        WorkerRequest request = CreateRequest(system, script) with { Variables = ["WIBER_PROXY=system"] };
         await new WorkerInstaller(new SystemdWorkers(system.UserPlace)).InstallAsync(
             "w", request with { Arguments = ["/bin/bash", $"{files.Programs}/wiber"], Script = ("w.ps1", request.Cli), Token = "secret" }, default);
         return files;

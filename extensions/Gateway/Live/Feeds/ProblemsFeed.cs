@@ -30,7 +30,8 @@ internal sealed class ProblemsFeed(GatewayContext gateway) : ILiveFeed
             problem.Finding.Target,
             check.Status.Nodes.Aggregate(problem.Finding.Message, RemoveLocalDetail),
             problem.Finding.Action,
-            problem.Subject.ToString().ToLowerInvariant()))]);
+            problem.Subject.ToString().ToLowerInvariant(),
+            problem.Finding.Key))]);
     }
 
     /// <summary>The viewer may be remote, and must not see the folder of another cluster.</summary>
@@ -47,4 +48,4 @@ internal sealed record ProblemsFrame(IReadOnlyList<ProblemView> Problems)
 }
 
 /// <summary>A <see cref="ClusterProblem"/> with the field names of <c>wiber doctor --json</c>.</summary>
-internal sealed record ProblemView(string Result, string Check, string Target, string Message, string? Action, string Subject);
+internal sealed record ProblemView(string Result, string Check, string Target, string Message, string? Action, string Subject, string Key);

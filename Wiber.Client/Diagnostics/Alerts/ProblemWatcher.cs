@@ -1,0 +1,144 @@
+using Wiber.Client.Consuming;
+using Wiber.Client.Text;
+using Wiber.Client.Transport;
+
+namespace Wiber.Client.Diagnostics.Alerts;
+
+/// <summary>Polls the problems and delivers their alerts, in separate loops, so that a receiver that hangs hides no problem.</summary>
+/// <param name="read">Reads the list. It reports an outage as a problem.</param>
+/// <param name="send">Delivers an alert, or throws <see cref="MessageFailedException"/>. Its token ends the attempt.</param>
+/// <param name="time">The clock.</param>
+internal sealed class ProblemWatcher(
+    Func<CancellationToken, Task<ProblemList>> read, Func<Alert, CancellationToken, Task> send, TimeProvider time)
+{
+    public static readonly TimeSpan DefaultTimeLimit = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    private readonly AlertOutbox _outbox = new();
+    private TaskCompletionSource _added = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>The time limit of one delivery, or zero for none.</summary>
+    public TimeSpan TimeLimit { get; init; } = DefaultTimeLimit;
+
+    /// <summary>Receives each alert once, before its delivery.</summary>
+    public required Action<Alert> OnAlert { get; init; }
+
+    /// <summary>Receives a sentence for each failed delivery.</summary>
+    public required Action<string> OnFailure { get; init; }
+
+    public int PendingCount => Read(() => _outbox.Count);
+
+    /// <summary>The notice for a watcher that has stopped, or null if it has delivered everything.</summary>
+    public string? DescribeUndelivered() => PendingCount is > 0 and var count
+        ? $"{count} {(count == 1 ? "alert was" : "alerts were")} not delivered; the next watcher reports the problems that are still open"
+        : null;
+
+    /// <param name="ending">Ends the watch after the delivery in flight.</param>
+    /// <param name="stopping">Ends that delivery.</param>
+    public async Task RunAsync(CancellationToken ending, CancellationToken stopping)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ending);
+        await Task.WhenAll(RunLoopAsync(PollAsync), RunLoopAsync(token => DeliverAsync(token, stopping))).ConfigureAwait(false);
+
+        async Task RunLoopAsync(Func<CancellationToken, Task> loop)
+        {
+            try
+            {
+                await Task.Run(() => loop(either.Token), CancellationToken.None).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (either.IsCancellationRequested)
+            {
+                // A loop ends only by cancellation or by a failure.
+            }
+            finally
+            {
+                await either.CancelAsync().ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task PollAsync(CancellationToken ending)
+    {
+        var tracker = new ProblemTracker();
+        long start = time.GetTimestamp();
+        while (true)
+        {
+            if (!Read(() => _outbox.IsFull))
+            {
+                ProblemList list = await read(ending).ConfigureAwait(false);
+                long nowMs = (long)time.GetElapsedTime(start).TotalMilliseconds;
+                foreach ((AlertChange change, ClusterFinding finding) in tracker.Observe(list, nowMs))
+                {
+                    Raise(new Alert(change, finding, list.Cluster, time.GetUtcNow()));
+                }
+            }
+
+            await Task.Delay(Interval, time, ending).ConfigureAwait(false);
+        }
+    }
+
+    private void Raise(Alert alert)
+    {
+        OnAlert(alert);
+        lock (_outbox)
+        {
+            _outbox.Add(alert);
+            _added.SetResult();
+            _added = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        }
+    }
+
+    private async Task DeliverAsync(CancellationToken ending, CancellationToken stopping)
+    {
+        while (!ending.IsCancellationRequested)
+        {
+            (Alert? alert, Task added) = Read(() => (_outbox.Peek(), _added.Task));
+            if (alert is null)
+            {
+                await added.WaitAsync(ending).ConfigureAwait(false);
+            }
+            else if (await TrySendAsync(alert, stopping).ConfigureAwait(false) is { } reason)
+            {
+                ending.ThrowIfCancellationRequested();
+                int backoffMs = Read(() => _outbox.NoteFailed(alert));
+                OnFailure($"the alert for {alert.Finding.Key} was not delivered: {reason}; retrying in {Quantity.Time(backoffMs)}");
+                await Task.Delay(TimeSpan.FromMilliseconds(backoffMs), time, ending).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Returns null if the receiver has accepted the alert, otherwise the reason.</summary>
+    private async Task<string?> TrySendAsync(Alert alert, CancellationToken stopping)
+    {
+        using var limit = new LinkedTimeout(time, stopping);
+        limit.Restart(TimeLimit > TimeSpan.Zero ? TimeLimit : Timeout.InfiniteTimeSpan);
+        try
+        {
+            await send(alert, limit.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (limit.Token.IsCancellationRequested)
+        {
+            return $"the receiver exceeded the time limit of {Quantity.Time((long)TimeLimit.TotalMilliseconds)}";
+        }
+        catch (MessageFailedException error)
+        {
+            return error.Message;
+        }
+
+        lock (_outbox)
+        {
+            _outbox.NoteDelivered(alert);
+        }
+
+        return null;
+    }
+
+    private T Read<T>(Func<T> query)
+    {
+        lock (_outbox)
+        {
+            return query();
+        }
+    }
+}

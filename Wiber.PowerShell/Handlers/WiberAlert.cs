@@ -1,0 +1,45 @@
+using Wiber.Client.Diagnostics;
+using Wiber.Client.Diagnostics.Alerts;
+
+namespace Wiber.PowerShell.Handlers;
+
+/// <summary>A change of a problem, as the script block of Register-WiberHandler -Problem receives it.</summary>
+public sealed class WiberAlert
+{
+    private readonly Alert _alert;
+
+    internal WiberAlert(Alert alert) => _alert = alert;
+
+    /// <summary>One line with the change, the cluster, the problem and its remedy.</summary>
+    public string Text => _alert.Text;
+
+    /// <summary>New, Worse or Ended.</summary>
+    public string Change => _alert.Change.ToString();
+
+    /// <summary>Identifies the problem within its cluster, from its first alert to its end.</summary>
+    public string Key => _alert.Finding.Key;
+
+    /// <summary>The name of the cluster.</summary>
+    public string Cluster => _alert.Cluster;
+
+    /// <summary>When the handler noticed the change. A repeated delivery has the same time.</summary>
+    public DateTimeOffset Time => _alert.Time.ToLocalTime();
+
+    /// <summary>Warning or Error.</summary>
+    public FindingSeverity Severity => _alert.Finding.Severity;
+
+    /// <summary>The name of the check, as in Test-WiberCluster.</summary>
+    public string Check => _alert.Finding.Check;
+
+    /// <summary>The queue, node or other subject.</summary>
+    public string Target => _alert.Finding.Target;
+
+    /// <summary>The problem, with the latest error of its jobs. For an end, it is the last one that the handler saw.</summary>
+    public string Message => _alert.Finding.Message;
+
+    /// <summary>The remedy, or null.</summary>
+    public string? RecommendedAction => _alert.Finding.Action;
+
+    /// <summary>Returns the text.</summary>
+    public override string ToString() => Text;
+}

@@ -1,0 +1,47 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Text;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
+using Wiber.Client.Diagnostics.Alerts;
+using Wiber.Client.Processes;
+using Wiber.Tui.Formatting;
+using Wiber.Tui.Handlers;
+
+namespace Wiber.Tui.Doctor;
+
+/// <summary>Runs a program for each alert, with one line of text or JSON on its standard input.</summary>
+internal sealed class ProgramReceiver(string[] command, bool takesJson, WorkerStreams streams)
+{
+    /// <exception cref="MessageFailedException">The program failed, or cannot be started.</exception>
+    public async Task SendAsync(Alert alert, CancellationToken cancellationToken)
+    {
+        using RunningProgram program = Start(Encoding.UTF8.GetBytes($"{(takesJson ? JsonLine.Of(AlertDocument.Of(alert)) : alert.Text)}\n"));
+        using var output = new AttemptOutput(program, streams, job: null, captured: null, isShown: true);
+        await ((Task)program.Exit).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!program.Exit.IsCompleted)
+        {
+            await program.StopAsync(() => ProcessTree.Notice);
+            throw new OperationCanceledException(cancellationToken);
+        }
+
+        await output.DrainAsync(cancellationToken);
+        if (await program.Exit is not 0 and var exitCode)
+        {
+            throw new MessageFailedException(JobError.OfProgram(exitCode, output.ErrorEnd));
+        }
+    }
+
+    private RunningProgram Start(byte[] input)
+    {
+        var start = new ProcessStartInfo(command[0], command.Skip(1)) { RedirectStandardError = true, RedirectStandardOutput = true };
+        try
+        {
+            return RunningProgram.Start(start, () => ProgramStarter.Fill(input), usesTerminal: false);
+        }
+        catch (Exception error) when (error is Win32Exception or IOException or UnauthorizedAccessException)
+        {
+            throw new MessageFailedException($"cannot start {command[0]}: {error.Message}");
+        }
+    }
+}

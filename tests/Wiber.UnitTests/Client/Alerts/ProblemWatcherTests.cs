@@ -1,0 +1,114 @@
+using System.Collections.Concurrent;
+using Wiber.Client.Consuming;
+using Wiber.Client.Diagnostics;
+using Wiber.Client.Diagnostics.Alerts;
+using Wiber.Testing;
+using Wiber.UnitTests.Client.Consuming;
+
+namespace Wiber.UnitTests.Client.Alerts;
+
+/// <summary>A receiver that fails or hangs delays alerts, but loses none.</summary>
+public sealed class ProblemWatcherTests
+{
+    private readonly SkippingClock _clock = new();
+    private readonly ConcurrentQueue<string> _raised = new();
+    private readonly ConcurrentQueue<string> _failures = new();
+    private readonly ConcurrentQueue<string> _delivered = new();
+    private volatile string[] _queues = [];
+
+    [Theory]
+    [InlineData(true, "the receiver exceeded the time limit of 1m")]
+    [InlineData(false, "offline")]
+    public async Task A_problem_that_comes_and_goes_during_an_outage_of_the_receiver_is_delivered_in_order(bool hangs, string reason)
+    {
+        var repaired = new TaskCompletionSource();
+        _queues = ["a"];
+        await using Running watcher = Start((_, token) => repaired.Task.IsCompleted ? Task.CompletedTask
+            : hangs ? Task.Delay(Timeout.Infinite, token)
+            : throw new MessageFailedException("offline"));
+        await SkipUntilAsync(() => !_raised.IsEmpty);
+        _queues = [];
+        await SkipUntilAsync(() => _raised.Count == 2 && _failures.Count > 1);
+
+        repaired.SetResult();
+
+        await SkipUntilAsync(() => watcher.Watcher.PendingCount == 0);
+        Assert.Equal(["New jobs/a", "Ended jobs/a"], _delivered);
+        Assert.Equal($"the alert for jobs/a was not delivered: {reason}; retrying in 1s", _failures.First());
+    }
+
+    [Fact]
+    public async Task An_alert_that_the_receiver_always_rejects_blocks_only_its_own_problem()
+    {
+        _queues = ["a", "b"];
+        await using Running watcher =
+            Start((alert, _) => alert is { Finding.Target: "a", Change: AlertChange.New } ? throw new MessageFailedException("no") : Task.CompletedTask);
+        await SkipUntilAsync(() => _raised.Count == 2);
+        _queues = [];
+
+        await SkipUntilAsync(() => _delivered.Count == 2 && _failures.Count > 3);
+
+        Assert.Equal(["New jobs/b", "Ended jobs/b"], _delivered);
+        Assert.StartsWith("2 alerts were not delivered", watcher.Watcher.DescribeUndelivered(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_full_outbox_stops_the_polling_until_the_receiver_has_recovered()
+    {
+        var repaired = new TaskCompletionSource();
+        _queues = [.. Enumerable.Range(0, AlertOutbox.Capacity).Select(i => $"q{i}")];
+        await using Running watcher = Start((_, token) => repaired.Task.WaitAsync(token));
+        await SkipUntilAsync(() => _raised.Count == AlertOutbox.Capacity);
+        _queues = [.. _queues, "late"];
+        await SkipUntilAsync(() => _failures.Count > 2);
+        Assert.Equal(AlertOutbox.Capacity, watcher.Watcher.PendingCount);
+
+        repaired.SetResult();
+
+        await SkipUntilAsync(() => _delivered.Count == AlertOutbox.Capacity + 1);
+    }
+
+    private static string Describe(Alert alert) => $"{alert.Change} {alert.Finding.Key}";
+
+    private Task SkipUntilAsync(Func<bool> condition) => TestCluster.WaitUntilAsync(
+        () =>
+        {
+            _clock.Skip(TimeSpan.FromSeconds(15));
+            return Task.FromResult(condition());
+        },
+        "the watcher");
+
+    private Running Start(Func<Alert, CancellationToken, Task> receive)
+    {
+        ClusterFinding dead = ClusterFinding.Warning(WorkFindings.DeadJobsCheck, "", "dead", null) with { Kind = WorkFindings.JobsKind };
+        return new Running(new ProblemWatcher(
+            _ => Task.FromResult(new ProblemList("shop", [.. _queues.Select(queue => dead with { Target = queue })], Term: 1)),
+            async (alert, token) =>
+            {
+                await receive(alert, token);
+                _delivered.Enqueue(Describe(alert));
+            },
+            _clock)
+        {
+            OnAlert = alert => _raised.Enqueue(Describe(alert)),
+            OnFailure = _failures.Enqueue,
+        });
+    }
+
+    private sealed class Running : IAsyncDisposable
+    {
+        private readonly CancellationTokenSource _stop = new();
+        private readonly Task _running;
+
+        public Running(ProblemWatcher watcher) => (Watcher, _running) = (watcher, watcher.RunAsync(_stop.Token, _stop.Token));
+
+        public ProblemWatcher Watcher { get; }
+
+        public async ValueTask DisposeAsync()
+        {
+            await _stop.CancelAsync();
+            await _running;
+            _stop.Dispose();
+        }
+    }
+}
