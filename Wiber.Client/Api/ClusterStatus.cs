@@ -260,8 +260,8 @@ public sealed record NodeStatus
     public IReadOnlyList<string>? FailingQueues { get; init; }
 
     /// <summary>
-    /// Gets up to 20 queues whose jobs have had no worker for 10 seconds, or null. After a graceful stop, the limit is 2 hours, or
-    /// 5 minutes for the run of a schedule.
+    /// Gets up to 20 queues whose jobs have had no worker for 10 seconds, or null. After a graceful stop, the limit is 2 hours,
+    /// or 5 minutes for the run of a schedule.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? UnattendedQueues { get; init; }

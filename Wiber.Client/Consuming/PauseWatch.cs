@@ -15,7 +15,8 @@ internal sealed class PauseWatch(WiberClient client, string queue, Action<string
 
     public static string Describe(string name, bool isQueue) =>
         (isQueue ? $"queue {name} is paused, so no job starts" : $"group {name} is paused, so it receives no messages")
-        + $" until you run wiber groups resume {ShellQuote.Sh(name)} (Resume-Wiber{(isQueue ? "Queue" : "ConsumerGroup")} in PowerShell)";
+        + $" until you run wiber groups resume {ShellQuote.Sh(name)} "
+        + $"(Resume-Wiber{(isQueue ? "Queue" : "ConsumerGroup")} in PowerShell)";
 
     /// <summary>Runs until it is canceled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)

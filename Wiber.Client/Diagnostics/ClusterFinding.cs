@@ -11,8 +11,8 @@ namespace Wiber.Client.Diagnostics;
 public sealed record ClusterFinding(FindingSeverity Severity, string Check, string Target, string Message, string? Action = null)
 {
     /// <summary>
-    /// Identifies a problem while its message changes. Findings with one key are stages or parts of one problem. Receivers of alerts
-    /// store keys, so a released key must not change.
+    /// Identifies a problem while its message changes. Findings with one key are stages or parts of one problem. Receivers of
+    /// alerts store keys, so a released key must not change.
     /// </summary>
     internal string Key => Check is "Leader" or "Margin" or "Access" ? Cause : $"{Cause}/{KeyTarget ?? Target}";
 

@@ -98,7 +98,8 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
         {
             isAsConfigured = false;
             yield return ClusterFinding.Warning(
-                MemberCheck, Name(node), "the node is a cluster member but is not in the configuration file", "Add it to the file.");
+                MemberCheck, Name(node), "the node is a cluster member but is not in the configuration file",
+                "Add it to the file.");
         }
 
         foreach (ClusterNodeStatus node in cluster.Status.Nodes.Where(node => node.ConfiguredUrl is not null))
@@ -115,7 +116,8 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
         {
             isAsConfigured = false;
             yield return ClusterFinding.Warning(
-                MemberCheck, retired.Id, $"a retired {retired.Id} still runs at {retired.Host}:{retired.Port}", HealthFindings.RetiredRemedy);
+                MemberCheck, retired.Id, $"a retired {retired.Id} still runs at {retired.Host}:{retired.Port}",
+                HealthFindings.RetiredRemedy);
         }
 
         if (isAsConfigured)

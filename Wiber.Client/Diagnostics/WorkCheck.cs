@@ -28,7 +28,8 @@ internal sealed class WorkCheck(ClusterSurvey cluster, IClusterAdvice advice)
             "Retention",
             group,
             "in the last 24 hours, messages expired before this group or queue finished them",
-            "Add consumers, raise the topic's retention, or let it delete only finished messages. Delete the group if it is unused.")
+            "Add consumers, raise the topic's retention, or let it delete only finished messages. "
+                + "Delete the group if it is unused.")
             with { Rank = 1 }),
         .. cluster.Responses.SelectMany(node => node.UnclaimedTopics ?? []).Distinct().Select(topic => ClusterFinding.Warning(
             "Retention",

@@ -52,7 +52,8 @@ internal static class HandlerList
         [.. EntriesOf(session).Where(each => each.Stopping is null).Select(each => each.Run)];
 
     /// <summary>This session's handlers of a group or queue.</summary>
-    public static IEnumerable<HandlerRun> FindMembers(string group) => Find(Session.Id).OfType<HandlerRun>().Where(each => each.Group == group);
+    public static IEnumerable<HandlerRun> FindMembers(string group) =>
+        Find(Session.Id).OfType<HandlerRun>().Where(each => each.Group == group);
 
     /// <summary>Records that this session waits for a group or queue.</summary>
     public static void Watch(string group)

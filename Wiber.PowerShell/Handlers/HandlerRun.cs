@@ -97,8 +97,8 @@ internal sealed class HandlerRun : IHandlerRun
     public string? Stall => _handling.IsCompleted ? null : _failures.Stall;
 
     public static string DescribeSessionEnd(string topic) =>
-        $"The end of the session stopped the handler of {topic}. Add -Wait to the last Register-WiberHandler to keep it running, or "
-        + "call Unregister-WiberHandler.";
+        $"The end of the session stopped the handler of {topic}. Add -Wait to the last Register-WiberHandler to keep it running, "
+        + "or call Unregister-WiberHandler.";
 
     public void Inspect(WiberCommand cmdlet)
     {

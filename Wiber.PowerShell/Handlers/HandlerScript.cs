@@ -81,7 +81,8 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         }
 
         var message = input as WiberMessage;
-        var attempt = new ScriptAttempt(input, cancellationToken) { Kept = message?.Stored.Job is { KeepsOutput: true } ? new() : null };
+        var attempt =
+            new ScriptAttempt(input, cancellationToken) { Kept = message?.Stored.Job is { KeepsOutput: true } ? new() : null };
         int signals = _signals.Mark();
         await RunOrStopAsync(runner, attempt, cancellationToken).ConfigureAwait(false);
         attempt.Kept?.CopyTo(message!.Stored.Job!);

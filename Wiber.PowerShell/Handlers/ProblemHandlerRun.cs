@@ -57,7 +57,8 @@ internal sealed class ProblemHandlerRun : IHandlerRun
     {
         Id = Id,
         Topic = Topic,
-        State = !Completion.IsCompleted ? HandlerState.Running : Completion.IsFaulted ? HandlerState.Failed : HandlerState.Stopped,
+        State =
+            !Completion.IsCompleted ? HandlerState.Running : Completion.IsFaulted ? HandlerState.Failed : HandlerState.Stopped,
         Handled = _rate.Total,
         Rate = _rate.PerSecond,
         Failures = Interlocked.Read(ref _failures),

@@ -99,7 +99,9 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [NoScriptBlock]
     public string? FilePath { get; set; }
 
-    /// <summary>Specifies the script block to run for each alert about a problem of the cluster. The alert is available as $_.</summary>
+    /// <summary>
+    /// Specifies the script block to run for each alert about a problem of the cluster. The alert is available as $_.
+    /// </summary>
     [Parameter(Mandatory = true, ParameterSetName = nameof(Problem))]
     [ValidateNotNull]
     public ScriptBlock? Problem { get; set; }
@@ -312,13 +314,15 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     private HandlerScript CreateScript()
     {
         ScriptFile? file = FilePath is null ? null : new(ResolvePath(FilePath));
-        bool allowsWhatIf = file is not null || Problem is not null || ScriptSwitches.ReadOwn(this, ScriptSwitches.WhatIf) is false;
+        bool allowsWhatIf =
+            file is not null || Problem is not null || ScriptSwitches.ReadOwn(this, ScriptSwitches.WhatIf) is false;
         if (!allowsWhatIf && new ScriptSwitches(ScriptBlock.Ast, ScriptSwitches.WhatIf, this).FindCommands().FirstOrDefault() is { } name)
         {
             throw HandlerScript.DryRunError(name);
         }
 
-        var source = new HandlerSource(Problem ?? ScriptBlock ?? ScriptBlock.Create(""), InitializationScript, SessionState) { File = file };
+        var source = new HandlerSource(
+            Problem ?? ScriptBlock ?? ScriptBlock.Create(""), InitializationScript, SessionState) { File = file };
         foreach (string warning in source.Warnings)
         {
             WriteWarning(warning);
@@ -451,7 +455,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         {
             Await(script.AddRunspaceAsync);
             run = HandlerList.Add(
-                id => new ProblemHandlerRun(id, connection.OpenProblemReader(), script, (TimeSpan?)TimeLimit ?? ProblemWatcher.DefaultTimeLimit)
+                id => new ProblemHandlerRun(
+                    id, connection.OpenProblemReader(), script, (TimeSpan?)TimeLimit ?? ProblemWatcher.DefaultTimeLimit)
                 {
                     Config = connection.ConfigOrAddresses,
                     ShutdownGrace = (TimeSpan)ShutdownGrace,

@@ -5,8 +5,8 @@ namespace Wiber.Tui.Doctor;
 
 /// <summary>An alert as JSON: the fields of a <see cref="DoctorFinding"/>, and the <c>text</c> that chat services show.</summary>
 internal sealed record AlertDocument(
-    string Text, string Change, string Key, string Cluster, DateTimeOffset Time, string Result, string Check, string Target, string Message,
-    string? Action)
+    string Text, string Change, string Key, string Cluster, DateTimeOffset Time, string Result, string Check, string Target,
+    string Message, string? Action)
 {
     public static AlertDocument Of(Alert alert) => new(
         alert.Text,

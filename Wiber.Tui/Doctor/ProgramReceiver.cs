@@ -16,7 +16,8 @@ internal sealed class ProgramReceiver(string[] command, bool takesJson, WorkerSt
     /// <exception cref="MessageFailedException">The program failed, or cannot be started.</exception>
     public async Task SendAsync(Alert alert, CancellationToken cancellationToken)
     {
-        using RunningProgram program = Start(Encoding.UTF8.GetBytes($"{(takesJson ? JsonLine.Of(AlertDocument.Of(alert)) : alert.Text)}\n"));
+        using RunningProgram program =
+            Start(Encoding.UTF8.GetBytes($"{(takesJson ? JsonLine.Of(AlertDocument.Of(alert)) : alert.Text)}\n"));
         using var output = new AttemptOutput(program, streams, job: null, captured: null, isShown: true);
         await ((Task)program.Exit).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!program.Exit.IsCompleted)
@@ -34,7 +35,8 @@ internal sealed class ProgramReceiver(string[] command, bool takesJson, WorkerSt
 
     private RunningProgram Start(byte[] input)
     {
-        var start = new ProcessStartInfo(command[0], command.Skip(1)) { RedirectStandardError = true, RedirectStandardOutput = true };
+        var start =
+            new ProcessStartInfo(command[0], command.Skip(1)) { RedirectStandardError = true, RedirectStandardOutput = true };
         try
         {
             return RunningProgram.Start(start, () => ProgramStarter.Fill(input), usesTerminal: false);

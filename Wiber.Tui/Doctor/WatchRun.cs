@@ -18,7 +18,8 @@ internal static class WatchRun
         using var streams = new WorkerStreams(context.Streams);
         using WebhookReceiver? posts = webhook is null ? null : new(webhook);
         using var reader = new ProblemReader(
-            context.Addresses is null ? context.LoadConfig() : null, context.Addresses ?? [], context.ClientOptions, new ConsoleAdvice());
+            context.Addresses is null ? context.LoadConfig() : null, context.Addresses ?? [], context.ClientOptions,
+            new ConsoleAdvice());
         Func<Alert, CancellationToken, Task> send = posts is not null ? posts.SendAsync
             : program is [] ? (_, _) => Task.CompletedTask
             : new ProgramReceiver(program, context.IsJson, streams).SendAsync;
@@ -44,7 +45,8 @@ internal static class WatchRun
     private static void Print(CommandContext context, Alert alert)
     {
         context.Output.WriteLine(
-            context.IsJson ? JsonLine.Of(AlertDocument.Of(alert)) : $"{(ServiceLink.IsOpen ? "" : $"{alert.Time:u} ")}{alert.Text}");
+            context.IsJson ? JsonLine.Of(AlertDocument.Of(alert))
+                : $"{(ServiceLink.IsOpen ? "" : $"{alert.Time:u} ")}{alert.Text}");
         context.Output.Flush();
     }
 }

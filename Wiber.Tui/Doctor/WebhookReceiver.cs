@@ -10,7 +10,8 @@ namespace Wiber.Tui.Doctor;
 internal sealed class WebhookReceiver(Uri url) : IDisposable
 {
     // A redirect would turn the POST into a GET, whose success delivers nothing.
-    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false }) { Timeout = Timeout.InfiniteTimeSpan };
+    private readonly HttpClient _http =
+        new(new SocketsHttpHandler { AllowAutoRedirect = false }) { Timeout = Timeout.InfiniteTimeSpan };
 
     /// <exception cref="MessageFailedException">The webhook did not accept the alert.</exception>
     public async Task SendAsync(Alert alert, CancellationToken cancellationToken)
@@ -31,15 +32,18 @@ internal sealed class WebhookReceiver(Uri url) : IDisposable
 
         try
         {
-            using HttpResponseMessage response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
+            using HttpResponseMessage response =
+                await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
             if (!response.IsSuccessStatusCode)
             {
-                throw new MessageFailedException($"the webhook at {url.Authority} returned HTTP status {(int)response.StatusCode}");
+                throw new MessageFailedException(
+                    $"the webhook at {url.Authority} returned HTTP status {(int)response.StatusCode}");
             }
         }
         catch (HttpRequestException error)
         {
-            throw new MessageFailedException($"cannot post to the webhook at {url.Authority}: {error.GetBaseException().Message}");
+            throw new MessageFailedException(
+                $"cannot post to the webhook at {url.Authority}: {error.GetBaseException().Message}");
         }
     }
 

@@ -117,7 +117,8 @@ internal sealed record DoctorDocument(bool Ok, IReadOnlyList<DoctorFinding> Find
         findings.All(finding => finding.Severity != FindingSeverity.Error),
         [
             .. findings.Select(finding => new DoctorFinding(
-                DoctorText.ResultOf(finding.Severity), finding.Check, finding.Target, finding.Message, finding.Action, finding.Key)),
+                DoctorText.ResultOf(finding.Severity), finding.Check, finding.Target, finding.Message, finding.Action,
+                finding.Key)),
         ]);
 }
 

@@ -26,7 +26,7 @@ internal static class DoctorVerb
             The exit code is 1 if a check failed, 2 if cluster.toml is missing or invalid, and 0 otherwise.
             With --json: {"ok", "findings": [{"result": "ok|warn|fail", "check", "target", "message", "action", "key"}]}.
 
-            With --watch, runs until it is interrupted, and reports each problem of the cluster when it appears, gets worse and ends.
+            With --watch, runs until interrupted, and reports each problem of the cluster when it appears, gets worse and ends.
             It prints each alert, and sends it to --webhook, or to the standard input of PROGRAM. A delivery is retried until the
             webhook returns a 2xx status, or the program exits with 0. To run it as a service, use wiber worker install --watch.
             A webhook, and with --json also the output and the program, receives {"text", "change": "new|worse|ended", "key",
@@ -60,7 +60,8 @@ internal static class DoctorVerb
             string[] command = given.GetValue(program) ?? [];
             if (given.GetValue(watch.Watch))
             {
-                TimeSpan limit = given.GetValue(timeLimit) is { } ms ? TimeSpan.FromMilliseconds(ms) : ProblemWatcher.DefaultTimeLimit;
+                TimeSpan limit =
+                    given.GetValue(timeLimit) is { } ms ? TimeSpan.FromMilliseconds(ms) : ProblemWatcher.DefaultTimeLimit;
                 return given.GetValue(machine)
                     ? throw new CommandException(ExitCode.Usage, "--watch checks only the cluster; remove --machine")
                     : WatchRun.RunAsync(context, WatchArguments.ReadReceiver(given, command), command, limit);

@@ -25,13 +25,15 @@ internal sealed class WatchArguments(string description)
         if (program is not [])
         {
             ProgramCheck.Require(
-                given is null ? program : throw new CommandException(ExitCode.Usage, "specify either --webhook or a program, not both"));
+                given is null ? program
+                    : throw new CommandException(ExitCode.Usage, "specify either --webhook or a program, not both"));
             return null;
         }
 
         return (given ?? Environment.GetEnvironmentVariable(WebhookVariable)) is not { Length: > 0 } text ? null
             : Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https" ? url
             : throw new CommandException(
-                ExitCode.Usage, $"{(given is null ? WebhookVariable : "--webhook")} must be a URL that starts with https:// or http://");
+                ExitCode.Usage,
+                $"{(given is null ? WebhookVariable : "--webhook")} must be a URL that starts with https:// or http://");
     }
 }

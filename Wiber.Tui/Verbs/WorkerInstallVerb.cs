@@ -59,7 +59,8 @@ internal static class WorkerInstallVerb
             {
                 result.AddError("--webhook requires --watch");
             }
-            else if (run.Arguments.FirstOrDefault(argument => result.GetResult(argument) is not { Tokens.Count: > 0 }) is { } missing)
+            else if (
+                run.Arguments.FirstOrDefault(argument => result.GetResult(argument) is not { Tokens.Count: > 0 }) is { } missing)
             {
                 result.AddError($"{missing.Name} is missing; specify the topic and, after --, the program");
             }
@@ -161,7 +162,8 @@ internal static class WorkerInstallVerb
         string? authority = config.Addresses is null ? config.Tls?.Authority : Environment.GetEnvironmentVariable(WiberClient.AuthorityVariable);
         IEnumerable<Uri> addresses = config.Addresses ?? config.Nodes.Select(node => node.ClientUri);
         string[] proxy = ForwardProxy.Find(context.ClientOptions, config) is null ? [] : ForwardProxy.ListVariables();
-        return new WorkerRequest(ConsoleExecutable.Locate(), string.Join(',', addresses.Select(NodeAddress.Format)), program.Arguments)
+        return new WorkerRequest(
+            ConsoleExecutable.Locate(), string.Join(',', addresses.Select(NodeAddress.Format)), program.Arguments)
         {
             Script = program.Script,
             Account = account,

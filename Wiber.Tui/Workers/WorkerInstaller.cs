@@ -58,7 +58,8 @@ internal sealed class WorkerInstaller(IWorkerServices services)
         ProcessStartInfo start = ProgramFile.StartOf(Path.Combine(files.Programs, Path.GetFileName(request.Cli)));
         string[] cli = [start.FileName, .. start.ArgumentList];
         Store(files.Token, request.Token is { } token ? Encoding.UTF8.GetBytes(token) : null, isSecret: true);
-        Store(files.Variables, request.Variables is [] ? null : Encoding.UTF8.GetBytes(string.Join('\n', request.Variables)), isSecret: true);
+        Store(files.Variables, request.Variables is [] ? null : Encoding.UTF8.GetBytes(string.Join('\n', request.Variables)),
+            isSecret: true);
         Store(files.Authority, authority, isSecret: false);
         Store(files.Definition, Encoding.UTF8.GetBytes(SetupJson.Of(Define(files, request, cli))), isSecret: false);
         if (await services.StartAsync(files, [.. cli, "worker", "host", files.Folder], account, cancellationToken) is { } log)

@@ -1,7 +1,11 @@
 namespace Wiber.Client.Diagnostics.Alerts;
 
-/// <summary>The alerts that the receiver has not accepted yet, and the backoff between attempts. It is pure, and not thread-safe.</summary>
-/// <remarks>The alerts of one problem stay in order. An alert that keeps failing does not block those of other problems.</remarks>
+/// <summary>
+/// The alerts that the receiver has not accepted yet, and the backoff between attempts. It is pure, and not thread-safe.
+/// </summary>
+/// <remarks>
+/// The alerts of one problem stay in order. An alert that keeps failing does not block those of other problems.
+/// </remarks>
 internal sealed class AlertOutbox
 {
     public const int Capacity = 10_000;
@@ -18,7 +22,9 @@ internal sealed class AlertOutbox
 
     public int Count => _alerts.Count;
 
-    /// <summary>The watcher then stops reading problems. It drops no alert, and reports those that are still open later.</summary>
+    /// <summary>
+    /// The watcher then stops reading problems. It drops no alert, and reports those that are still open later.
+    /// </summary>
     public bool IsFull => Count >= Capacity;
 
     public void Add(Alert alert) => _alerts.Add(alert);

@@ -5,7 +5,9 @@ using Wiber.Client.Transport;
 
 namespace Wiber.Client.Diagnostics.Alerts;
 
-/// <summary>Reads a cluster's problems for months: it can start during an outage, and follows changes of the membership.</summary>
+/// <summary>
+/// Reads a cluster's problems for months: it can start during an outage, and follows changes of the membership.
+/// </summary>
 internal sealed class ProblemReader : IDisposable
 {
     private readonly IReadOnlyList<Uri> _addresses;
@@ -55,7 +57,8 @@ internal sealed class ProblemReader : IDisposable
             status.Leader is null ? null : status.Term ?? 0)
         {
             LeaderUptimeMs = check.Responses.FirstOrDefault(node => node.Node == status.Leader)?.UptimeMs ?? long.MaxValue,
-            SilentNodes = [.. status.Nodes.Select(node => node.Id).OfType<string>().Except(check.Responses.Select(node => node.Node))],
+            SilentNodes =
+                [.. status.Nodes.Select(node => node.Id).OfType<string>().Except(check.Responses.Select(node => node.Node))],
         };
     }
 
@@ -75,7 +78,8 @@ internal sealed class ProblemReader : IDisposable
             (_config, _client) = (config, client);
         }
         catch (Exception error) when (
-            error is WiberApiException or ClusterConfigException or SecurityFileException or IOException or UnauthorizedAccessException)
+            error is WiberApiException or ClusterConfigException or SecurityFileException or IOException
+                or UnauthorizedAccessException)
         {
             // The old client keeps reporting the problem that caused this attempt.
         }

@@ -21,7 +21,9 @@ internal sealed class ProblemTracker
     /// <summary>After this time any growth is worse, so that old dead jobs do not hide those of the next night.</summary>
     public const long SlowGrowthMs = 6 * 3_600_000;
 
-    /// <summary>The longest time for which a node watches before it reports a <see cref="ClusterFinding.IsTimed"/> problem.</summary>
+    /// <summary>
+    /// The longest time for which a node watches before it reports a <see cref="ClusterFinding.IsTimed"/> problem.
+    /// </summary>
     public const long WarmUpMs = 2 * 3_600_000;
 
     /// <summary>A node reports this many problems of one kind.</summary>
@@ -101,7 +103,8 @@ internal sealed class ProblemTracker
 
             foreach (IGrouping<(FindingSeverity, int), ClusterFinding> same in present)
             {
-                ClusterFinding finding = same.First() with { Message = string.Join("; ", same.Select(each => each.Message).Distinct()) };
+                ClusterFinding finding =
+                    same.First() with { Message = string.Join("; ", same.Select(each => each.Message).Distinct()) };
                 _levels.TryAdd(same.Key, new Level(finding));
                 Level level = _levels[same.Key];
                 level.PresentMs += level.IsPresent ? stepMs : 0;
@@ -118,7 +121,8 @@ internal sealed class ProblemTracker
 
             long count = worst.Finding.Count;
             AlertChange? change = _reported is null ? AlertChange.New
-                : OrderOf(worst.Finding).CompareTo(OrderOf(_reported.Finding)) > 0 || (worst == _reported && HasGrown(count, nowMs))
+                : OrderOf(worst.Finding).CompareTo(OrderOf(_reported.Finding)) > 0
+                    || (worst == _reported && HasGrown(count, nowMs))
                     ? AlertChange.Worse
                     : null;
 

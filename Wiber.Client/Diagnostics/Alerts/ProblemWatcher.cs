@@ -4,7 +4,9 @@ using Wiber.Client.Transport;
 
 namespace Wiber.Client.Diagnostics.Alerts;
 
-/// <summary>Polls the problems and delivers their alerts, in separate loops, so that a receiver that hangs hides no problem.</summary>
+/// <summary>
+/// Polls the problems and delivers their alerts, in separate loops, so that a receiver that hangs hides no problem.
+/// </summary>
 /// <param name="read">Reads the list. It reports an outage as a problem.</param>
 /// <param name="send">Delivers an alert, or throws <see cref="MessageFailedException"/>. Its token ends the attempt.</param>
 /// <param name="time">The clock.</param>
@@ -31,7 +33,8 @@ internal sealed class ProblemWatcher(
 
     /// <summary>The notice for a watcher that has stopped, or null if it has delivered everything.</summary>
     public string? DescribeUndelivered() => PendingCount is > 0 and var count
-        ? $"{count} {(count == 1 ? "alert was" : "alerts were")} not delivered; the next watcher reports the problems that are still open"
+        ? $"{count} {(count == 1 ? "alert was" : "alerts were")} not delivered; "
+            + "the next watcher reports the problems that are still open"
         : null;
 
     /// <param name="ending">Ends the watch after the delivery in flight.</param>
@@ -102,7 +105,8 @@ internal sealed class ProblemWatcher(
             {
                 ending.ThrowIfCancellationRequested();
                 int backoffMs = Read(() => _outbox.NoteFailed(alert));
-                OnFailure($"the alert for {alert.Finding.Key} was not delivered: {reason}; retrying in {Quantity.Time(backoffMs)}");
+                OnFailure(
+                    $"the alert for {alert.Finding.Key} was not delivered: {reason}; retrying in {Quantity.Time(backoffMs)}");
                 await Task.Delay(TimeSpan.FromMilliseconds(backoffMs), time, ending).ConfigureAwait(false);
             }
         }

@@ -66,8 +66,10 @@ public sealed class DoctorWatchTests(GuardedNode node) : IClassFixture<GuardedNo
 
         using var alert = JsonDocument.Parse(rejected.Body);
         string Field(string name) => alert.RootElement.GetProperty(name).GetString()!;
-        Assert.Equal(("new", "jobs/shop-mail", "warn", "Basic YW5hOnB3"), (Field("change"), Field("key"), Field("result"), rejected.Login));
-        Assert.Matches("^Problem in .*: Dead jobs shop-mail: 1 job is dead; latest error: mailbox full -> .*wiber jobs retry", Field("text"));
+        Assert.Equal(("new", "jobs/shop-mail", "warn", "Basic YW5hOnB3"),
+            (Field("change"), Field("key"), Field("result"), rejected.Login));
+        Assert.Matches("^Problem in .*: Dead jobs shop-mail: 1 job is dead; latest error: mailbox full -> .*wiber jobs retry",
+            Field("text"));
         Assert.EndsWith($"Z {Field("text")}\n", run.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("jobs other", run.Output, StringComparison.Ordinal);
         Assert.Matches("(?s)time limit of 3s.*HTTP status 302", run.Error);
@@ -80,7 +82,8 @@ public sealed class DoctorWatchTests(GuardedNode node) : IClassFixture<GuardedNo
     public async Task A_program_that_hangs_and_fails_at_first_receives_the_alert()
     {
         await AddDeadJobAsync("shop.print", "shop-print");
-        const string Script = "cd $0; mkdir 1 2>&- && sleep 600; mkdir 2 2>&- && echo busy >&2 && exit 7; cat > part; mv part alert";
+        const string Script =
+            "cd $0; mkdir 1 2>&- && sleep 600; mkdir 2 2>&- && echo busy >&2 && exit 7; cat > part; mv part alert";
 
         Task<ConsoleRun> watching = WatchAsync("--json", "--time-limit", "3s", "--", "sh", "-c", Script, _folder);
         await TestCluster.WaitUntilAsync(() => Task.FromResult(File.Exists($"{_folder}/alert")), "the alert");
@@ -131,7 +134,8 @@ public sealed class DoctorWatchTests(GuardedNode node) : IClassFixture<GuardedNo
         {
             var streams = new CommandStreams { Input = Stream.Null, Output = TextWriter.Null, Error = TextWriter.Null };
             RootCommand root = WiberCommandLine.Create(streams);
-            WorkerInstallVerb.WorkerProgram program = WorkerInstallVerb.DescribeWatcher(root.Parse($"worker install a --watch {arguments}"));
+            WorkerInstallVerb.WorkerProgram program =
+                WorkerInstallVerb.DescribeWatcher(root.Parse($"worker install a --watch {arguments}"));
             Assert.Empty(root.Parse(program.Arguments).Errors);
             return program;
         }
@@ -143,7 +147,8 @@ public sealed class DoctorWatchTests(GuardedNode node) : IClassFixture<GuardedNo
         Assert.Equal(["doctor", "--watch", "--", "sh", "-c", "cat"], Describe("-- sh -c cat").Arguments);
     }
 
-    private WiberClient Connect() => new([node.Http.BaseAddress!], LongTimeouts.Client with { Token = node.TokenOf(ApiRole.Admin) });
+    private WiberClient Connect() =>
+        new([node.Http.BaseAddress!], LongTimeouts.Client with { Token = node.TokenOf(ApiRole.Admin) });
 
     private Task<ConsoleRun> WatchAsync(params string[] arguments)
     {
@@ -157,11 +162,12 @@ public sealed class DoctorWatchTests(GuardedNode node) : IClassFixture<GuardedNo
     {
         using WiberClient client = Connect();
         await client.PublishAsync(topic, "job");
-        GroupAssignment joined = await client.JoinGroupAsync(queue, "w", new() { Topics = [topic], Queue = true, SessionTimeoutMs = 300_000 });
+        GroupAssignment joined =
+            await client.JoinGroupAsync(queue, "w", new() { Topics = [topic], Queue = true, SessionTimeoutMs = 300_000 });
         var request = new LeaseRequest { JoinedAt = joined.JoinedAt, After = 0, Attempts = 1 };
         long lease = (await client.LeaseAsync(queue, "w", request with { Max = 1 })).Lease;
-        await client.LeaseAsync(
-            queue, "w", request with { After = lease, Failed = [new() { Topic = topic, Partition = 0, Offset = 0, Reason = "mailbox full" }] });
+        var failure = new JobFailure { Topic = topic, Partition = 0, Offset = 0, Reason = "mailbox full" };
+        await client.LeaseAsync(queue, "w", request with { After = lease, Failed = [failure] });
     }
 
     private async Task DeleteAsync(string topic)

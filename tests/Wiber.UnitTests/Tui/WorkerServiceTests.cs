@@ -23,7 +23,8 @@ public sealed class WorkerServiceTests
         using var system = new FakeSystem();
         var installer = new WorkerInstaller(new SystemdWorkers(system.SystemPlace));
         var files = new WorkerFiles($"{system.SystemPlace.Programs}/wiber-worker-render");
-        WorkerRequest request = CreateRequest(system, "") with { Account = "ana", Token = "secret", Variables = ["WIBER_PROXY=secret"] };
+        WorkerRequest request =
+            CreateRequest(system, "") with { Account = "ana", Token = "secret", Variables = ["WIBER_PROXY=secret"] };
         system.SystemPlace.Write("wiber@n1.service", "");
 
         await Assert.ThrowsAsync<SetupException>(() => installer.InstallAsync("render", request, default));

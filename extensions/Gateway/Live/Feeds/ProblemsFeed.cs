@@ -48,4 +48,5 @@ internal sealed record ProblemsFrame(IReadOnlyList<ProblemView> Problems)
 }
 
 /// <summary>A <see cref="ClusterProblem"/> with the field names of <c>wiber doctor --json</c>.</summary>
-internal sealed record ProblemView(string Result, string Check, string Target, string Message, string? Action, string Subject, string Key);
+internal sealed record ProblemView(
+    string Result, string Check, string Target, string Message, string? Action, string Subject, string Key);

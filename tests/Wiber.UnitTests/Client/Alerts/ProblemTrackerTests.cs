@@ -13,7 +13,8 @@ public sealed class ProblemTrackerTests
     private static readonly ClusterFinding NodeDown = ClusterFinding.Warning("Node", "n1", "down", null);
     private static readonly ClusterFinding LowMargin = ClusterFinding.Warning("Margin", "shop", "one more failure", null);
     private static readonly ClusterFinding NoQuorum = ClusterFinding.Error("Margin", "shop", "no quorum", null);
-    private static readonly ClusterFinding NoWorker = FindWork(new() { Node = "n1", Role = "leader", Term = 1, UnattendedQueues = ["q"] });
+    private static readonly ClusterFinding NoWorker =
+        FindWork(new() { Node = "n1", Role = "leader", Term = 1, UnattendedQueues = ["q"] });
 
     private readonly ProblemTracker _tracker = new();
     private ProblemList _cluster = new("shop", [], Term: 1);
@@ -69,7 +70,8 @@ public sealed class ProblemTrackerTests
     public void A_count_is_worse_when_it_has_grown_tenfold_or_in_the_next_night()
     {
         Assert.Equal(
-            "New jobs/qWorse jobs/qWorse jobs/qWorse jobs/q", string.Concat(Enumerable.Range(1, 2_000).Select(count => Watch(8, Dead(count)))));
+            "New jobs/qWorse jobs/qWorse jobs/qWorse jobs/q",
+            string.Concat(Enumerable.Range(1, 2_000).Select(count => Watch(8, Dead(count)))));
         Assert.Equal("", Watch(20 * Hour, Dead(5)));
         Assert.Equal("Worse jobs/q", Watch(2, Dead(6)));
         Assert.Equal("", Watch(Hour, Dead(7)));
@@ -97,7 +99,8 @@ public sealed class ProblemTrackerTests
     [Fact]
     public void A_problem_that_a_full_list_omits_stays_open()
     {
-        ClusterFinding[] others = [.. Enumerable.Range(0, ProblemTracker.PerKindMax).Select(i => Dead(1) with { Target = $"a{i}" })];
+        ClusterFinding[] others =
+            [.. Enumerable.Range(0, ProblemTracker.PerKindMax).Select(i => Dead(1) with { Target = $"a{i}" })];
         Assert.Equal("New jobs/q", Watch(2, Dead(1)));
         Assert.DoesNotContain("Ended", Watch(Hour, others), StringComparison.Ordinal);
     }
@@ -118,7 +121,8 @@ public sealed class ProblemTrackerTests
     private static ClusterFinding Jobs(string kind, int count) =>
         WorkFindings.Of(new WorkProblem { Kind = kind, Name = "q", Count = count, Error = $"row {count}" }, new ConsoleAdvice())!;
 
-    private string Watch(int seconds, params ClusterFinding[] problems) => Observe(seconds, _cluster with { Problems = problems });
+    private string Watch(int seconds, params ClusterFinding[] problems) =>
+        Observe(seconds, _cluster with { Problems = problems });
 
     private string WatchOutage(int seconds, params ClusterFinding[] problems) =>
         Observe(seconds, _cluster with { Problems = problems, Term = null });

@@ -19,7 +19,8 @@ public sealed class ProblemWatcherTests
     [Theory]
     [InlineData(true, "the receiver exceeded the time limit of 1m")]
     [InlineData(false, "offline")]
-    public async Task A_problem_that_comes_and_goes_during_an_outage_of_the_receiver_is_delivered_in_order(bool hangs, string reason)
+    public async Task A_problem_that_comes_and_goes_during_an_outage_of_the_receiver_is_delivered_in_order(
+        bool hangs, string reason)
     {
         var repaired = new TaskCompletionSource();
         _queues = ["a"];
@@ -42,7 +43,8 @@ public sealed class ProblemWatcherTests
     {
         _queues = ["a", "b"];
         await using Running watcher =
-            Start((alert, _) => alert is { Finding.Target: "a", Change: AlertChange.New } ? throw new MessageFailedException("no") : Task.CompletedTask);
+            Start((alert, _) => alert is { Finding.Target: "a", Change: AlertChange.New } ? throw new MessageFailedException("no")
+                : Task.CompletedTask);
         await SkipUntilAsync(() => _raised.Count == 2);
         _queues = [];
 
@@ -80,7 +82,8 @@ public sealed class ProblemWatcherTests
 
     private Running Start(Func<Alert, CancellationToken, Task> receive)
     {
-        ClusterFinding dead = ClusterFinding.Warning(WorkFindings.DeadJobsCheck, "", "dead", null) with { Kind = WorkFindings.JobsKind };
+        ClusterFinding dead =
+            ClusterFinding.Warning(WorkFindings.DeadJobsCheck, "", "dead", null) with { Kind = WorkFindings.JobsKind };
         return new Running(new ProblemWatcher(
             _ => Task.FromResult(new ProblemList("shop", [.. _queues.Select(queue => dead with { Target = queue })], Term: 1)),
             async (alert, token) =>

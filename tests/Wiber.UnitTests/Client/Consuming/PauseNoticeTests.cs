@@ -45,13 +45,16 @@ public sealed class PauseNoticeTests(SingleNode node) : IClassFixture<SingleNode
     public async Task A_starting_worker_the_queue_and_a_skipping_schedule_name_the_pause()
     {
         await _client.CreateQueueAsync("night");
-        await _client.CreateScheduleAsync("night", "0 2 29 2 *", "night", OutgoingMessage.Text("start"), new() { SkipIfUnfinished = true });
+        await _client.CreateScheduleAsync(
+            "night", "0 2 29 2 *", "night", OutgoingMessage.Text("start"), new() { SkipIfUnfinished = true });
         await _client.RunScheduleAsync("night");
-        Assert.Equal((false, null), ((await _client.GetQueueAsync("night")).Paused, (await _client.GetSchedulesAsync())[0].Error));
+        Assert.Equal(
+            (false, null), ((await _client.GetQueueAsync("night")).Paused, (await _client.GetSchedulesAsync())[0].Error));
 
         await _client.PauseGroupAsync("night");
 
-        await using GroupConsumer worker = await GroupConsumer.JoinAsync(_client, "night", new() { Topics = ["night"], Queue = true });
+        await using GroupConsumer worker =
+            await GroupConsumer.JoinAsync(_client, "night", new() { Topics = ["night"], Queue = true });
         Assert.StartsWith("queue night is paused", worker.Warning, StringComparison.Ordinal);
         Assert.True((await _client.GetQueueAsync("night")).Paused);
         Assert.Contains("queue \"night\" is paused", (await _client.GetSchedulesAsync())[0].Error, StringComparison.Ordinal);
