@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 
 namespace Wiber.Client;
 
@@ -34,6 +35,14 @@ public sealed class JobHandle
     /// <exception cref="WiberApiException">A request was rejected or timed out.</exception>
     public async Task<QueueJob> WaitAsync(CancellationToken cancellationToken = default) =>
         (await _client.WaitForJobsAsync(Queue, [ToRange()], null, cancellationToken).ConfigureAwait(false))[0];
+
+    /// <summary>
+    /// Waits until the job, its children and theirs have ended, whatever their outcomes, and returns the counts.
+    /// </summary>
+    /// <exception cref="WiberApiException">A request was rejected, or the first one timed out.</exception>
+    public async Task<RunSummary> WaitForRunAsync(CancellationToken cancellationToken = default) =>
+        (await new RunWatch(_client, _ => { }).WaitAsync(Queue, [ToRange()], timeout: null, cancellationToken)
+            .ConfigureAwait(false))[0];
 
     /// <summary>Gets the output of the job's last attempt, or null.</summary>
     /// <exception cref="WiberApiException">A request was rejected or timed out.</exception>

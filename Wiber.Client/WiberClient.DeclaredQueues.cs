@@ -42,35 +42,52 @@ public sealed partial class WiberClient
         string queue, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken = default)
     {
         QueueDescription declared = await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false);
-        IReadOnlyList<PublishAnswer> results = await PublishJobsAsync(declared, jobs, cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<PublishAnswer> results =
+            await PublishJobsAsync(declared, parent: null, jobs, cancellationToken).ConfigureAwait(false);
         return [.. results.Select(result => new JobHandle(this, queue, result))];
     }
 
-    /// <summary>Publishes jobs with quorum acks. Only the queue's route stores a delayed job in the queue's topic.</summary>
+    /// <summary>
+    /// Publishes jobs with quorum acks. Only the queue's route accepts a parent, and stores a delayed job in its topic.
+    /// </summary>
     internal Task<IReadOnlyList<PublishAnswer>> PublishJobsAsync(
-        QueueDescription queue, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken)
+        QueueDescription queue, ParentJob? parent, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(jobs);
 
         // The topic's route is faster, and only it has conditions.
         DateTimeOffset now = Time.GetUtcNow();
-        if (!jobs.Any(job => job.Delay > TimeSpan.Zero || job.DeliverAt > now) || jobs.Any(job => job.ExpectedOffset is not null))
+        if (jobs.Any(job => job.ExpectedOffset is not null)
+            || (parent is null && !jobs.Any(job => job.Delay > TimeSpan.Zero || job.DeliverAt > now)))
         {
-            return PublishAsync(queue.Topic, jobs, Acks.Quorum, cancellationToken: cancellationToken);
+            return parent is null
+                ? PublishAsync(queue.Topic, jobs, Acks.Quorum, cancellationToken: cancellationToken)
+                : throw new ArgumentException("a job with a parent cannot have an expected offset", nameof(jobs));
         }
 
-        return ClientTelemetry.RecordsSend ? ClientTelemetry.SendAsync(queue.Topic, jobs, PublishDelayedAsync) : PublishDelayedAsync(jobs);
+        return ClientTelemetry.RecordsSend
+            ? ClientTelemetry.SendAsync(queue.Topic, jobs, SendToRouteAsync)
+            : SendToRouteAsync(jobs);
 
-        async Task<IReadOnlyList<PublishAnswer>> PublishDelayedAsync(IReadOnlyList<OutgoingMessage> messages)
+        async Task<IReadOnlyList<PublishAnswer>> SendToRouteAsync(IReadOnlyList<OutgoingMessage> messages)
         {
             messages = await CorrectAsync(messages, cancellationToken).ConfigureAwait(false);
             var body = PublishBody.Of(messages);
-            return await SendNumberedAsync(
-                messages,
-                partition: null,
-                identity => ToMessages(queue.Topic, acks: null, identity, body) with { PathAndQuery = $"{QueuePath(queue.Queue)}/jobs" },
-                attempt => ReadAnswers(attempt.Answer, queue.Topic, messages, encoded: null),
-                cancellationToken).ConfigureAwait(false);
+            string path = $"{QueuePath(queue.Queue)}/jobs{parent?.Query}";
+            try
+            {
+                return await SendNumberedAsync(
+                    messages,
+                    partition: null,
+                    identity => ToMessages(queue.Topic, acks: null, identity, body) with { PathAndQuery = path },
+                    attempt => ReadAnswers(attempt.Answer, queue.Topic, messages, encoded: null),
+                    cancellationToken).ConfigureAwait(false);
+            }
+            catch (WiberApiException error) when (error.IsOfRequestItself && parent is not null)
+            {
+                await ThrowIfOlderAsync(RunsVersion, "jobs with a parent", error, cancellationToken).ConfigureAwait(false);
+                throw;
+            }
         }
     }
 

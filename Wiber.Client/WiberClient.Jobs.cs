@@ -56,7 +56,6 @@ public sealed partial class WiberClient
     public async Task<JobPage> FindJobsAsync(
         string queue, JobFilter filter, string? after = null, int limit = 100, CancellationToken cancellationToken = default)
     {
-        static string Pair(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
         static string? ToText(DateTimeOffset? time) => time is { } value ? TimestampConverter.ToText(value) : null;
 
         string period = Pair("run", filter.Run) + Pair("since", ToText(filter.Since)) + Pair("until", ToText(filter.Until));
@@ -268,6 +267,8 @@ public sealed partial class WiberClient
         JobPage page = await PostJobsAsync(queue, action, jobs, wait, cancellationToken).ConfigureAwait(false);
         return page.Jobs.Count > 0 && page.Jobs.Count <= jobs.Length ? page : throw NotOfThisApi(null);
     }
+
+    private static string Pair(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
 
     private Task<JobPage> PostJobsAsync(
         string queue, string action, JobRange[] singles, TimeSpan wait, CancellationToken cancellationToken)

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Security.Cryptography;
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Transport;
@@ -72,10 +73,13 @@ public sealed partial class WiberClient
     public Task<Schedule> ResumeScheduleAsync(string name, CancellationToken cancellationToken = default) =>
         ChangeScheduleAsync(HttpMethod.Post, SchedulePath(name) + "/resume", default, cancellationToken);
 
-    /// <summary>Publishes the message of a schedule now, even if it is paused. Its next occurrence does not change.</summary>
+    /// <summary>
+    /// Publishes the message of a schedule now, even if it is paused or <see cref="PublishAnswer.Overlaps"/> an unfinished run.
+    /// Its next occurrence does not change.
+    /// </summary>
     /// <exception cref="WiberApiException">The request was rejected, or no leader responded in time.</exception>
     public Task<PublishAnswer> RunScheduleAsync(string name, CancellationToken cancellationToken = default) => CallSchedulesAsync(
-        Change(HttpMethod.Post, $"{SchedulePath(name)}/run?id={Guid.NewGuid():N}", default),
+        Change(HttpMethod.Post, $"{SchedulePath(name)}/run?id={CreateRunSuffix()}", default),
         json => json.Deserialize(WiberJsonContext.Default.PublishAnswer)!,
         cancellationToken);
 
@@ -83,6 +87,9 @@ public sealed partial class WiberClient
     /// <exception cref="WiberApiException">The request was rejected, or no leader responded in time.</exception>
     public Task RemoveScheduleAsync(string name, CancellationToken cancellationToken = default) =>
         DeleteAsync(SchedulePath(name), WiberErrorCodes.UnknownSchedule, cancellationToken);
+
+    /// <summary>It is short enough for a table, because the IDs of all jobs of a run on request begin with it.</summary>
+    private static string CreateRunSuffix() => RandomNumberGenerator.GetHexString(16, lowercase: true);
 
     private static string SchedulePath(string name) => "/v1/schedules/" + PathSegment(name, "schedule");
 

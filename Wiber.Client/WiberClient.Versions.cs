@@ -10,6 +10,7 @@ public sealed partial class WiberClient
     private const int SkipIfUnfinishedVersion = 6;
     private const int JobOutputVersion = 6;
     private const int JobRecordsVersion = 7;
+    private const int RunsVersion = 8;
 
     private static WiberApiException NeedsUpgrade(WiberApiException error, string feature) => new(
         error.Code, error.Status, $"a node runs an older release that does not support {feature}; upgrade all nodes", error);

@@ -3,6 +3,11 @@ namespace Wiber.Client.Api;
 /// <summary>The current attempt at a job of a queue, as its <see cref="Message"/> sees it.</summary>
 internal interface IRunningJob
 {
+    public string Queue { get; }
+
+    /// <inheritdoc cref="Message.Run"/>
+    public Groups.RunSummary? Run { get; }
+
     /// <summary>The delay that the handler requested with <see cref="Postpone"/>, or null.</summary>
     public TimeSpan? Postponement { get; }
 

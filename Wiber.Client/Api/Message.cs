@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Client.Telemetry;
 
@@ -233,6 +234,18 @@ public sealed record Message
     /// </summary>
     [JsonIgnore]
     public int Attempt { get; internal set; }
+
+    /// <summary>
+    /// Gets <c>QUEUE/ID</c>, which names this job as the parent of others, or null if no queue delivered the message.
+    /// </summary>
+    [JsonIgnore]
+    public string? JobName => Job is { } job ? ParentJob.NameOf(job.Queue, Id) : null;
+
+    /// <summary>
+    /// Gets the run that this job waited for, as it was when the wait ended and without the waiting jobs, or null.
+    /// </summary>
+    [JsonIgnore]
+    public RunSummary? Run => Job?.Run;
 
     /// <summary>The attempt of a queue's worker, or null for any other message.</summary>
     internal IRunningJob? Job => Origin as IRunningJob;

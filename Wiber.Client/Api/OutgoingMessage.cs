@@ -278,10 +278,11 @@ public sealed record PublishAnswer
     /// </summary>
     public DateTimeOffset? DeliverAt { get; init; }
 
-    /// <summary>For a schedule's run on request, the ID of an earlier run that is unfinished; otherwise null.</summary>
-    [JsonInclude]
+    /// <summary>Gets the ID of an unfinished run beside which a schedule's run on request has started, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    internal string? Overlaps { get; set; }
+    public string? Overlaps { get; init; }
+
+    internal string? OverlapWarning => Overlaps is null ? null : $"this run overlaps the unfinished run {Overlaps}";
 }
 
 /// <summary>Represents the result of publishing a batch.</summary>

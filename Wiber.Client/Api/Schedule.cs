@@ -114,7 +114,7 @@ public sealed class ScheduleOptions
     /// <summary>Gets what is published after downtime. The default is <see cref="MissedRuns.Once"/>.</summary>
     public MissedRuns Missed { get; init; }
 
-    /// <summary>Gets a value indicating whether occurrences are skipped while the job of the previous run is unfinished.</summary>
+    /// <summary>Gets a value indicating whether occurrences are skipped while an earlier run is unfinished.</summary>
     public bool SkipIfUnfinished { get; init; }
 
     /// <summary>Gets a value indicating whether the schedule starts paused.</summary>

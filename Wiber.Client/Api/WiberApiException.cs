@@ -197,6 +197,12 @@ public static class WiberErrorCodes
     /// <summary>The consumer group does not exist.</summary>
     public const string UnknownGroup = "unknown_group";
 
+    /// <summary>The cluster does not know the parent job or the run.</summary>
+    public const string UnknownJob = "unknown_job";
+
+    /// <summary>A job cannot join a run, because the run is at a limit or the job's ID is taken.</summary>
+    public const string RunConflict = "run_conflict";
+
     /// <summary>The transaction is not open.</summary>
     public const string UnknownTransaction = "unknown_transaction";
 

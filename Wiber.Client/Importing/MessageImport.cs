@@ -30,6 +30,9 @@ public sealed class MessageImport(string topic)
     /// <summary>The declared queue of the topic if the lines are its jobs, or null.</summary>
     internal QueueDescription? Queue { get; init; }
 
+    /// <summary>The parent of those jobs, or null.</summary>
+    internal ParentJob? Parent { get; init; }
+
     /// <summary>
     /// Creates one message from the content of a file. If the template specifies a text or JSON content type, the content is
     /// converted to UTF-8. Otherwise it stays unchanged, and is application/octet-stream by default unless it is valid UTF-8.
@@ -77,7 +80,7 @@ public sealed class MessageImport(string topic)
         var sender = new LineSender(
             (messages, token) => Queue is null
                 ? client.PublishAsync(topic, messages, Acks, Partition, token)
-                : client.PublishJobsAsync(Queue, messages, token),
+                : client.PublishJobsAsync(Queue, Parent, messages, token),
             format,
             acknowledged)
         {

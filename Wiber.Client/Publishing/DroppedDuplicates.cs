@@ -23,6 +23,16 @@ internal sealed class DroppedDuplicates
             + "with other payloads",
     };
 
+    /// <summary>
+    /// The error about those messages if they have a parent, because a run must not omit a job silently; or null.
+    /// </summary>
+    public string? ChildProblem => DifferentCount == 0 ? null
+        : (DifferentCount == 1
+            ? $"1 job is not started, because its ID \"{_firstDifferentId}\" belongs to a job with another payload"
+            : $"{DifferentCount} jobs are not started, because their IDs, such as \"{_firstDifferentId}\", belong to jobs with "
+                + "other payloads")
+        + ": two items have the same ID, or the input changed between two attempts; correct the input, and start a new run";
+
     /// <summary>The error about messages that repeat cancelled jobs, or null.</summary>
     public string? Problem => _count switch
     {

@@ -123,6 +123,10 @@ internal static class FailureCatalog
         [WiberErrorCodes.LocalOnly] = new(
             "LocalOnly", ErrorCategory.PermissionDenied, "Run the command on the node's own machine."),
         [WiberErrorCodes.UnknownSchedule] = new("UnknownSchedule", ErrorCategory.ObjectNotFound, "Run Get-WiberSchedule to list the schedules."),
+        [WiberErrorCodes.UnknownJob] = new(
+            "UnknownJob", ErrorCategory.ObjectNotFound, "Run Get-WiberJob to find the ID.", EndsPipeline: true),
+        [WiberErrorCodes.RunConflict] = new(
+            "RunConflict", ErrorCategory.InvalidOperation, "Run Get-WiberJob -Run to list its jobs.", EndsPipeline: true),
         [WiberErrorCodes.ScheduleExists] = new("ScheduleExists", ErrorCategory.ResourceExists, "Use -Force to replace the schedule."),
         [WiberErrorCodes.UnknownTransaction] = new(
             "UnknownTransaction", ErrorCategory.ObjectNotFound, "Run Get-WiberTransaction to list the open transactions."),

@@ -21,6 +21,9 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
     /// <summary>Converts the output of Format-Table and similar cmdlets to lines.</summary>
     private OutputFormatter? _views;
 
+    /// <summary>The number of children in each queue. Their objects would displace all other output.</summary>
+    private Dictionary<string, long>? _children;
+
     /// <summary>The last information record, which PowerShell may also write to the host.</summary>
     private string? _echo;
 
@@ -29,6 +32,12 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
 
     public void WriteObject(PSObject? value)
     {
+        if (value?.BaseObject is WiberJob { IsNewChild: true } child)
+        {
+            (_children ??= [])[child.Queue] = _children.GetValueOrDefault(child.Queue) + 1;
+            return;
+        }
+
         if (value?.BaseObject.GetType() is not { Namespace: FormatNamespace } type)
         {
             Write(OutputKind.Success, value, isTranscribed: false);
@@ -86,9 +95,14 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
         return isNew;
     }
 
-    /// <summary>Writes the rows that a table holds back.</summary>
+    /// <summary>Writes the rows that a table holds back, and the number of children.</summary>
     public void Flush()
     {
+        if (Interlocked.Exchange(ref _children, null) is { } children)
+        {
+            Write(OutputKind.Host, $"started jobs: {string.Join(", ", children.Select(each => $"{each.Value} in {each.Key}"))}");
+        }
+
         _views?.Close();
         _transcribed?.Close();
     }

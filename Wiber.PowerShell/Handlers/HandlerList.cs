@@ -55,10 +55,10 @@ internal static class HandlerList
     public static IEnumerable<HandlerRun> FindMembers(string group) =>
         Find(Session.Id).OfType<HandlerRun>().Where(each => each.Group == group);
 
-    /// <summary>Records that this session waits for a group or queue.</summary>
-    public static void Watch(string group)
+    /// <summary>Records that this session waits for a group or queue, or with null for any of them.</summary>
+    public static void Watch(string? group)
     {
-        foreach (HandlerRun run in FindMembers(group))
+        foreach (HandlerRun run in group is null ? Find(Session.Id).OfType<HandlerRun>() : FindMembers(group))
         {
             run.IsWatched = true;
         }

@@ -114,6 +114,7 @@ internal sealed class HandlerRunspace : IDisposable
         }
         else
         {
+            _session.PSVariable.Set(ScriptFile.MessageVariable, input);
             _source.File.AddCall(shell, _session, ((WiberMessage)input).Payload);
         }
     }

@@ -9,6 +9,9 @@ namespace Wiber.PowerShell.Handlers;
 /// <summary>The script of -FilePath, whose parameters receive the payload. PowerShell loads the file for each message.</summary>
 internal sealed class ScriptFile
 {
+    /// <summary>The variable that replaces $_, so that the script can be a parent and read the counts of a run.</summary>
+    public const string MessageVariable = "WiberMessage";
+
     private readonly string _path;
 
     /// <exception cref="CommandException">The path is not that of a script.</exception>

@@ -1,6 +1,7 @@
 using System.Management.Automation;
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Messages;
@@ -74,8 +75,8 @@ public sealed class GetWiberJobCommand : ClusterCommand
     public object? Before { get; set; }
 
     /// <summary>
-    /// Selects the job of a schedule's run, and the jobs whose IDs start with its ID and a slash. Specify an ID from the schedule's
-    /// RecentRuns, or the schedule's name for its latest run.
+    /// Selects the jobs of a run: a schedule's name for its latest run, an ID from its RecentRuns, or a parent as QUEUE/ID.
+    /// Without -Queue, the failures come first.
     /// </summary>
     [Parameter(ParameterSetName = ByFilter)]
     [ArgumentCompleter(typeof(NoCompleter))]
@@ -123,6 +124,16 @@ public sealed class GetWiberJobCommand : ClusterCommand
     internal override void ProcessInput()
     {
         ClusterConnection connection = ConnectToLeader();
+        if (Queue is null && Run is not null)
+        {
+            foreach (WiberJobState? state in State?.Distinct().Cast<WiberJobState?>() ?? [null])
+            {
+                WriteRun(connection, state);
+            }
+
+            return;
+        }
+
         var pattern = new NamePattern(Queue);
         IEnumerable<string> listed = pattern.NeedsList
             ? Await(connection.Client.GetGroupsAsync).Where(each => each.Kind == "queue").Select(each => each.Group).Where(pattern.IsMatch)
@@ -130,6 +141,17 @@ public sealed class GetWiberJobCommand : ClusterCommand
         foreach (string queue in listed.Union(pattern.Plain).Order(StringComparer.Ordinal))
         {
             Guard(queue, () => WriteJobs(connection, queue));
+        }
+    }
+
+    private void WriteRun(ClusterConnection connection, WiberJobState? state)
+    {
+        var jobs = new RunJobs(connection.Client, ToFilter(state));
+        long max = First - _count ?? long.MaxValue;
+        foreach (QueueJob job in max == 0 ? [] : JobList.Read(this, $"run {Run}", token => jobs.ListAsync(max, token)))
+        {
+            _count++;
+            WriteObject(new WiberJob(job, connection.ConfigOrAddresses));
         }
     }
 
@@ -176,17 +198,16 @@ public sealed class GetWiberJobCommand : ClusterCommand
     private bool Matches(QueueJob job) =>
         _count != First && (Key ?? job.Key) == job.Key && (Id ?? job.Id) == job.Id && State?.Contains(WiberJob.StateOf(job)) != false;
 
-    private IEnumerable<QueueJob> List(string queue, WiberJobState? state)
+    private IEnumerable<QueueJob> List(string queue, WiberJobState? state) =>
+        JobList.Read(this, queue, ToFilter(state), First - _count ?? long.MaxValue);
+
+    private JobFilter ToFilter(WiberJobState? state) => new()
     {
-        var filter = new JobFilter
-        {
-            State = state?.ToString().ToLowerInvariant(),
-            Key = Key,
-            Id = Id,
-            Run = Run,
-            Since = (DateTimeOffset?)After,
-            Until = (DateTimeOffset?)Before,
-        };
-        return JobList.Read(this, queue, filter, First - _count ?? long.MaxValue);
-    }
+        State = state?.ToString().ToLowerInvariant(),
+        Key = Key,
+        Id = Id,
+        Run = Run,
+        Since = (DateTimeOffset?)After,
+        Until = (DateTimeOffset?)Before,
+    };
 }

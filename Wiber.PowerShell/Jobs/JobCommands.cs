@@ -2,6 +2,7 @@ using System.Management.Automation;
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Client.Text;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -14,7 +15,8 @@ namespace Wiber.PowerShell.Jobs;
 /// <summary>Cancels jobs of a queue, even while they run.</summary>
 /// <remarks>
 /// A running job is Cancelling until its worker has stopped it. Other queues and groups still receive its message. A dead job is
-/// discarded. A job that is done or expired causes an error.
+/// discarded. A job that is done or expired causes an error. With -Run, the cmdlet cancels the unfinished and dead jobs of a run
+/// in all queues, so that a job that waits for the run does not start.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberJob render -State Postponed | Stop-WiberJob -WhatIf</code>
@@ -26,7 +28,7 @@ namespace Wiber.PowerShell.Jobs;
 /// </example>
 [Cmdlet(VerbsLifecycle.Stop, "WiberJob", SupportsShouldProcess = true, DefaultParameterSetName = ByPosition)]
 [OutputType(typeof(WiberJob))]
-public sealed class StopWiberJobCommand : JobCommand
+public sealed class StopWiberJobCommand : RunCommand
 {
     /// <summary>Returns the jobs with their new states.</summary>
     [Parameter]
@@ -38,12 +40,15 @@ public sealed class StopWiberJobCommand : JobCommand
 
     internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
         control.CancelAsync(jobs, token);
+
+    private protected override void ProcessRun(ClusterConnection connection) =>
+        ChangeRun(connection, (jobs, token) => jobs.ListToCancelAsync(token));
 }
 
 /// <summary>Runs retrying, postponed, delayed or dead jobs of a queue now.</summary>
 /// <remarks>
 /// A dead job gets all of its attempts again. A waiting or running job is not affected. A job that is done,
-/// cancelled or expired causes an error.
+/// cancelled or expired causes an error. With -Run, the cmdlet retries the dead and retrying jobs of a run in all queues.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberJob render -State Retrying, Postponed | Restart-WiberJob</code>
@@ -55,7 +60,7 @@ public sealed class StopWiberJobCommand : JobCommand
 /// </example>
 [Cmdlet(VerbsLifecycle.Restart, "WiberJob", SupportsShouldProcess = true, DefaultParameterSetName = ByPosition)]
 [OutputType(typeof(WiberJob))]
-public sealed class RestartWiberJobCommand : JobCommand
+public sealed class RestartWiberJobCommand : RunCommand
 {
     /// <summary>Returns the jobs with their new states.</summary>
     [Parameter]
@@ -67,6 +72,9 @@ public sealed class RestartWiberJobCommand : JobCommand
 
     internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
         control.RetryAsync(jobs, token);
+
+    private protected override void ProcessRun(ClusterConnection connection) =>
+        ChangeRun(connection, (jobs, token) => jobs.ListToRetryAsync(token));
 }
 
 /// <summary>Waits until jobs of a queue have ended, and returns them.</summary>
@@ -75,6 +83,9 @@ public sealed class RestartWiberJobCommand : JobCommand
 /// returned job is Done, Dead, Cancelled or Expired, or Unknown if the queue has no record of it. To wait for a delayed message, use
 /// Get-WiberJob. If the queue has not had a worker yet, the cmdlet waits for one. While jobs are retried, it writes each new error
 /// once as a warning.
+///
+/// With -WholeRun or -Run, it also waits for children and theirs, and returns each run with its counts instead of the jobs. A run
+/// that is not done causes the error RunFailed.
 /// </remarks>
 /// <example>
 /// <code>'a.mp4', 'b.mp4' | Send-WiberMessage videos -PassThru | Wait-WiberJob render | Where-Object State -ne Done</code>
@@ -85,9 +96,21 @@ public sealed class RestartWiberJobCommand : JobCommand
 /// Waits up to ten minutes for one job.
 /// </example>
 [Cmdlet(VerbsLifecycle.Wait, "WiberJob", DefaultParameterSetName = ByPosition)]
-[OutputType(typeof(WiberJob))]
-public sealed class WaitWiberJobCommand : JobCommand
+[OutputType(typeof(WiberJob), typeof(RunSummary))]
+public sealed class WaitWiberJobCommand : RunCommand
 {
+    private static readonly Failure RunFailed = new(
+        "RunFailed", ErrorCategory.InvalidResult, "Restart-WiberJob -Run retries the dead jobs of a run.");
+
+    /// <summary>Specifies the queue. A piped job supplies its own.</summary>
+    [Parameter(Mandatory = true, Position = 0, ParameterSetName = ByPosition, ValueFromPipelineByPropertyName = true)]
+    [Parameter(Mandatory = true, Position = 0, ParameterSetName = nameof(Id), ValueFromPipelineByPropertyName = true)]
+    [Parameter(Mandatory = true, Position = 0, ParameterSetName = nameof(Key), ValueFromPipelineByPropertyName = true)]
+    [Parameter(Mandatory = true, Position = 0, ParameterSetName = nameof(All), ValueFromPipelineByPropertyName = true)]
+    [ArgumentCompleter(typeof(GroupCompleter))]
+    [ValidateNotNullOrEmpty]
+    public new string Queue { get => base.Queue; set => base.Queue = value; }
+
     /// <summary>Specifies how long to wait for each queue, in seconds or as a duration such as 90s or 2h. Default: no timeout.</summary>
     [Parameter]
     [DurationTransformation]
@@ -99,17 +122,47 @@ public sealed class WaitWiberJobCommand : JobCommand
     [Parameter(Mandatory = true, ParameterSetName = nameof(All))]
     public SwitchParameter All { get; set; }
 
+    /// <summary>Waits for the run that begins with each job: the job, its children and theirs.</summary>
+    [Parameter(ParameterSetName = ByPosition)]
+    [Parameter(ParameterSetName = nameof(Id))]
+    [Parameter(ParameterSetName = nameof(Key))]
+    public SwitchParameter WholeRun { get; set; }
+
     internal override void ProcessInput()
     {
-        HandlerList.Watch(Queue);
+        HandlerList.Watch(WholeRun || Run is not null ? null : Queue);
         base.ProcessInput();
     }
 
     internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
         control.WaitAsync(jobs, (TimeSpan?)Timeout, token);
 
+    private protected override void ProcessRun(ClusterConnection connection) =>
+        WriteRun(Await(token => CreateWatch(connection).WaitAsync(Run!, (TimeSpan?)Timeout, token)));
+
+    private protected override void Apply(ClusterConnection connection, JobControl control, JobRange[] jobs)
+    {
+        if (!WholeRun)
+        {
+            base.Apply(connection, control, jobs);
+            return;
+        }
+
+        foreach (RunSummary run in
+            Await(token => CreateWatch(connection).WaitAsync(control.Queue, jobs, (TimeSpan?)Timeout, token)))
+        {
+            WriteRun(run);
+        }
+    }
+
     private protected override void ProcessMatches(ClusterConnection connection)
     {
+        if (WholeRun)
+        {
+            base.ProcessMatches(connection);
+            return;
+        }
+
         JobControl control = CreateControl(connection, Queue);
         IReadOnlyList<QueueJob>? ended = null;
         Guard(Queue, () => ended = Await(token => control.WaitAsync(new JobFilter { Key = Key, Id = Id }, (TimeSpan?)Timeout, token)));
@@ -119,6 +172,19 @@ public sealed class WaitWiberJobCommand : JobCommand
             WriteObject(ended.Select(job => new WiberJob(job, connection.ConfigOrAddresses)), enumerateCollection: true);
         }
     }
+
+    private RunWatch CreateWatch(ClusterConnection connection) =>
+        new(connection.Client, ProgressOf("Waiting for the run")) { Warn = Warn, OnFailedAttempt = PostAdvice };
+
+    private void WriteRun(RunSummary run)
+    {
+        WriteObject(run);
+        if (run.Done < run.Total)
+        {
+            string message = $"run {run.Id} is {run.State}: {run}; see: Get-WiberJob -Run {ShellQuote.PowerShell(run.Id)}";
+            Tell(new CommandException(RunFailed, message), RunFailed, run);
+        }
+    }
 }
 
 /// <summary>The base class of the cmdlets that act on given jobs. It collects them first, so that they share requests.</summary>
@@ -126,11 +192,13 @@ public abstract class JobCommand : ClusterCommand
 {
     private protected const string ByPosition = "Position";
 
-    private readonly List<(ClusterConnection Connection, string Queue, JobRange Job)> _jobs = [];
+    private readonly List<(ClusterConnection Connection, string Queue, JobRange Job, bool IsUrgent)> _jobs = [];
     private readonly RecreatedTopicCheck _check = new();
 
     /// <summary>Specifies the queue. A piped job supplies its own.</summary>
-    [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
+    [Parameter(Mandatory = true, Position = 0, ParameterSetName = ByPosition, ValueFromPipelineByPropertyName = true)]
+    [Parameter(Mandatory = true, Position = 0, ParameterSetName = nameof(Id), ValueFromPipelineByPropertyName = true)]
+    [Parameter(Mandatory = true, Position = 0, ParameterSetName = nameof(Key), ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(GroupCompleter))]
     [ValidateNotNullOrEmpty]
     public string Queue { get; set; } = "";
@@ -201,14 +269,15 @@ public abstract class JobCommand : ClusterCommand
         }
 
         _check.Run(this, Topic, Partition, Offset);
-        Add(connection, PipedJob.ToRange(Piped, Topic, Partition, Offset));
+        Add(connection, PipedJob.ToRange(Piped, Topic, Partition, Offset), Piped?.Find(nameof(WiberJob.WaitsFor)) as string);
     }
 
     internal override void End()
     {
-        foreach (var jobs in _jobs.GroupBy(each => (each.Connection, each.Queue), each => each.Job))
+        foreach (var jobs in _jobs.GroupBy(each => (each.Connection, each.Queue, each.IsUrgent), each => each.Job)
+            .OrderByDescending(group => group.Key.IsUrgent))
         {
-            (ClusterConnection connection, string queue) = jobs.Key;
+            (ClusterConnection connection, string queue, _) = jobs.Key;
             Guard(queue, () => Apply(connection, CreateControl(connection, queue), [.. jobs]));
             foreach (HandlerRun run in HandlerList.FindMembers(queue))
             {
@@ -239,7 +308,7 @@ public abstract class JobCommand : ClusterCommand
             count++;
             if (Id is not null || Operation is null || job.Status is not (JobStatus.Done or JobStatus.Cancelled or JobStatus.Expired))
             {
-                Add(connection, job.ToRange());
+                Add(connection, job.ToRange(), job.WaitsFor);
             }
         }
 
@@ -267,6 +336,12 @@ public abstract class JobCommand : ClusterCommand
         foreach (QueueJob state in states)
         {
             var job = new WiberJob(state, connection.ConfigOrAddresses);
+            if (ParameterSetName == nameof(RunCommand.Run) && state.Status == JobStatus.Done && control.Errors.ContainsKey(state))
+            {
+                // The job has succeeded since it was listed.
+                continue;
+            }
+
             if (control.Errors.TryGetValue(state, out string? error))
             {
                 var failure = new Failure("JobEnded", ErrorCategory.InvalidOperation, "Select the jobs with -State.", EndsPipeline: false);
@@ -279,12 +354,13 @@ public abstract class JobCommand : ClusterCommand
         }
     }
 
-    private void Add(ClusterConnection connection, JobRange job)
+    private void Add(ClusterConnection connection, JobRange job, string? waitsFor)
     {
         string position = $"{job.Topic}[{job.Partition}]@{job.Offset}";
         if (Operation is null || ShouldProcess($"job {position} of queue {Queue}, cluster of {connection.ConfigOrAddresses}", Operation))
         {
-            _jobs.Add((connection, Queue, job));
+            // Cancelling the other jobs of a run first would start the jobs that wait for it.
+            _jobs.Add((connection, Queue, job, IsUrgent: waitsFor is not null && Operation is not null));
         }
     }
 }

@@ -4,19 +4,25 @@ using Wiber.PowerShell.Connection;
 
 namespace Wiber.PowerShell.Jobs;
 
-/// <summary>Lists the jobs of a queue, one page at a time.</summary>
+/// <summary>Lists the jobs of a queue or a run, one page at a time.</summary>
 internal static class JobList
 {
     public static IEnumerable<QueueJob> Read(ClusterCommand cmdlet, string queue, JobFilter filter, long max)
     {
         WiberClient client = cmdlet.Connect().Client;
+        return Read(cmdlet, $"queue {queue}", token => client.ListJobsAsync(queue, filter, max, token));
+    }
+
+    public static IEnumerable<QueueJob> Read(
+        ClusterCommand cmdlet, string subject, Func<CancellationToken, IAsyncEnumerable<IReadOnlyList<QueueJob>>> list)
+    {
         long count = 0;
-        foreach (IReadOnlyList<QueueJob> page in cmdlet.Enumerate(token => client.ListJobsAsync(queue, filter, max, token)))
+        foreach (IReadOnlyList<QueueJob> page in cmdlet.Enumerate(list))
         {
             count += page.Count;
             if (count > WiberClient.JobsPerRequest)
             {
-                cmdlet.Progress($"Listing the jobs of queue {queue}", $"{count} jobs so far");
+                cmdlet.Progress($"Listing the jobs of {subject}", $"{count} jobs so far");
             }
 
             foreach (QueueJob job in page)

@@ -19,6 +19,10 @@ namespace Wiber.PowerShell.Jobs;
 ///
 /// Pipe the jobs to Receive-WiberJob -Wait, Wait-WiberJob, Get-WiberJob or Stop-WiberJob. A delayed job is Postponed until
 /// it is due, and Restart-WiberJob runs it early.
+///
+/// With -Parent or -After, the jobs join the run of another job. Each is identified by the parent and -Id, or else its position,
+/// so a parent that runs again starts no job twice. If such a job exists with another payload, the error RunConflict occurs after
+/// the other jobs are started. A handler's output has only the number of these jobs.
 /// </remarks>
 /// <example>
 /// <code>New-WiberQueue squares
@@ -32,6 +36,14 @@ namespace Wiber.PowerShell.Jobs;
 /// $job | Stop-WiberJob</code>
 /// Starts a job that is due in two hours, and cancels it.
 /// </example>
+/// <example>
+/// <code>'batches', 'items', 'totals' | ForEach-Object { New-WiberQueue $_ }
+/// Register-WiberHandler batches { 1..3 | Start-WiberJob items -Parent $_; Start-WiberJob totals -After $_ }
+/// Register-WiberHandler items { $_.Payload }
+/// Register-WiberHandler totals { "$($_.Run.Dead) items failed" }
+/// Start-WiberJob batches | Wait-WiberJob -WholeRun</code>
+/// Splits a job into three, runs a last job after them, and waits for all five.
+/// </example>
 [Cmdlet(VerbsLifecycle.Start, "WiberJob", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
 [OutputType(typeof(WiberJob))]
 public sealed class StartWiberJobCommand : ClusterCommand
@@ -44,6 +56,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
     private readonly DroppedDuplicates _dropped = new();
     private MessageArguments _given = MessageArguments.None;
     private MessageTemplate? _template;
+    private ParentJob? _parent;
     private SendLanes? _lanes;
     private SendLane? _lane;
     private long _lastWrite;
@@ -58,7 +71,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
 
     /// <summary>Specifies the payload: an object, a number, a string or a byte array. Default: an empty string.</summary>
     [Parameter(Position = 1, ValueFromPipeline = true)]
-    [Alias("Payload")]
+    [Alias("Payload", "P", "Pa")] // -Parent would make these abbreviations ambiguous.
     public object? InputObject { get; set; } = "";
 
     /// <summary>
@@ -83,7 +96,25 @@ public sealed class StartWiberJobCommand : ClusterCommand
     /// <summary>Specifies when the job is due, as a timestamp or a script block such as { $_.Due }.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [Alias("A")] // -After would make this abbreviation ambiguous.
     public object? At { get; set; }
+
+    /// <summary>Specifies the parent, whose run the jobs join: $_ in a handler, a job, or QUEUE/ID.</summary>
+    [Parameter]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public object? Parent { get; set; }
+
+    /// <summary>
+    /// Specifies a parent like -Parent. The jobs wait until no other job of its run is unfinished, whatever their outcomes. Their
+    /// handler receives the counts in $_.Run.
+    /// </summary>
+    [Parameter]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public object? After { get; set; }
 
     /// <summary>
     /// Specifies the cluster's configuration file, or node addresses such as 'http://10.0.0.1:9101, http://10.0.0.2:9101'. Default: the
@@ -103,12 +134,13 @@ public sealed class StartWiberJobCommand : ClusterCommand
     {
         _given = MessageArguments.Of(MyInvocation, PartParameters);
         _template = new MessageTemplate(new PayloadWriter(asJson: false, depth: null, WarnOnce) { IsJob = true }, WarnOnce);
+        _parent = ReadParent();
         ClusterConnection connection = Connect();
         QueueDescription queue = Await(token => connection.Client.GetQueueAsync(Queue, token));
         if (ShouldProcess($"queue {Queue}, cluster of {connection.ConfigOrAddresses}", "Start jobs"))
         {
             _lanes = new SendLanes(Session.Id, Acks.Quorum, StopToken);
-            _lane = _lanes.Find(connection, queue.Topic, partition: null, queue);
+            _lane = _lanes.Find(connection, queue.Topic, partition: null, queue, _parent);
             _lastWrite = Stopwatch.GetTimestamp();
         }
     }
@@ -142,6 +174,11 @@ public sealed class StartWiberJobCommand : ClusterCommand
             WriteJobs(lane);
         }
 
+        if (_parent is not null && _dropped.ChildProblem is { } conflict)
+        {
+            throw new WiberApiException(WiberErrorCodes.RunConflict, 409, conflict);
+        }
+
         if (_dropped.Warning is { } warning)
         {
             WriteWarning($"{warning}. Start the job again with a new ID.");
@@ -158,6 +195,30 @@ public sealed class StartWiberJobCommand : ClusterCommand
         _lanes?.Close();
         base.DisposeConnections();
     }
+
+    /// <summary>
+    /// Identifies a job by its type name, because a row that is passed by mistake can have a queue and an ID too.
+    /// </summary>
+    private static string NameOf(object parent)
+    {
+        var given = PSObject.AsPSObject(parent);
+        return given.BaseObject as string
+            ?? (IsA<WiberJob>() ? NameWith(nameof(WiberJob.Queue))
+            : IsA<WiberGroupMessage>() ? NameWith(nameof(WiberGroupMessage.Group))
+            : throw CommandException.InvalidArgument(
+                $"a parent must be the $_ of a handler, a job, or QUEUE/ID, not a {given.BaseObject.GetType().Name}",
+                "Inside ForEach-Object, $_ is the current item, so save the handler's $_ in a variable first."));
+
+        bool IsA<T>() => given.TypeNames is [var name, ..] && name.EndsWith(typeof(T).FullName!, StringComparison.Ordinal);
+        string NameWith(string queue) =>
+            ParentJob.NameOf($"{given.Properties[queue]?.Value}", $"{given.Properties[nameof(Id)]?.Value}");
+    }
+
+    private ParentJob? ReadParent() =>
+        After is null ? Parent is null ? null : new(NameOf(Parent), WaitsForRun: false)
+        : (Parent ?? Delay ?? At) is null ? new(NameOf(After), WaitsForRun: true)
+        : throw CommandException.InvalidArgument(
+            "-After cannot be combined with -Parent, -Delay or -At", "Specify only one of them.");
 
     private OutgoingMessage? CreateMessage(SendLane lane)
     {
@@ -224,7 +285,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
                 WarnOnce(nameof(WiberJobState.Unknown), "An ID belongs to a message that the queue will not run. Start the job with a new ID.");
             }
 
-            WriteObject(new WiberJob(job, lane.Cluster));
+            WriteObject(new WiberJob(job, lane.Cluster) { IsNewChild = _parent is not null });
         }
 
         _lastWrite = Stopwatch.GetTimestamp();

@@ -5,7 +5,9 @@ using Wiber.Client.Text;
 
 namespace Wiber.PowerShell.Jobs;
 
-/// <summary>A job of a queue. Control characters are escaped, except in the names that select it: Queue, Id and Key.</summary>
+/// <summary>
+/// A job of a queue. Control characters are escaped, except in the names that select jobs, such as Queue and Id.
+/// </summary>
 public sealed class WiberJob
 {
     private const int StatusCharsMax = 100;
@@ -71,8 +73,19 @@ public sealed class WiberJob
     /// <summary>The latest Write-Progress or line of output of a running job, or null.</summary>
     public string? Progress => Escape(_job.Progress);
 
-    /// <summary>The progress, or else the last error in one line, or null.</summary>
-    public string? StatusMessage => Progress ?? (_job.LastError is { } error ? Escape(JobError.Summarize(error, StatusCharsMax)) : null);
+    /// <summary>The progress, the last error in one line, or the run that the job waits for; or null.</summary>
+    public string? StatusMessage => Escape(_job.DescribeLatest(StatusCharsMax));
+
+    /// <summary>The run that the job was started in, as -Run takes it, or null.</summary>
+    public string? Parent => _job.Parent;
+
+    /// <summary>The run that a postponed job waits for, or null.</summary>
+    public string? WaitsFor => _job.WaitsFor;
+
+    /// <summary>
+    /// The outcome and counts of the run that begins with this job, or null if it has no children and no schedule.
+    /// </summary>
+    public RunSummary? Run => _job.Run;
 
     /// <summary>When a waiting job was published, a running job was leased, or an unsuccessful job ended.</summary>
     public DateTimeOffset? Since => _job.Since;
@@ -91,6 +104,9 @@ public sealed class WiberJob
 
     /// <summary>The cluster, as -Config takes it.</summary>
     public string Config { get; }
+
+    /// <summary>Whether Start-WiberJob has returned the job for -Parent or -After.</summary>
+    internal bool IsNewChild { get; init; }
 
     /// <summary>The record describes an earlier attempt while the job runs again, or if its last worker was killed.</summary>
     private JobAttempt? LatestAttempt => _job.LastAttempt is { } last && last.Number >= _job.Attempts ? last : null;
@@ -126,7 +142,7 @@ public enum WiberJobState
     /// <summary>The job failed, and waits for its next attempt.</summary>
     Retrying,
 
-    /// <summary>The job was started with a delay, or its handler postponed it.</summary>
+    /// <summary>The job was started with a delay, waits for a run, or was postponed by its handler.</summary>
     Postponed,
 
     /// <summary>The job succeeded.</summary>

@@ -40,7 +40,8 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
 
     /// <summary>Returns the lane to a destination, and opens it for the first message. With a queue, the messages are its jobs.</summary>
     /// <exception cref="CommandException">There are too many.</exception>
-    public SendLane Find(ClusterConnection connection, string topic, int? partition, QueueDescription? queue = null)
+    public SendLane Find(
+        ClusterConnection connection, string topic, int? partition, QueueDescription? queue = null, ParentJob? parent = null)
     {
         (string, string, int?) key = (connection.ConfigOrAddresses, topic, partition);
         if (_lanes.TryGetValue(key, out SendLane? lane))
@@ -58,8 +59,8 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
             connection.ConfigOrAddresses,
             async (messages, token) => (++requests, partition, messages) switch
             {
-                _ when queue is not null && messages.Any(message => message.IsDelayed) =>
-                    await connection.Client.PublishJobsAsync(queue, messages, token).ConfigureAwait(false),
+                _ when queue is not null && (parent is not null || messages.Any(message => message.IsDelayed)) =>
+                    await connection.Client.PublishJobsAsync(queue, parent, messages, token).ConfigureAwait(false),
                 (1, null, [{ Key: null, KeyBytes: null } first]) =>
                     [await connection.LoopRouter.PublishAsync(topic, first, acks, token).ConfigureAwait(false)],
                 (_, _, [var only]) => [await connection.Client.PublishAsync(topic, only, acks, partition, token).ConfigureAwait(false)],

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Parameters;
 
@@ -149,6 +150,11 @@ public sealed class WiberGroupMessage : WiberMessage
 
     /// <summary>The number of this attempt, starting at 1.</summary>
     public int Attempt => Math.Max(1, Stored.Attempt);
+
+    /// <summary>
+    /// For a job that was started with -After, the outcome and counts of the run that it waited for; otherwise null.
+    /// </summary>
+    public RunSummary? Run => Stored.Run;
 
     /// <summary>Whether the message belongs to a dry run.</summary>
     internal bool IsPreview { get; init; }

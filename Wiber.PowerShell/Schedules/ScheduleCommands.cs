@@ -19,6 +19,10 @@ namespace Wiber.PowerShell.Schedules;
 /// <code>Get-WiberSchedule night* | Format-List</code>
 /// Shows all properties of some schedules.
 /// </example>
+/// <example>
+/// <code>(Get-WiberSchedule nightly).RecentRuns</code>
+/// Shows the outcome, duration and counts of the last ten runs.
+/// </example>
 [Cmdlet(VerbsCommon.Get, "WiberSchedule")]
 [OutputType(typeof(WiberSchedule))]
 public sealed class GetWiberScheduleCommand : ClusterCommand
@@ -100,7 +104,7 @@ public sealed class ResumeWiberScheduleCommand : ScheduleCommand
 }
 
 /// <summary>Publishes the message of a schedule now.</summary>
-/// <remarks>The schedule may be paused. Its next run does not change.</remarks>
+/// <remarks>The schedule may be paused. Its next run does not change. The cmdlet warns if an earlier run is unfinished.</remarks>
 /// <example>
 /// <code>Start-WiberSchedule nightly</code>
 /// Runs a schedule now.
@@ -118,7 +122,11 @@ public sealed class StartWiberScheduleCommand : ScheduleCommand
     public SwitchParameter PassThru { get; set; }
 
     internal override void ProcessInput() => ForEach("Run now", PassThru, (connection, name) =>
-        new WiberSendResult(Await(token => connection.Client.RunScheduleAsync(name, token)), connection.ConfigOrAddresses));
+    {
+        PublishAnswer run = Await(token => connection.Client.RunScheduleAsync(name, token));
+        Advise(run.OverlapWarning);
+        return new WiberSendResult(run, connection.ConfigOrAddresses);
+    });
 }
 
 /// <summary>Removes schedules.</summary>

@@ -25,7 +25,7 @@ public sealed class WiberSchedule
     /// <summary>What is published after downtime.</summary>
     public MissedRuns Missed => _schedule.Missed;
 
-    /// <summary>Whether occurrences are skipped while the previous run is unfinished.</summary>
+    /// <summary>Whether occurrences are skipped while an earlier run is unfinished.</summary>
     public bool SkipIfUnfinished => _schedule.SkipIfUnfinished;
 
     /// <summary>The number of occurrences that were skipped for that reason.</summary>
@@ -43,11 +43,11 @@ public sealed class WiberSchedule
     /// <summary>The time of the last message, or null.</summary>
     public DateTimeOffset? LastRun => _schedule.LastRun;
 
-    /// <summary>The state of the last run's job, or null if no queue runs it.</summary>
+    /// <summary>The state of the last run, including the children of its job, or null if no queue runs it.</summary>
     public WiberJobState? LastOutcome =>
         RecentRuns is [var last, ..] && Enum.TryParse(last.State, ignoreCase: true, out WiberJobState state) ? state : null;
 
-    /// <summary>The last ten runs and their states, newest first. Get-WiberJob -Run takes their IDs.</summary>
+    /// <summary>The last ten runs with their states and counts, newest first. Get-WiberJob -Run takes their IDs.</summary>
     public IReadOnlyList<ScheduleRun> RecentRuns => _schedule.RecentRuns;
 
     /// <summary>The token that created the schedule, or null.</summary>

@@ -31,7 +31,7 @@ internal static class JobsText
                     : null),
                 Cell.Of(job.Time?.UtcDateTime.ToString(width is null ? "s" : "MM-dd HH:mm", CultureInfo.InvariantCulture)),
                 new Cell(TextColumns.Truncate(job.Preview?.ReplaceLineEndings(" ") ?? "-", width ?? PayloadWidthMax)),
-                DescribeLatest(job) with { Tone = Tone.Faint });
+                Cell.Of(job.DescribeLatest()) with { Tone = Tone.Faint });
         }
 
         string[] queue = needsQueue ? [] : ["queue"];
@@ -64,6 +64,16 @@ internal static class JobsText
         yield return ("worker", worker);
         yield return ("retry at", job.NextRetry is { } next ? formatTime(next) : null);
         yield return ("payload", job.LongPreview ?? job.Preview);
+        if ((job.WaitsFor ?? job.Parent) is { } parent)
+        {
+            yield return (job.WaitsFor is null ? "parent" : "waits for", parent);
+        }
+
+        if (job.Run is { } run)
+        {
+            yield return ("run", $"{run.State}: {run}");
+        }
+
         if (job.Progress is { } progress)
         {
             yield return ("progress", progress);
@@ -86,10 +96,27 @@ internal static class JobsText
         }
     }
 
-    /// <summary>Returns a job's progress, or else its last error, as one line.</summary>
-    public static Cell DescribeLatest(QueueJob job) => Cell.Of(job.Progress ?? (job.LastError is { } error ? JobError.Summarize(error) : null));
+    /// <summary>Returns a run's outcome, as in "split/a is dead after 2m 5s: 3 dead, 1998 done".</summary>
+    public static string Describe(RunSummary run) =>
+        TerminalText.Escape($"{run.Id} is {run.State} after {DurationOf(run, DateTimeOffset.UtcNow)}: {run}");
 
-    /// <summary>Returns the states of a schedule's recent runs, such as "last run dead; earlier: 1 dead, 8 done".</summary>
+    /// <summary>
+    /// Returns a row of a schedule's history: the time, state, duration, all jobs, done jobs, dead jobs and ID.
+    /// </summary>
+    public static Cell[] ToRow(ScheduleRun run, DateTimeOffset now) =>
+    [
+        new Cell(run.Time.UtcDateTime.ToString("MM-dd HH:mm", CultureInfo.InvariantCulture), Tone.Faint),
+        Cell.Of(run.State) with { Tone = ToneOf(JobStatusNames.Parse(run.State)) },
+        Cell.Of(run.Run is null ? null : DurationOf(run.Run, now)),
+        Cell.Of(run.Run?.Total),
+        Cell.Of(run.Run?.Done),
+        Cell.Of(run.Run?.Dead) with { Tone = run.Run?.Dead > 0 ? Tone.Bad : Tone.Plain },
+        new Cell(run.Id),
+    ];
+
+    /// <summary>
+    /// Returns the states of a schedule's recent runs, such as "last run dead (3 dead, 98 done); earlier: 1 dead, 8 done".
+    /// </summary>
     public static Cell DescribeRuns(Schedule schedule)
     {
         if (schedule.RecentRuns.Select(run => run.State).OfType<string>().ToArray() is not [var last, .. var earlier])
@@ -98,9 +125,14 @@ internal static class JobsText
         }
 
         string counts = string.Join(", ", earlier.Order(StringComparer.Ordinal).CountBy(state => state).Select(each => $"{each.Value} {each.Key}"));
-        return new Cell($"last run {last}{(earlier.Length == 0 ? "" : $"; earlier: {counts}")}", ToneOf(JobStatusNames.Parse(last)));
+        string jobs = schedule.RecentRuns[0].Run is { Total: > 1 } latest ? $" ({latest})" : "";
+        return new Cell(
+            $"last run {last}{jobs}{(earlier.Length == 0 ? "" : $"; earlier: {counts}")}", ToneOf(JobStatusNames.Parse(last)));
     }
 
     public static Tone ToneOf(JobStatus? status) =>
         status is JobStatus.Dead or JobStatus.Expired ? Tone.Bad : status == JobStatus.Retrying ? Tone.Warning : Tone.Plain;
+
+    private static string DurationOf(RunSummary run, DateTimeOffset now) =>
+        Quantity.RoughTime((long)run.Measure(now).TotalMilliseconds);
 }

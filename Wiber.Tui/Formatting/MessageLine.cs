@@ -80,6 +80,10 @@ internal static class JsonLine
 
     public static string Of(QueueJob job) => Write(job, Api.QueueJob);
 
+    public static string Of(RunSummary run) => Write(run, Api.RunSummary);
+
+    public static string Of(ScheduleRun run) => Write(run, Api.ScheduleRun);
+
     public static string Of(QueueDescription queue) => Write(queue, Api.QueueDescription);
 
     public static string Of(JobOutput output) => Write(output, Api.JobOutput);

@@ -33,6 +33,12 @@ internal static class MessageEnvironment
         Add("GROUP", group);
         Add("ATTEMPT", message.Attempt.ToString(CultureInfo.InvariantCulture));
         Add("ID", message.Id);
+        Add("JOB", message.JobName);
+        Add("RUN_ID", message.Run?.Id);
+        Add("RUN_STATE", message.Run?.State);
+        Add("RUN_DONE", message.Run?.Done.ToString(CultureInfo.InvariantCulture));
+        Add("RUN_DEAD", message.Run?.Dead.ToString(CultureInfo.InvariantCulture));
+        Add("RUN_CANCELLED", message.Run?.Cancelled.ToString(CultureInfo.InvariantCulture));
         Add("KEY", message.Key);
         Add("KEY_BASE64", message.KeyBytes is { } key ? Convert.ToBase64String(key.Span) : null);
         Add("SENDER", message.Sender);

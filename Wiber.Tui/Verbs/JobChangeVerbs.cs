@@ -13,42 +13,56 @@ internal static class JobChangeVerbs
 
     private delegate Task<IReadOnlyList<QueueJob>> Change(JobControl control, IReadOnlyList<QueueJob> jobs);
 
+    private delegate IAsyncEnumerable<IReadOnlyList<QueueJob>> ListRun(RunJobs run);
+
     public static Verb CreateCancel() => new("cancel", "Cancel jobs, even while they run.", """
         A running job is cancelling until its worker has stopped it. Other queues and groups still receive its message. The
         command also discards dead jobs. It fails if a job that you specify by position or ID is done or expired.
+        With --run and no queue, it cancels the whole run, so that a job that waits for the run does not start.
 
         Examples:
           wiber jobs cancel render videos@41 videos@42
           wiber jobs cancel render --state retrying
+          wiber jobs cancel --run nightly
         """);
 
     public static Verb CreateRetry() => new("retry", "Run retrying, postponed, delayed or dead jobs now.", """
         A dead job gets all of its attempts again. A job that is done, cancelled or expired cannot be retried.
+        With --run and no queue, the command retries the dead and retrying jobs of the run in all queues.
 
         Examples:
           wiber jobs retry render --id intro.mp4
           wiber jobs retry render --state dead
+          wiber jobs retry --run nightly
         """);
 
-    public static Task<int> CancelAsync(CommandContext context, WiberClient client, string queue, JobSelection selection) => RunAsync(
+    public static Task<int> CancelAsync(
+        CommandContext context, WiberClient client, string? queue, JobSelection selection) => RunAsync(
         context, client, queue, selection, "cancelled",
+        run => run.ListToCancelAsync(context.CancellationToken),
         (control, jobs) => control.CancelAsync([.. jobs.Select(job => job.ToRange())], context.CancellationToken));
 
-    public static Task<int> RetryAsync(CommandContext context, WiberClient client, string queue, JobSelection selection) =>
-        RunAsync(context, client, queue, selection, "retried", (control, jobs) => control.RetryAsync(jobs, context.CancellationToken));
+    public static Task<int> RetryAsync(
+        CommandContext context, WiberClient client, string? queue, JobSelection selection) => RunAsync(
+        context, client, queue, selection, "retried",
+        run => run.ListToRetryAsync(context.CancellationToken),
+        (control, jobs) => control.RetryAsync(jobs, context.CancellationToken));
 
     private static async Task<int> RunAsync(
-        CommandContext context, WiberClient client, string queue, JobSelection selection, string effect, Change change)
+        CommandContext context, WiberClient client, string? queue, JobSelection selection,
+        string effect, ListRun list, Change change)
     {
-        var control = new JobControl(client, queue, _ => { });
-        var printer = new JobPrinter(context) { TerminalRowsMax = JobsVerb.TableRows };
+        var printer = new JobPrinter(context, needsQueue: queue is null) { TerminalRowsMax = JobsVerb.TableRows };
         (ErrorList errors, ErrorList finished) = (new(), new());
         long matchCount = 0;
         try
         {
             using var progress = new ProgressLine(context.Streams) { IsHidden = printer.IsVisible };
-            await foreach (IReadOnlyList<QueueJob> page in selection.ReadAsync(client, context, queue))
+            await foreach (IReadOnlyList<QueueJob> page in queue is null
+                ? list(new RunJobs(client, selection.ReadFilter(context.Arguments)))
+                : selection.ReadAsync(client, context, queue))
             {
+                var control = new JobControl(client, page[0].Queue, _ => { });
                 matchCount += page.Count;
                 IReadOnlyList<QueueJob> states = await change(control, page);
                 printer.Add(states.Where(job => !control.Errors.ContainsKey(job)));
@@ -73,7 +87,7 @@ internal static class JobChangeVerbs
 
         if (matchCount == 0)
         {
-            context.Error.WriteLine($"wiber: queue {queue} has no matching job");
+            context.Error.WriteLine($"wiber: {selection.Describe(context.Arguments, queue)} has no matching job");
         }
         else if (printer.IsTruncated)
         {

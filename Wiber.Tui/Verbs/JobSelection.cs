@@ -21,7 +21,8 @@ internal sealed class JobSelection
 
     private readonly Option<string?> _run = new("--run")
     {
-        Description = "Select the jobs of a schedule's run: the run's ID, or the schedule's name for its latest run.",
+        Description = "Select the jobs of a run: a schedule's name for its latest run, an ID from wiber schedule history, "
+            + "or a parent as QUEUE/ID.",
         HelpName = "RUN",
     };
 
@@ -40,18 +41,28 @@ internal sealed class JobSelection
 
     private Option[] Filters => [_state, _key, _id, _run, _since, _until];
 
-    /// <summary>Also accepts positions, as an alternative to the filters.</summary>
-    public void AddPositions(Verb verb, bool isRequired)
+    /// <summary>Adds the queue, which a run can replace, and the positions as an alternative to the filters.</summary>
+    public Argument<string?> AddArguments(Verb verb, bool isRequired)
     {
+        var queue = new Argument<string?>("QUEUE")
+        {
+            Description = "The queue. Omit it with --run to include all queues.", Arity = ArgumentArity.ZeroOrOne,
+        };
+        verb.Arguments.Add(queue);
         verb.Arguments.Add(_positions);
         verb.Validators.Add(result =>
         {
             bool hasFilter = Filters.Any(filter => result.GetResult(filter) is not null);
-            if (result.GetResult(_positions) is { Tokens.Count: > 0 } ? hasFilter : isRequired && !hasFilter)
+            if (result.GetResult(queue) is not { Tokens.Count: > 0 } && result.GetResult(_run) is null)
+            {
+                result.AddError("specify QUEUE, or a run with --run");
+            }
+            else if (result.GetResult(_positions) is { Tokens.Count: > 0 } ? hasFilter : isRequired && !hasFilter)
             {
                 result.AddError("specify either the positions of the jobs, or --state, --key, --id, --run, --since or --until");
             }
         });
+        return queue;
     }
 
     public JobFilter ReadFilter(ParseResult arguments) => new()
@@ -64,11 +75,15 @@ internal sealed class JobSelection
         Until = arguments.GetValue(_until),
     };
 
+    /// <summary>Returns the queue or the run, as the subject of a message.</summary>
+    public string Describe(ParseResult arguments, string? queue) =>
+        queue is null ? $"run {arguments.GetValue(_run)}" : $"queue {queue}";
+
     /// <summary>Reads the jobs at the specified positions, or else those that match the filters. No page is empty.</summary>
     /// <exception cref="CommandException">A position is invalid, or no job has the specified ID.</exception>
-    public async IAsyncEnumerable<IReadOnlyList<QueueJob>> ReadAsync(WiberClient client, CommandContext context, string queue)
+    public async IAsyncEnumerable<IReadOnlyList<QueueJob>> ReadAsync(WiberClient client, CommandContext context, string? queue)
     {
-        if (context.Arguments.GetValue(_positions) is [_, ..] positions)
+        if (queue is not null && context.Arguments.GetValue(_positions) is [_, ..] positions)
         {
             yield return await client.SendJobsAsync(
                 queue, "status", [.. positions.Select(JobPosition.Parse).Distinct()], context.CancellationToken);
@@ -76,8 +91,11 @@ internal sealed class JobSelection
         }
 
         bool hasMatch = false;
-        await foreach (IReadOnlyList<QueueJob> page in client
-            .ListJobsAsync(queue, ReadFilter(context.Arguments), long.MaxValue, context.CancellationToken).Where(page => page.Count > 0))
+        JobFilter filter = ReadFilter(context.Arguments);
+        IAsyncEnumerable<IReadOnlyList<QueueJob>> pages = queue is null
+            ? new RunJobs(client, filter).ListAsync(long.MaxValue, context.CancellationToken)
+            : client.ListJobsAsync(queue, filter, long.MaxValue, context.CancellationToken);
+        await foreach (IReadOnlyList<QueueJob> page in pages.Where(page => page.Count > 0))
         {
             hasMatch = true;
             yield return page;
@@ -98,14 +116,17 @@ internal sealed class JobSelection
         return ended;
     }
 
+    public bool IsEmpty(ParseResult arguments) =>
+        arguments.GetValue(_positions) is not [_, ..] && ReadFilter(arguments) == default;
+
     /// <summary>Whether the command names single jobs.</summary>
     public bool IsExact(ParseResult arguments) => arguments.GetValue(_positions) is [_, ..] || arguments.GetValue(_id) is not null;
 
-    private void RequireMatch(ParseResult arguments, string queue, bool hasMatch)
+    private void RequireMatch(ParseResult arguments, string? queue, bool hasMatch)
     {
         if (!hasMatch && arguments.GetValue(_id) is { } id)
         {
-            throw new CommandException(ExitCode.Failed, $"queue {queue} has no matching job with the ID \"{id}\"");
+            throw new CommandException(ExitCode.Failed, $"{Describe(arguments, queue)} has no matching job with the ID \"{id}\"");
         }
     }
 }

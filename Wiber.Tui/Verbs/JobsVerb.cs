@@ -16,16 +16,17 @@ internal static class JobsVerb
 {
     public const int TableRows = 100;
 
-    private delegate Task<int> SelectionAction(CommandContext context, WiberClient client, string queue, JobSelection selection);
+    private delegate Task<int> SelectionAction(CommandContext context, WiberClient client, string? queue, JobSelection selection);
 
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("jobs", "List, cancel, retry and wait for the jobs of queues.", """
-            Without a subcommand, lists the unfinished jobs. With a filter, it also lists jobs that have ended.
+            Without a subcommand, lists the unfinished jobs. With a filter, it also lists jobs that have ended. With --run and no
+            queue, it lists the run's jobs in all queues, with the failures first.
             A terminal shows the columns that fit, and below each job its progress or last error.
             With --json, prints one line per job: {"queue", "topic", "topicNumber", "partition", "offset", "state", "id", "key",
             "preview", "attempts", "worker", "since", "nextRetry", "lastError"}, plus "client", "failedAt", "progress",
-            "lastAttempt", "changedBy" and "changedAt" where they apply.
+            "lastAttempt", "changedBy", "changedAt", "parent", "waitsFor" and "run" where they apply.
 
             Examples:
               wiber jobs render
@@ -82,11 +83,14 @@ internal static class JobsVerb
         queues = queues.Contains(queue) ? [queue!] : queues;
         int limit = (int?)max ?? (context.Streams.IsOutputTerminal ? TableRows : int.MaxValue);
         JobFilter filter = selection.ReadFilter(context.Arguments);
+        RunJobs? run = filter.Run is null || queues.Contains(queue) ? null : new(client, filter);
         var printer = new JobPrinter(context, needsQueue: !queues.Contains(queue));
         using (var progress = new ProgressLine(context.Streams) { IsHidden = printer.IsVisible })
         {
-            await foreach (IReadOnlyList<QueueJob> page in queues.ToAsyncEnumerable()
-                .SelectMany(name => client.ListJobsAsync(name, filter, limit - printer.Count, context.CancellationToken)))
+            IAsyncEnumerable<IReadOnlyList<QueueJob>> pages = run?.ListAsync(limit, context.CancellationToken)
+                ?? queues.ToAsyncEnumerable()
+                    .SelectMany(name => client.ListJobsAsync(name, filter, limit - printer.Count, context.CancellationToken));
+            await foreach (IReadOnlyList<QueueJob> page in pages)
             {
                 printer.Add(page);
                 progress.Show(new ProgressReport($"jobs listed so far: {printer.Count}", null));
@@ -94,6 +98,11 @@ internal static class JobsVerb
         }
 
         printer.Finish();
+        if (!context.IsJson && run?.Summary is { } summary)
+        {
+            context.Error.WriteLine($"wiber: {JobsText.Describe(summary)}");
+        }
+
         if (max is null && printer.Count == limit)
         {
             context.Error.WriteLine($"wiber: these are the first {limit} jobs; use --max to list more");
@@ -146,12 +155,13 @@ internal static class JobsVerb
         Add(runner, parent, verb, needsSelection: true, async (context, client, queue, selection) =>
         {
             (bool hasMatch, bool isComplete) = (false, true);
-            var control = new JobControl(client, queue, _ => { });
-            await foreach (IReadOnlyList<QueueJob> page in selection.ReadAsync(client, context, queue))
+            await foreach (QueueJob[] page in selection.ReadAsync(client, context, queue)
+                .SelectMany(page => page.GroupBy(job => job.Queue, (_, jobs) => jobs.ToArray())))
             {
-                hasMatch |= page.Count > 0;
+                hasMatch = true;
                 if (context.Arguments.GetValue(onlyOutput))
                 {
+                    var control = new JobControl(client, page[0].Queue, _ => { });
                     await foreach ((QueueJob job, JobOutput? output) in control.AddOutputsAsync(page, context.CancellationToken))
                     {
                         isComplete &= await JobOutputPrinter.PrintAsync(context, job, output);
@@ -170,7 +180,7 @@ internal static class JobsVerb
 
             if (!hasMatch)
             {
-                context.Error.WriteLine($"wiber: queue {queue} has no matching job");
+                context.Error.WriteLine($"wiber: {selection.Describe(context.Arguments, queue)} has no matching job");
             }
 
             return isComplete && (hasMatch || !context.Arguments.GetValue(onlyOutput)) ? ExitCode.Done : ExitCode.Failed;
@@ -185,9 +195,14 @@ internal static class JobsVerb
             If the queue has not had a worker yet, waits for one. Prints the counts and the jobs that did not succeed,
             or with --json every job. Exits with 0 if all are done, 1 if not, and 3 after --within.
 
+            With --whole-run, or with --run and no queue, waits for children and theirs too. It then prints the counts and
+            failures of each run, or with --json {"id", "state", "unfinished", "done", "dead", "cancelled", "startedAt",
+            "endedAt"}.
+
             Examples:
               wiber jobs wait render
               wiber jobs wait render --id intro.mp4 --within 10m
+              wiber jobs wait --run nightly
             """);
         var within = new Option<long?>("--within")
         {
@@ -195,10 +210,17 @@ internal static class JobsVerb
             HelpName = "TIME",
             CustomParser = QuantityRule.Time("--within", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
         };
+        var wholeRun = new Option<bool>("--whole-run") { Description = "Wait for the run that begins with each selected job." };
         verb.Options.Add(within);
+        verb.Options.Add(wholeRun);
         Add(runner, parent, verb, needsSelection: false, async (context, client, queue, selection) =>
         {
             TimeSpan? timeout = context.Arguments.GetValue(within) is > 0 and { } ms ? TimeSpan.FromMilliseconds(ms) : null;
+            if (queue is null || context.Arguments.GetValue(wholeRun))
+            {
+                return await RunWait.RunAsync(context, client, queue, selection, timeout);
+            }
+
             IReadOnlyList<QueueJob> ended;
             using (var progress = new ProgressLine(context.Streams))
             {
@@ -229,10 +251,8 @@ internal static class JobsVerb
 
     private static void Add(CommandRunner runner, Verb parent, Verb verb, bool needsSelection, SelectionAction run)
     {
-        var queue = new Argument<string>("QUEUE") { Description = "The queue." };
-        verb.Arguments.Add(queue);
         var selection = new JobSelection(verb);
-        selection.AddPositions(verb, needsSelection);
+        Argument<string?> queue = selection.AddArguments(verb, needsSelection);
         verb.Validators.Add(result =>
         {
             // A filter of the list would be ignored, so the command would act on more jobs than intended.
@@ -244,7 +264,7 @@ internal static class JobsVerb
         });
         runner.Bind(verb, context =>
         {
-            string name = context.Arguments.GetRequiredValue(queue);
+            string? name = context.Arguments.GetValue(queue);
             return RunAsync(context, name, client => run(context, client, name, selection));
         });
         parent.Subcommands.Add(verb);

@@ -23,28 +23,67 @@ internal static class QueueStartVerb
             With --wait, prints the jobs' output instead, in input order except for jobs that are retried. It exits with 1 if a job does
             not succeed, or if its kept output is missing or truncated. Ctrl+C ends only the wait.
 
+            With --parent or --after, the jobs join the run of another job. Each is identified by the parent and its ID, or else
+            its position, so a parent that runs again starts no job twice. If such a job exists with another payload, the command
+            starts the other jobs, and exits with 1.
+
             Examples:
               wiber queue start reports ana
               wiber queue start reports ana --id report-ana --delay 2h
               cat customers.txt | wiber queue start reports --wait
+              cat customers.txt | wiber queue start reports --parent batches/monday
+              wiber queue start summary done --after batches/monday
             """);
         Argument<string> name = QueueVerb.AddName(verb);
         var send = new SendOptions();
         var wait = new Option<bool>("--wait") { Description = "Wait until the jobs have ended, and print their output." };
+        var parent = new Option<string?>("--parent")
+        {
+            Description =
+                "Start the jobs in the run of this job, given as QUEUE/ID. A worker's program has it in WIBER_MESSAGE_JOB.",
+            HelpName = "JOB",
+        };
+        var after = new Option<string?>("--after")
+        {
+            Description =
+                "Like --parent, but the jobs wait until no other job of the run is unfinished, whatever their outcomes.",
+            HelpName = "JOB",
+        };
         verb.Arguments.Add(send.Text);
-        Array.ForEach<Option>([wait, send.File, send.Ndjson, send.Id, send.Key, send.ContentType, send.Delay, send.At], verb.Options.Add);
+        Array.ForEach<Option>(
+            [wait, send.File, send.Ndjson, send.Id, send.Key, send.ContentType, send.Delay, send.At, parent, after],
+            verb.Options.Add);
         send.AddRules(verb);
-        runner.Bind(verb, context => RunAsync(context, context.Arguments.GetRequiredValue(name), send, context.Arguments.GetValue(wait)));
+        verb.Validators.Add(result =>
+        {
+            if (result.GetResult(after) is not null
+                && ((Option[])[parent, send.Delay, send.At]).Any(each => result.GetResult(each) is not null))
+            {
+                result.AddError("--after cannot be combined with --parent, --delay or --at");
+            }
+            else if ((result.GetResult(parent) ?? result.GetResult(after))?.Tokens is [var job]
+                && ParentJob.Split(job.Value) is null)
+            {
+                result.AddError($"a parent must be QUEUE/ID, such as the value of WIBER_MESSAGE_JOB, not \"{job.Value}\"");
+            }
+        });
+        runner.Bind(verb, context =>
+        {
+            ParseResult given = context.Arguments;
+            ParentJob? run =
+                (given.GetValue(parent) ?? given.GetValue(after)) is { } job ? new(job, given.GetValue(after) is not null) : null;
+            return RunAsync(context, given.GetRequiredValue(name), run, send, given.GetValue(wait));
+        });
         return verb;
     }
 
-    private static async Task<int> RunAsync(CommandContext context, string name, SendOptions send, bool waits)
+    private static async Task<int> RunAsync(CommandContext context, string name, ParentJob? parent, SendOptions send, bool waits)
     {
         using WiberClient client = await context.ConnectAsync();
         QueueDescription queue = await client.GetQueueAsync(name, context.CancellationToken);
         var jobs = new List<JobRange>();
         var dropped = new DroppedDuplicates();
-        await PublishAsync(context, client, queue, send, results =>
+        await PublishAsync(context, client, queue, parent, send, results =>
         {
             dropped.Add(results);
             foreach (PublishAnswer result in results)
@@ -63,21 +102,23 @@ internal static class QueueStartVerb
             return context.Output.FlushAsync(context.CancellationToken);
         });
         bool hasFailed = waits && !await WaitAsync(context, client, queue, jobs);
-        int exitCode = SendVerb.Finish(context, dropped);
+        int exitCode = parent is not null && dropped.ChildProblem is { } conflict
+            ? throw new CommandException(ExitCode.Failed, conflict)
+            : SendVerb.Finish(context, dropped);
         return hasFailed ? ExitCode.Failed : exitCode;
     }
 
     private static async Task PublishAsync(
-        CommandContext context, WiberClient client, QueueDescription queue, SendOptions send,
+        CommandContext context, WiberClient client, QueueDescription queue, ParentJob? parent, SendOptions send,
         Func<IReadOnlyList<PublishAnswer>, Task> acknowledged)
     {
         var import = new MessageImport(queue.Topic)
         {
-            Template = send.Template(context.Arguments), Queue = queue, BinaryRemedy = "specify --content-type"
+            Template = send.Template(context.Arguments), Queue = queue, Parent = parent, BinaryRemedy = "specify --content-type"
         };
         if (await SendVerb.ReadSingleAsync(context, send, import) is { } single)
         {
-            await acknowledged(await client.PublishJobsAsync(queue, [single], context.CancellationToken));
+            await acknowledged(await client.PublishJobsAsync(queue, parent, [single], context.CancellationToken));
             return;
         }
 

@@ -85,6 +85,9 @@ internal static class QueueVerb
             program exits with 0. Otherwise the queue's policy decides when it runs again. Start several workers to share the jobs.
             See wiber run for the other variables, and for postponing, permanent failures and shutdown.
 
+            WIBER_MESSAGE_JOB names the job for wiber queue start --parent or --after. A job that waited for a run receives its
+            outcome in WIBER_MESSAGE_RUN_ID, _RUN_STATE, _RUN_DONE, _RUN_DEAD and _RUN_CANCELLED.
+
             Examples:
               wiber queue run reports -- ./export-report
               wiber queue run reports --parallel 4 --stdin -- python3 export.py

@@ -32,6 +32,15 @@ internal static class ScheduleVerb
         runner.Bind(verb, ListAsync);
         runner.Bind(list, ListAsync);
         verb.Subcommands.Add(list);
+        verb.Subcommands.Add(CreateChange(
+            runner,
+            "history",
+            "Show the outcome, duration and counts of a schedule's last ten runs.",
+            """
+            A run includes the children of its job. To list its jobs, use wiber jobs --run RUN. With --json, prints one line
+            per run: {"id", "time", "job", "queue", "state", "run"}.
+            """,
+            PrintHistoryAsync));
         verb.Subcommands.Add(CreateCreate(runner));
         verb.Subcommands.Add(CreateChange(
             runner,
@@ -46,7 +55,11 @@ internal static class ScheduleVerb
             "The occurrences during the pause are skipped.",
             async (context, client, name) => Print(context, await client.ResumeScheduleAsync(name, context.CancellationToken))));
         verb.Subcommands.Add(CreateChange(
-            runner, "run", "Publish a schedule's message now.", "The schedule may be paused. Its next run does not change.", RunAsync));
+            runner,
+            "run",
+            "Publish a schedule's message now.",
+            "The schedule may be paused. Its next run does not change. The command warns if an earlier run is unfinished.",
+            RunAsync));
         verb.Subcommands.Add(CreateRemove(runner));
         return verb;
     }
@@ -78,11 +91,11 @@ internal static class ScheduleVerb
             Description = "What to publish after downtime: the latest missed run (once), all of them, or none. Default: once.",
         };
         missed.AcceptOnlyFromAmong("once", "all", "none");
-        var skip = new Option<bool>("--skip-if-unfinished") { Description = "Skip occurrences while the previous run is unfinished." };
+        var skip = new Option<bool>("--skip-if-unfinished") { Description = "Skip occurrences while a run is unfinished." };
         var isQueue = new Option<bool>("--queue")
         {
-            Description = "TOPIC is a declared queue. The time zone defaults to the local one, and a run is skipped while the previous "
-                + "one is unfinished.",
+            Description = "TOPIC is a declared queue. The time zone defaults to the local one, and a run is skipped while an "
+                + "earlier one is unfinished.",
         };
         var paused = new Option<bool>("--paused") { Description = "Create the schedule paused." };
         var force = new Option<bool>("--force") { Description = "Replace a schedule that has the same name and other settings." };
@@ -192,6 +205,28 @@ internal static class ScheduleVerb
     {
         PublishAnswer run = await client.RunScheduleAsync(name, context.CancellationToken);
         context.Output.WriteLine(context.IsJson ? JsonLine.Of(run) : $"{run.Topic}[{run.Partition}]@{run.Offset}");
+        if (run.OverlapWarning is { } warning)
+        {
+            context.Error.WriteLine($"wiber: warning: {warning}");
+        }
+    }
+
+    private static async Task PrintHistoryAsync(CommandContext context, WiberClient client, string name)
+    {
+        Schedule schedule = (await client.GetSchedulesAsync(context.CancellationToken)).FirstOrDefault(each => each.Name == name)
+            ?? throw new CommandException(ExitCode.Failed, $"schedule \"{name}\" does not exist");
+        var table = new TextTable("time (UTC)", "state", ">duration", ">jobs", ">done", ">dead", "run");
+        foreach (ScheduleRun run in schedule.RecentRuns)
+        {
+            table.Add(JobsText.ToRow(run, DateTimeOffset.UtcNow));
+        }
+
+        foreach (string line in context.IsJson ? schedule.RecentRuns.Select(JsonLine.Of)
+            : schedule.RecentRuns.Count == 0 ? ["no runs"]
+            : table.Lines(context.Palette))
+        {
+            context.Output.WriteLine(line);
+        }
     }
 
     private static void Print(CommandContext context, Schedule schedule)

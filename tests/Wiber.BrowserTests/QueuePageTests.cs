@@ -166,6 +166,31 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         Assert.Empty(Browser.Complaints);
     }
 
+    [BrowserFact]
+    public async Task A_run_shows_its_counts_and_steers_jobs_of_several_queues()
+    {
+        WiberClient client = Cluster.Client;
+        await client.CreateQueueAsync("files");
+        await client.CreateQueueAsync("lines");
+        await client.CreateScheduleAsync("dawn", "0 2 29 2 *", "files", "a.csv");
+        string parent = $"files/{(await client.RunScheduleAsync("dawn")).Id}";
+        await client.StartChildrenAsync("lines", parent, ["first", "second"]);
+        await client.StartJobAfterAsync("files", parent, "summary");
+        await Cluster.WaitForCatchUpAsync();
+
+        IPage page = await Browser.OpenAsync("schedules?filter=dawn");
+        await page.Locator(".runs a").ClickAsync();
+        ILocator jobs = page.Locator(".job-panel:visible");
+        await Expect(jobs).ToContainTextAsync("waits for run dawn@");
+        await AxeCheck.PassOnDeskAndPhoneAsync(page, "a run");
+        await jobs.GetByLabel("Select all").CheckAsync();
+        await jobs.GetByText("Cancel jobs").ClickAsync();
+        await page.GetByRole(AriaRole.Dialog).GetByText("Cancel jobs").ClickAsync();
+
+        await Expect(page.Locator("#section-schedules .tile")).ToContainTextAsync(["cancelled Outcome", "4 Cancelled"]);
+        Assert.Empty(Browser.Complaints);
+    }
+
     private static JobFailure Failure(long offset) =>
         new() { Topic = Topic, Partition = 0, Offset = offset, Reason = "no light" };
 }

@@ -61,6 +61,7 @@ public sealed class WorkerTests(Guests guests, ITestOutputHelper output)
         { echo Customer,Amount; seq -f %g,10 2000; } > customers.csv
         echo {{Guest.Quote(Guide.Jobs.Block("Define the workers"))}} > workers.ps1
         echo {{Guest.Quote(File.ReadAllText(LocalMachine.InRepo("samples/Import-CheckedCsv.ps1")))}} > Import-CheckedCsv.ps1
+        echo '$args' | tee Send-Summary.ps1 > Send-Alert.ps1
         cat > Import-Row.ps1 << 'END'
         param([psobject] $Row)
         [IO.File]::WriteAllText("imported/$($Row.Customer)", '')

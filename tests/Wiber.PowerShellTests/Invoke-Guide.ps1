@@ -17,7 +17,7 @@ $pages = @{
     groups          = @{ Setup = { Add-DeadJob orders audit } }
     http            = @{ Blocks = 'DocumentedCurlTests' }
     installation    = @{ Nodes = 3; Fill = @{ ID = 'n1' } }
-    jobs            = @{ Blocks = 'Queues.Tests.ps1' }
+    jobs            = @{ Blocks = 'Runs.Tests.ps1' }
     observability   = @{ Setup = { Enable-Token } }
     operations      = @{ Blocks = 'Wiber.GuestTests'; Fill = @{ NAME = 'render' }; Setup = { Add-DeadJob videos render } }
     outbox          = @{ Blocks = 'Manual.Tests.ps1' }
@@ -103,15 +103,6 @@ $rules = [ordered]@{
     '^security: wiber token create me '                       = { Enable-Token $code }
     '^security: mv new-ca'                                    = { Stop-Cluster; Start-Cluster; Invoke-Step }
     '^security: export '                                      = { Invoke-Step "$code; wiber token list | grep rescue" }
-    '^jobs: .* -State Retrying '                              = {
-        New-WiberQueue split -Pause 1h
-        Start-WiberJob split
-        Register-WiberHandler split { throw 'malformed file' }
-        Wait-Until { Get-WiberJob split -State Retrying } 'the failed attempt'
-        Unregister-WiberHandler split
-        Invoke-Step
-        if (-not (Get-WiberJob split -State Waiting)) { throw 'the job was not restarted' }
-    }
     '^powershell: Connect-WiberCluster -'                     = { Invoke-Step; Start-Cluster }
     '^powershell: Start-WiberCluster -N'                      = { Use-OtherFolder { Invoke-Step } }
     '^powershell: .*other\.toml'                              = { Copy-Item cluster.toml other.toml; Invoke-Step; Start-Cluster }

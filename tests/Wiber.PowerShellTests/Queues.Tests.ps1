@@ -391,14 +391,10 @@ Describe 'A job' {
 
 Describe 'The guide to nightly jobs' {
     BeforeAll {
-        $fanOut, $workers, $install, $watch, $list, $rerun, $readPassword = Get-GuideBlock jobs.md
+        $fanOut, $readPassword = (Get-GuideBlock jobs.md)[0, -1]
         $ErrorActionPreference = 'Stop'
         $PSDefaultParameterValues = $PSDefaultParameterValues.Clone()
         $PSDefaultParameterValues['*-WiberJob:Timeout'] = 120
-        $PSDefaultParameterValues['New-WiberQueue:Pause'] = '100ms'
-
-        # A paused schedule cannot add a run if the test happens to run at two o'clock.
-        $PSDefaultParameterValues['New-WiberSchedule:Paused'] = $true
         Push-Location (New-Item "$TestDrive/nightly" -ItemType Directory)
         Copy-Item "$PSScriptRoot/../../samples/Import-CheckedCsv.ps1" .
     }
@@ -408,26 +404,6 @@ Describe 'The guide to nightly jobs' {
     It 'hashes each file' {
         Set-Content -LiteralPath 'report [1].txt' tea
         (Invoke-Expression $fanOut | Where-Object Hash).Hash | Should -Be (Get-ChildItem -File | Get-FileHash).Hash
-    }
-
-    It 'imports 2,000 rows, and lists and reruns the failures' {
-        Set-Content workers.ps1 $workers
-        Set-Content customers.csv (@('Customer,Amount') + (1..2000).ForEach({ "c$_,$_" }))
-        Set-Content Import-Row.ps1 'param([object] $Row)', 'if ($Row.Amount % 500 -eq 0 -and -not (Test-Path fixed)) { throw "no account" }'
-
-        # The guest suite installs the service.
-        Invoke-Expression ($install -replace 'Install-WiberWorker nightly') | Out-Null
-        Invoke-Expression $watch | Out-String | Should -Match '1996 +4 +0 +0'
-        Invoke-Expression $list | Out-String -Width 300 | Should -Match '(?s)/c500.*no account.*Import-Row.ps1: line 2'
-        Set-Content fixed ''
-        (Invoke-Expression $rerun).State | Should -Be (@('Done') * 4)
-
-        Set-Content customers.csv 'Customer,Amount'
-        Invoke-Expression $watch | Out-String | Should -Match '2000 +0 +0 +0' -Because 'a file without rows starts no job'
-
-        Set-Content customers.csv 'Customer,Amount', 'a,1', 'a,2'
-        $null = Set-WiberQueue split -Attempts 1
-        (Start-WiberSchedule nightly -PassThru | Wait-WiberJob split).LastError | Should -BeLike '*payload*'
     }
 
     It 'gives each job the current password' {

@@ -8,6 +8,8 @@ internal static partial class JobError
     /// <summary>A node keeps half of this from each end of a longer error.</summary>
     public const int CharsMax = 2_000;
 
+    public const int SummaryCharsMax = 200;
+
     /// <summary>Keeps a request with many failures within the node's body limit.</summary>
     private const int SentCharsMax = 4_000;
 
@@ -51,7 +53,7 @@ internal static partial class JobError
     /// <summary>Returns a <see cref="QueueJob.LastError"/> as one line: its first line, and the last line of each output.</summary>
     /// <param name="error">The error.</param>
     /// <param name="charsMax">A longer line loses its middle, because either end can have the cause.</param>
-    public static string Summarize(string error, int charsMax = 200)
+    public static string Summarize(string error, int charsMax = SummaryCharsMax)
     {
         string[] lines = error.Trim().Split('\n', StringSplitOptions.TrimEntries);
         bool addsOutput = error.Contains($"\n{TailHeading}", StringComparison.Ordinal)

@@ -15,8 +15,8 @@ public readonly record struct JobFilter
     public string? Id { get; init; }
 
     /// <summary>
-    /// Gets the message ID of a schedule's run, or the schedule's name for its latest run. It selects that job, and the jobs whose
-    /// IDs consist of that ID, a slash and any text.
+    /// Gets a <see cref="RunSummary.Id"/>, or a schedule's name for its latest run. It selects the jobs of that run, and those
+    /// whose IDs consist of the ID of a schedule's run, a slash and any text.
     /// </summary>
     public string? Run { get; init; }
 

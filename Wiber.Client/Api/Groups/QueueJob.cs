@@ -136,6 +136,11 @@ public sealed class QueueJob
     public JobRange ToRange() => Topic == PlannedDelivery.WaitingTopic && NextRetry is not null
         ? new() { Topic = Topic, Partition = Partition, Offset = Offset, Id = Id, DeliverAt = NextRetry }
         : new() { Topic = Topic, TopicNumber = TopicNumber, Partition = Partition, Offset = Offset };
+
+    /// <summary>Returns one line for a table: what the job waits for, its progress, or its last error.</summary>
+    internal string? DescribeLatest(int errorCharsMax = JobError.SummaryCharsMax) =>
+        WaitsFor is not null ? $"waits for run {WaitsFor}"
+        : Progress ?? (LastError is null ? null : JobError.Summarize(LastError, errorCharsMax));
 }
 
 /// <summary>Represents a page of a queue's jobs.</summary>

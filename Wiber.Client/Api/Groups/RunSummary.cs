@@ -33,4 +33,14 @@ public sealed class RunSummary
     /// <summary>Gets when its last job ended, or null while a job is unfinished.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? EndedAt { get; init; }
+
+    internal long Total => Unfinished + Done + Dead + Cancelled;
+
+    /// <summary>Returns the counts that are not zero, as in "3 dead, 1998 done".</summary>
+    public override string ToString() => string.Join(", ",
+        new (long Count, string State)[] { (Dead, "dead"), (Cancelled, "cancelled"), (Unfinished, "unfinished"), (Done, "done") }
+            .Where(each => each.Count > 0).Select(each => $"{each.Count} {each.State}"));
+
+    /// <summary>The time from the start to the end, or until now.</summary>
+    internal TimeSpan Measure(DateTimeOffset now) => (EndedAt ?? now) - StartedAt is { Ticks: > 0 } time ? time : TimeSpan.Zero;
 }

@@ -249,6 +249,9 @@ internal sealed class JobBuffer(int slots, TimeProvider time)
 /// <param name="IsSuspect">Whether the job is suspected of crashing workers, so that its start must be reported.</param>
 internal sealed record LeasedJob(Message Message, QueueSession Session, int TopicNumber, int Attempt, bool IsSuspect)
 {
+    /// <inheritdoc cref="Api.Message.Run"/>
+    public RunSummary? Run { get; init; }
+
     /// <summary>Whether it is certain that no other worker has received the job, so that it may start.</summary>
     public bool IsHeld => !Session.Ended.IsCancellationRequested && Session.Timer.IsConfirmed;
 

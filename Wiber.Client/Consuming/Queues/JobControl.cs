@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client.Consuming.Queues;
@@ -13,16 +12,16 @@ namespace Wiber.Client.Consuming.Queues;
 /// <param name="progress">Receives the progress of a wait, or of reading many jobs.</param>
 internal sealed class JobControl(WiberClient client, string queue, Action<ProgressReport> progress)
 {
-    private const int ReportedErrorsMax = 100;
     private const string NoResponse = "the cluster has not responded";
 
     /// <summary>An expired job can be neither retried nor cancelled, so a wait reports it only as long as the doctor does.</summary>
     private static readonly TimeSpan ExpiredAgeMax = TimeSpan.FromHours(24);
 
-    private readonly HashSet<string> _reportedErrors = [];
     private string _summary = NoResponse;
 
     private delegate void PollHandler(IReadOnlyList<QueueJob> jobs, IEnumerable<int> polled);
+
+    public string Queue => queue;
 
     /// <summary>Receives the cause of a wait that may not end, or of a result that includes earlier failures.</summary>
     public Action<string>? Warn { get; init; }
@@ -88,7 +87,11 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         {
             // A retried job can have ended again, so its state alone does not show the effect. A copy has a new offset instead of the time.
             bool isUnchanged = before.HasEnded && job.HasEnded && job.ChangedAt == before.ChangedAt && job.Offset == before.Offset;
-            if (job is { Topic: PlannedDelivery.WaitingTopic, Status: JobStatus.Postponed })
+            if (job.WaitsFor is { } run)
+            {
+                Errors[job] = $"cannot run job {PositionOf(job)} early, because it waits for run {run}";
+            }
+            else if (job is { Topic: PlannedDelivery.WaitingTopic, Status: JobStatus.Postponed })
             {
                 Errors[job] = $"cannot retry job {PositionOf(job)}, because another job has its ID, the topic rejects it, "
                     + "or not all nodes are upgraded yet; cancel it, and start it again without a delay";
@@ -186,26 +189,6 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         IReadOnlyList<QueueJob> jobs, CancellationToken cancellationToken) =>
         AddOutputsAsync(new JobStatusReader(client, queue), jobs, outageMax: TimeSpan.Zero, cancellationToken);
 
-    /// <summary>Reports the errors that prolong the wait. The result has those of the jobs that have ended.</summary>
-    public void ReportErrors(IEnumerable<QueueJob> jobs)
-    {
-        foreach (QueueJob job in jobs)
-        {
-            // Until its dead letter is stored, a job that has failed for good is still running.
-            bool isExhausted = job.Status == JobStatus.Running && job.FailedAt > job.Since;
-
-            // The output often has times or counters, so only the reason makes an error new.
-            if (job is { HasEnded: false, LastError: { } error } && !isExhausted
-                && _reportedErrors.Count < ReportedErrorsMax
-                && _reportedErrors.Add(error.Split('\n', 2)[0]))
-            {
-                string limit = _reportedErrors.Count == ReportedErrorsMax ? "; list the jobs to see further errors" : "";
-                (OnFailedAttempt ?? Warn)?.Invoke(
-                    TerminalText.Escape($"job {PositionOf(job)} failed, and is retried: {JobError.Summarize(error, charsMax: 400)}{limit}"));
-            }
-        }
-    }
-
     private static string Summarize(IEnumerable<KeyValuePair<string, int>> counts) =>
         string.Join(", ", counts.OrderBy(each => each.Key, StringComparer.Ordinal).Select(each => $"{each.Value} {each.Key}"));
 
@@ -270,6 +253,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
 
     private async Task<IReadOnlyList<QueueJob>> WatchAsync(JobWatch watch, PollHandler? polled, CancellationToken token)
     {
+        var errors = new FailedAttempts(OnFailedAttempt ?? Warn);
         await watch.RunAsync(Report, token).ConfigureAwait(false);
         return watch.Jobs;
 
@@ -277,7 +261,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         {
             (int ended, int count, _summary) = (watch.EndedCount, watch.Jobs.Count, Summarize(watch.Counts));
             progress(new ProgressReport($"{ended} of {count} jobs ended: {_summary}", (int)(100L * ended / Math.Max(1, count))));
-            ReportErrors(indexes.Select(i => watch.Jobs[i]));
+            errors.Report(indexes.Select(i => watch.Jobs[i]));
             polled?.Invoke(watch.Jobs, indexes);
         }
     }

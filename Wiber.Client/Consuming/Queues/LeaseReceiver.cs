@@ -139,7 +139,10 @@ internal sealed class LeaseReceiver(WiberClient client, QueueSession session, Jo
     }
 
     private LeasedJob ToJob(LeaseResponse lease, Message message, int index) =>
-        new(RemoveDueTime(DeadLetter.RestoreId(message)), session, lease.TopicNumber!.Value, lease.Attempts[index], lease.Alone);
+        new(RemoveDueTime(DeadLetter.RestoreId(message)), session, lease.TopicNumber!.Value, lease.Attempts[index], lease.Alone)
+        {
+            Run = lease.Runs?.ElementAtOrDefault(index),
+        };
 
     /// <summary>A handler that forwards the headers of a job that was run early would otherwise delay its follow-up.</summary>
     private static Message RemoveDueTime(Message message)

@@ -83,6 +83,8 @@ internal sealed class QueueSession
 
     public CancellationToken Ended { get; }
 
+    public string Queue => _requests.Group;
+
     public TimeProvider Time => _client.Time;
 
     /// <summary>The policy of a declared queue as of the last heartbeat, or null.</summary>

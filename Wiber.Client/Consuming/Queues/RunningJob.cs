@@ -20,6 +20,10 @@ internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
 
     public LeasedJob Job => job;
 
+    public string Queue => job.Session.Queue;
+
+    public RunSummary? Run => job.Run;
+
     public long StartedAt { get; } = job.Session.Time.GetTimestamp();
 
     public TimeSpan Duration { get; set; }

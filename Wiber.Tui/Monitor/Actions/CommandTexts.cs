@@ -60,7 +60,7 @@ internal static class CommandTexts
                 + $"-Partition {job.Partition} -Offset {job.Offset}");
     }
 
-    public static CommandText Jobs(ClusterFacts cluster, string queue, JobFilter filter)
+    public static CommandText Jobs(ClusterFacts cluster, string? queue, JobFilter filter)
     {
         static string? ToText(DateTimeOffset? time) => time is { } value ? TimestampConverter.ToText(value) : null;
 
@@ -72,8 +72,9 @@ internal static class CommandTexts
         conditions = [.. conditions.Where(each => each.Value is not null)];
         return Text(
             cluster,
-            $"wiber jobs {ShellQuote.Sh(queue)}" + string.Concat(conditions.Select(each => $" --{each.Option} {ShellQuote.Sh(each.Value!)}")),
-            $"Get-WiberJob {ShellQuote.PowerShell(queue)}"
+            (queue is null ? "wiber jobs" : $"wiber jobs {ShellQuote.Sh(queue)}")
+                + string.Concat(conditions.Select(each => $" --{each.Option} {ShellQuote.Sh(each.Value!)}")),
+            (queue is null ? "Get-WiberJob" : $"Get-WiberJob {ShellQuote.PowerShell(queue)}")
                 + string.Concat(conditions.Select(each => $" -{each.Parameter} {ShellQuote.PowerShell(each.Value!)}")));
     }
 

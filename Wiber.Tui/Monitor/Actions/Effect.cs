@@ -22,7 +22,7 @@ internal abstract record Effect
 
     public sealed record SteerJob(MonitorCommand Command, QueueJob Job) : Effect;
 
-    public sealed record LoadJobs(int Request, string Queue, JobFilter Filter, string? After) : Effect;
+    public sealed record LoadJobs(int Request, string? Queue, JobFilter Filter, string? After) : Effect;
 
     public sealed record LoadOutput(QueueJob Job) : Effect;
 

@@ -26,10 +26,13 @@ internal static class JobEffects
         int requests = 0;
         do
         {
-            page = await client.PollJobsAsync(load.Queue, load.Filter, page.Next, PageSize, cancellationToken);
+            page = await (load.Queue is null
+                ? client.GetRunAsync(load.Filter.Run!, load.Filter.State, page.Next, PageSize, cancellationToken)
+                : client.PollJobsAsync(load.Queue, load.Filter, page.Next, PageSize, cancellationToken));
         }
         while (page is { Jobs.Count: 0, Next: not null } && ++requests < RequestsMax);
-        return new MonitorEvent.JobsLoaded(load.Request, await client.GetGroupAsync(load.Queue, cancellationToken), page);
+        return new MonitorEvent.JobsLoaded(
+            load.Request, load.Queue is null ? null : await client.GetGroupAsync(load.Queue, cancellationToken), page);
     }
 
     public static async Task<MonitorEvent> LoadOutputAsync(WiberClient client, QueueJob job, CancellationToken cancellationToken)

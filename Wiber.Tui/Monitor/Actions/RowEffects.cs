@@ -37,8 +37,13 @@ internal static class RowEffects
         return Describe(pause.Name, pause.Resumes);
     }
 
-    public static async Task<string> RunAsync(WiberClient client, string schedule, CancellationToken cancellationToken) =>
-        $"published {MessageLine.Of(await client.RunScheduleAsync(schedule, cancellationToken), isForTerminal: true)}";
+    public static async Task<string> RunAsync(WiberClient client, string schedule, CancellationToken cancellationToken)
+    {
+        PublishAnswer run = await client.RunScheduleAsync(schedule, cancellationToken);
+        return run.OverlapWarning is { } warning
+            ? ActionText.Line(warning)
+            : $"published {MessageLine.Of(run, isForTerminal: true)}";
+    }
 
     public static async Task<string> SendBackAsync(WiberClient client, DeadLetter letter, CancellationToken cancellationToken)
     {

@@ -76,7 +76,7 @@ internal abstract record MonitorEvent
     /// <param name="IsOlder">True for one in front of those that were loaded before.</param>
     public sealed record MessagesLoaded(int Request, FetchAnswer Answer, bool IsOlder) : MonitorEvent;
 
-    public sealed record JobsLoaded(int Request, GroupDescription Queue, JobPage Jobs) : MonitorEvent;
+    public sealed record JobsLoaded(int Request, GroupDescription? Queue, JobPage Jobs) : MonitorEvent;
 
     public sealed record OutputLoaded(QueueJob Job, IReadOnlyList<string> Lines) : MonitorEvent;
 

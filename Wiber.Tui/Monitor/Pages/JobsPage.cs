@@ -7,13 +7,19 @@ using Wiber.Tui.Verbs;
 
 namespace Wiber.Tui.Monitor.Pages;
 
-/// <summary>One page of a queue's jobs. The leader evaluates a filter such as key=K; other text filters the loaded page.</summary>
-internal sealed record JobsPage(string QueueName) : FilterablePage(KeyScope.List | KeyScope.Jobs)
+/// <summary>
+/// One page of the jobs of a queue or a run. The leader evaluates a queue's filter such as key=K; other text filters the loaded
+/// page.
+/// </summary>
+internal sealed record JobsPage(string? QueueName) : FilterablePage(KeyScope.List | KeyScope.Jobs)
 {
-    /// <summary>Null until it is loaded.</summary>
+    /// <summary>The run whose jobs are listed in all queues, if there is no <see cref="QueueName"/>.</summary>
+    public string? Run { get; init; }
+
+    /// <summary>Null until it is loaded, and for a run.</summary>
     public GroupDescription? Queue { get; init; }
 
-    /// <summary>Null selects the unfinished jobs.</summary>
+    /// <summary>Null selects the unfinished jobs of a queue, or all jobs of a run.</summary>
     public JobStatus? State { get; init; }
 
     /// <summary>The cursor of this page, or null for the first.</summary>
@@ -24,7 +30,7 @@ internal sealed record JobsPage(string QueueName) : FilterablePage(KeyScope.List
     /// <summary>The request in flight. A refresh waits for it, because a search can take longer than the refresh interval.</summary>
     public int? Pending { get; init; }
 
-    public bool IsSearch => ToFilter(DateTimeOffset.UnixEpoch) != new JobFilter { State = State?.ToName() };
+    public bool IsSearch => Run is null && ToFilter(DateTimeOffset.UnixEpoch) != new JobFilter { State = State?.ToName() };
 
     public IReadOnlyList<QueueJob> Rows => Sort(
         Loaded.Jobs.Where(job => IsSearch
@@ -36,8 +42,8 @@ internal sealed record JobsPage(string QueueName) : FilterablePage(KeyScope.List
     public override int Count => Rows.Count;
 
     protected override string Name =>
-        $"Queue {QueueName}{(Queue is null ? "" : $" ({Queue.DisplayState})")}: "
-            + $"{State?.ToName() ?? (IsSearch ? "all" : "unfinished")} jobs";
+        (Run is null ? $"Queue {QueueName}{(Queue is null ? "" : $" ({Queue.DisplayState})")}" : $"Run {Run}")
+            + $": {State?.ToName() ?? (IsSearch || Run is not null ? "all" : "unfinished")} jobs";
 
     protected override string NoRowsText => "There are no such jobs. Tab selects another state.";
 
@@ -45,11 +51,12 @@ internal sealed record JobsPage(string QueueName) : FilterablePage(KeyScope.List
 
     public static string NameOf(QueueJob job) => TerminalText.Escape($"{job.Topic}[{job.Partition}]@{job.Offset}");
 
-    public string? WorkerOf(QueueJob job) => Queue?.WorkerOf(job);
+    public string? WorkerOf(QueueJob job) => Queue?.WorkerOf(job) ?? job.WorkerLabel;
 
     /// <summary>Returns the conditions that the leader evaluates. An age such as 12h counts back from <paramref name="now"/>.</summary>
     public JobFilter ToFilter(DateTimeOffset now) => Filter.Split('=', 2) switch
     {
+        _ when Run is not null => new JobFilter { Run = Run },
         ["key", var key] => new JobFilter { Key = key },
         ["id", var id] => new JobFilter { Id = id },
         ["run", var run] => new JobFilter { Run = run },
@@ -58,10 +65,10 @@ internal sealed record JobsPage(string QueueName) : FilterablePage(KeyScope.List
         _ => default,
     } with { State = State?.ToName() };
 
-    public JobsPage Show(GroupDescription queue, JobPage loaded)
+    public JobsPage Show(GroupDescription? queue, JobPage loaded)
     {
         JobsPage next = this with { Queue = queue, Loaded = loaded, IsLoading = false, Pending = null, Problem = null };
-        return next with { Selected = Reselect(Rows, next.Rows, job => job.ToRange()) };
+        return next with { Selected = Reselect(Rows, next.Rows, job => (job.Queue, job.ToRange())) };
     }
 }
 

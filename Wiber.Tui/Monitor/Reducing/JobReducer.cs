@@ -49,12 +49,13 @@ internal static class JobReducer
     /// <summary>A problem opens the dead jobs before the counts are known. If there are none, the unfinished jobs have the cause.</summary>
     public static Step Take(MonitorState state, MonitorEvent.JobsLoaded loaded) =>
         state.Top is JobsPage { Queue: null, State: JobStatus.Dead } first
-            && first.Pending == loaded.Request && loaded.Queue.Jobs?.Dead == 0
+            && first.Pending == loaded.Request && loaded.Queue?.Jobs?.Dead == 0
             ? Show(state, first with { Queue = loaded.Queue, State = null })
             : state.Update<JobsPage>(page => page.Pending == loaded.Request ? page.Show(loaded.Queue, loaded.Jobs) : page);
 
     public static Step OpenRun(MonitorState state, ScheduleRun run) => run.Queue is null
         ? state.Tell(Tone.Warning, $"no queue reads topic {ActionText.Line(run.Job.Topic)}, so this run has no job")
+        : run.Run is not null ? Open(state, new JobsPage(QueueName: null) { Run = run.Id })
         : Open(state, (JobsPage)new JobsPage(run.Queue).WithFilter($"run={run.Id}"));
 
     private static Step Open(MonitorState state, JobsPage jobs) => Show(state.Open(jobs), jobs);
@@ -79,7 +80,8 @@ internal static class JobReducer
         bool cancels = command == MonitorCommand.CancelJob;
         if (!(cancels ? job.CanCancel : job.CanRetry))
         {
-            return state.Tell(Tone.Warning, $"{name} is {ActionText.Line(job.State)}, so it cannot be {(cancels ? "cancelled" : "retried")}");
+            string cause = job.WaitsFor is null ? $"is {ActionText.Line(job.State)}" : "waits for a run";
+            return state.Tell(Tone.Warning, $"{name} {cause}, so it cannot be {(cancels ? "cancelled" : "retried")}");
         }
 
         return RowReducer.Ask(

@@ -48,7 +48,11 @@ internal static class ListRows
         new("WORKER", false, 4), new("RETRY IN", true, 3), new("PAYLOAD"), new("LAST ERROR OR PROGRESS", Least: 36),
     ];
 
-    private static readonly GridColumn[] Runs = [new("TIME (UTC)"), new("STATE"), new("QUEUE"), new("RUN")];
+    private static readonly GridColumn[] Runs =
+    [
+        new("TIME (UTC)"), new("STATE"), new("DURATION", true), new("JOBS", true), new("DONE", true), new("DEAD", true),
+        new("RUN"),
+    ];
 
     private static readonly GridColumn[] Partitions =
         [new("TOPIC"), new("PARTITION", true), new("OFFSET", true), new("END", true), new("LAG", true), new("MEMBER")];
@@ -68,7 +72,7 @@ internal static class ListRows
         GroupPage group => Rows(Partitions, group.Rows, partition => Partition(partition, group.MemberOf(partition))),
         JobsPage jobs => Rows(JobColumns, jobs.Rows, job => Job(job, jobs.WorkerOf(job), state.Now)),
         SchedulesPage schedules => Rows(Schedules, schedules.Rows, schedule => Schedule(schedule, state.Now)),
-        RunsPage runs => Rows(Runs, runs.Rows, Run),
+        RunsPage runs => Rows(Runs, runs.Rows, run => JobsText.ToRow(run, state.Now)),
         DeadLettersPage letters => Rows(DeadLetters, letters.Rows, letter => DeadLetter(letter, state.Now)),
         CommandsPage commands => Rows(Commands, commands.Commands, binding => Command(binding, state)),
         _ => Rows(Notes, ((NotesPage)list).Rows, Note),
@@ -79,7 +83,12 @@ internal static class ListRows
     {
         if (page is not GroupPage group)
         {
-            return page is JobsPage { Queue: { } queue } ? [.. Counts(queue)] : [];
+            return page switch
+            {
+                JobsPage { Queue: { } queue } => [.. Counts(queue)],
+                JobsPage { Loaded.Run: { } run } => [$"{run.State} after {ShortText.Of(run.Measure(now))}: {run}"],
+                _ => [],
+            };
         }
 
         string oldest = "oldest unfinished job: " + (group.Oldest is { } job
@@ -122,14 +131,6 @@ internal static class ListRows
             : new Cell("active"),
     ];
 
-    private static Cell[] Run(ScheduleRun run) =>
-    [
-        new Cell(ShortText.WholeTime(run.Time), Tone.Faint),
-        new Cell(Short(run.State), JobsText.ToneOf(JobStatusNames.Parse(run.State))),
-        new Cell(Short(run.Queue)),
-        new Cell(run.Id),
-    ];
-
     private static Cell[] DeadLetter(DeadLetter letter, DateTimeOffset now) =>
     [
         new Cell($"{letter.Topic}[{letter.Partition}]@{letter.Offset}"),
@@ -151,7 +152,7 @@ internal static class ListRows
         new Cell(Short(worker)),
         new Cell(ShortText.Of(job.NextRetry < now ? TimeSpan.Zero : job.NextRetry - now)),
         new Cell(Short(job.Preview?.ReplaceLineEndings(" "))),
-        JobsText.DescribeLatest(job),
+        Cell.Of(job.DescribeLatest()),
     ];
 
     private static GridRows Rows<TRow>(GridColumn[] columns, IReadOnlyList<TRow> rows, Func<TRow, Cell[]> cells) =>

@@ -33,6 +33,7 @@ internal sealed class GatewayRoutes(WebApplication app, GatewayScope admins, ILo
         // Only for the dashboard, and not part of the API.
         Get("/live", scope => scope.Live.HandleAsync);
         Get("/live/job-history", scope => scope.Hub.Groups.Jobs.HandleAsync);
+        Get("/live/jobs", scope => new JobsEndpoint(scope.Gateway).HandleRunAsync);
         Get("/live/groups/{group}/jobs", scope => new JobsEndpoint(scope.Gateway).HandleListAsync);
         Post("/live/job-output", scope => new JobsEndpoint(scope.Gateway).HandleOutputAsync);
 

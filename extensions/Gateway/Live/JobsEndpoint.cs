@@ -7,7 +7,7 @@ using Wiber.Gateway.Problems;
 
 namespace Wiber.Gateway.Live;
 
-/// <summary>A queue's jobs as the dashboard shows them.</summary>
+/// <summary>The jobs of a queue or a run as the dashboard shows them.</summary>
 internal sealed class JobsEndpoint(GatewayContext gateway)
 {
     private const int PageSize = 50;
@@ -35,6 +35,18 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
         await JsonAnswer.WriteAsync(context, new JobViewPage(jobs, page.Next), GatewayJsonContext.Default.JobViewPage);
     }
 
+    /// <summary><c>GET /live/jobs</c>: the jobs of a run, with the filters of the node's route.</summary>
+    public async Task HandleRunAsync(HttpContext context)
+    {
+        IQueryCollection query = context.Request.Query;
+        string run = (string?)query["run"] is { Length: > 0 } given
+            ? given
+            : throw new ProblemException(GatewayProblem.Invalid("specify run"));
+        JobPage page = await gateway.Client.GetRunAsync(run, query["state"], query["after"], PageSize, context.RequestAborted);
+        JobView[] jobs = [.. page.Jobs.Select(job => JobView.Of(job, queue: null))];
+        await JsonAnswer.WriteAsync(context, new JobViewPage(jobs, page.Next, page.Run), GatewayJsonContext.Default.JobViewPage);
+    }
+
     /// <summary><c>POST /live/job-output</c>: reads the output of the job in the body.</summary>
     public async Task HandleOutputAsync(HttpContext context)
     {
@@ -54,7 +66,7 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
 internal sealed record OutputView(string? Text, bool Truncated);
 
 /// <inheritdoc cref="JobPage"/>
-internal sealed record JobViewPage(IReadOnlyList<JobView> Jobs, string? Next);
+internal sealed record JobViewPage(IReadOnlyList<JobView> Jobs, string? Next, RunSummary? Run = null);
 
 /// <summary>A job with the values of its table row and its allowed actions.</summary>
 internal sealed record JobView(QueueJob Job, string? WorkerName, DateTimeOffset? Time, string? ErrorSummary, bool CanRetry, bool CanCancel)

@@ -63,6 +63,7 @@ public sealed class ParityTests
         ["jobs cancel"] = "Get-WiberJob Stop-WiberJob JOB=Offset --since=After --until=Before",
         ["jobs retry"] = "Get-WiberJob Restart-WiberJob JOB=Offset --since=After --until=Before",
         ["jobs wait"] = "Get-WiberJob Wait-WiberJob JOB=Offset --within=Timeout --since=After --until=Before",
+        ["schedule history"] = "Get-WiberSchedule",
         ["groups reset"] = "Reset-WiberConsumerGroup",
         ["groups delete"] = "Remove-WiberConsumerGroup",
         ["time"] = "Get-WiberTime",

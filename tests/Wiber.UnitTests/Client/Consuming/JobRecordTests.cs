@@ -244,11 +244,11 @@ public sealed class JobRecordTests(SingleNode node) : IClassFixture<SingleNode>,
     public void A_wait_reports_each_new_error_once()
     {
         var warnings = new List<string>();
-        var control = new JobControl(_client, "q", _ => { }) { Warn = warnings.Add };
+        var errors = new FailedAttempts(warnings.Add);
 
         foreach (string error in (string[])["typo\nLast output:\nat 2:00", "typo\nLast output:\nat 2:01", "offline", "offline"])
         {
-            control.ReportErrors([new QueueJob { Queue = "q", Topic = "t", State = "retrying", LastError = error }]);
+            errors.Report([new QueueJob { Queue = "q", Topic = "t", State = "retrying", LastError = error }]);
         }
 
         Assert.Equal(["typo | at 2:00", "offline"], warnings.Select(warning => warning.Split(": ", 2)[1]));

@@ -131,6 +131,28 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
     }
 
     [Fact]
+    public async Task A_worker_starts_children_and_a_job_that_receives_their_counts()
+    {
+        await _client.CreateQueueAsync("family");
+        using IHost host = await StartAsync(services => services.AddWiberWorker<int>("family", async (value, context, stop) =>
+        {
+            await RecordAsync($"{value} {context.Message.Id} {context.Message.Run}");
+            if (value == 0)
+            {
+                await context.Get<JobStarter>().StartChildrenAsync(
+                    "family", context.Message.JobName!, [1], id: i => $"c{i}", cancellationToken: stop);
+                await context.Get<JobStarter>().StartAfterAsync("family", context.Message.JobName!, 2, stop);
+            }
+        }));
+
+        JobHandle parent = await host.Services.GetRequiredService<JobStarter>().StartAsync("family", 0, id: "p");
+        await parent.WaitForRunAsync().WaitAsync(TimeSpan.FromMinutes(1));
+
+        Assert.Matches("^0 p ,1 p/c1 ,2 .* 2 done$", string.Join(',', _handled));
+        await host.StopAsync();
+    }
+
+    [Fact]
     public async Task Baggage_reaches_the_handler()
     {
         using IHost host = await StartAsync(services => services.AddWiberConsumer<int>(

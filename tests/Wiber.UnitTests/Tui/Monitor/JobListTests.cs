@@ -6,6 +6,7 @@ using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
+using Wiber.Tui.Monitor.Screen;
 
 namespace Wiber.UnitTests.Tui.Monitor;
 
@@ -77,6 +78,25 @@ public sealed class JobListTests
 
         Effect.LoadJobs load = cluster.Effects.OfType<Effect.LoadJobs>().Last();
         Assert.Equal(("render", state), (load.Queue, load.Filter.State));
+    }
+
+    [Fact]
+    public void A_run_with_counts_opens_its_jobs_in_all_queues()
+    {
+        SampleCluster cluster = SampleCluster.Running().Press('a');
+        var run = new { id = "nightly@1", dead = 3, done = 98, startedAt = cluster.Now };
+        var job = new { topic = "split", partition = 0, offset = 1 };
+        object[] recentRuns = [new { run.id, time = cluster.Now, job, queue = "split", state = "dead", run }];
+        var schedule = new Schedule(JsonSerializer.SerializeToElement(new { name = "nightly", recentRuns }));
+
+        cluster.Happen(new MonitorEvent.SchedulesLoaded(cluster.State.LatestRequest, [schedule])).Press('J', KeyCode.Enter);
+        cluster.Happen(new MonitorEvent.JobsLoaded(
+            cluster.State.LatestRequest, null, new() { Jobs = [], Run = schedule.RecentRuns[0].Run }));
+
+        Effect.LoadJobs load = Assert.Single(cluster.Effects.OfType<Effect.LoadJobs>());
+        Assert.Equal((null, "nightly@1"), (load.Queue, load.Filter.Run));
+        Assert.EndsWith(
+            ": 3 dead, 98 done", Assert.Single(ListRows.Summary(cluster.State.Top, cluster.Now)), StringComparison.Ordinal);
     }
 
     [Fact]

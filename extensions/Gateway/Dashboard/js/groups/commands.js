@@ -49,17 +49,17 @@ export function resetCommands(group, reset) {
 }
 
 /**
- * @param {string} queue
+ * @param {string} queue empty for the jobs of a run
  * @param {Record<string, string>} view
  * @returns {Record<string, import('../core/commands.js').Commands>}
  */
 export function jobCommands(queue, { state, key, id, run, since, until }) {
   return {
     'List these jobs': {
-      curl: curl('GET', path`/v1/groups/${queue}/jobs` + query({ state, key, id, run, since, until })),
-      console: withOptions(`wiber jobs ${sh(queue)}`, sh,
+      curl: curl('GET', (queue ? path`/v1/groups/${queue}/jobs` : '/v1/jobs') + query({ state, key, id, run, since, until })),
+      console: withOptions(queue ? `wiber jobs ${sh(queue)}` : 'wiber jobs', sh,
         [['--state', state], ['--key', key], ['--id', id], ['--run', run], ['--since', since], ['--until', until]]),
-      powerShell: withOptions(`Get-WiberJob ${powerShell(queue)}`, powerShell,
+      powerShell: withOptions(queue ? `Get-WiberJob ${powerShell(queue)}` : 'Get-WiberJob', powerShell,
         [['-State', state], ['-Key', key], ['-Id', id], ['-Run', run], ['-After', since], ['-Before', until]]),
     },
   };

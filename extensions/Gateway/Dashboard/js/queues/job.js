@@ -6,7 +6,7 @@ import { button } from '../core/controls.js';
 import { openDialog } from '../core/dialog.js';
 import { h, setAvailable, setClass, setText } from '../core/dom.js';
 import { duration, moment, ms, relative } from '../core/format.js';
-import { tones } from './states.js';
+import { describeRun, runAddress, tones } from './states.js';
 
 /**
  * @typedef {{ number: number, startedAt: string, durationMs: number, host: string, processId: number }} Attempt
@@ -14,7 +14,7 @@ import { tones } from './states.js';
  *   id?: string, key?: string, preview?: string, longPreview?: string,
  *   workerName?: string, since?: string, nextRetry?: string, lastError?: string,
  *   time?: string, failedAt?: string, errorSummary?: string, progress?: string, lastAttempt?: Attempt, changedBy?: string, changedAt?: string,
- *   canRetry: boolean, canCancel: boolean }} Job
+ *   parent?: string, waitsFor?: string, run?: import('./states.js').RunSummary, canRetry: boolean, canCancel: boolean }} Job
  * @typedef {(pressed: HTMLElement, action: 'retry' | 'cancel', jobs: Job[]) => unknown} Act
  */
 
@@ -51,8 +51,9 @@ export function jobRow(job, choose, act) {
       setText(state, job.state);
       setClass(state, tones[job.state] ?? '');
       [
-        job.time && moment(job.time), job.preview, job.progress ?? job.errorSummary, job.attempts || null,
-        job.nextRetry && relative(job.nextRetry), job.key, job.workerName,
+        job.time && moment(job.time), job.preview,
+        job.waitsFor ? `waits for run ${job.waitsFor}` : job.progress ?? job.errorSummary,
+        job.attempts || null, job.nextRetry && relative(job.nextRetry), job.key, job.workerName,
       ].forEach((value, i) => setText(cells[i], value));
     },
   };
@@ -67,6 +68,8 @@ function showDetails(job, act) {
   const facts = Object.entries({
     State: job.state,
     Since: job.since && moment(job.since),
+    'Waits for run': job.waitsFor,
+    Run: job.run && describeRun(job.run),
     Progress: job.progress,
     'Last failure': job.state !== 'dead' && job.failedAt && moment(job.failedAt),
     Attempts: job.attempts,
@@ -90,6 +93,10 @@ function showDetails(job, act) {
   setAvailable(retry, job.canRetry);
   setAvailable(cancel, job.canCancel);
   const href = addressOf('messages', [topic], { offset, partition, open: `${partition}@${offset}` });
+  const runId = job.run?.id ?? job.waitsFor ?? job.parent;
+  const links = Object.entries({ 'Open run': runId && runAddress(runId), 'Open message': href })
+    .filter(([, address]) => address)
+    .map(([text, address]) => h('a', { class: 'button', text, href: address, on: { click: close } }));
 
   /** @type {HTMLDialogElement} */
   const dialog = openDialog(`Job ${nameOf(job)}`, [
@@ -97,7 +104,7 @@ function showDetails(job, act) {
     textBlock(job.lastError ? 'Payload' : 'Payload (first 200 bytes)', job.longPreview ?? job.preview ?? 'The message was removed.'),
     job.lastError ? textBlock('Last error', job.lastError) : null,
     last || job.state === 'done' ? outputBlock(job) : null,
-  ], [h('a', { class: 'button', text: 'Open message', href, on: { click: close } }), retry, cancel, button('Close', 'plain', close)]);
+  ], [...links, retry, cancel, button('Close', 'plain', close)]);
   dialog.classList.add('wide-dialog');
 }
 

@@ -1,4 +1,4 @@
-// A queue's jobs, one page at a time. The address holds the view: #queues/render?state=retrying&key=a.
+// The jobs of a queue or a run, one page at a time. The address holds the view: #queues/render?state=retrying&key=a.
 
 import { note } from '../core/address.js';
 import { get, path, post, query } from '../core/api.js';
@@ -16,7 +16,7 @@ import { countOf } from './states.js';
 
 /**
  * @typedef {import('./job.js').Job} Job
- * @typedef {{ jobs: Job[], next?: string | null }} JobPage
+ * @typedef {{ jobs: Job[], next?: string | null, run?: import('./states.js').RunSummary }} JobPage
  */
 
 const states = ['waiting', 'running', 'cancelling', 'retrying', 'postponed', 'dead', 'cancelled', 'expired', 'done'];
@@ -28,14 +28,17 @@ const actions = {
 };
 
 /** @param {Job} job */
-const keyOf = job => `${job.topicNumber}/${job.partition}/${job.offset}`;
+const keyOf = job => `${job.queue}/${job.topicNumber}/${job.partition}/${job.offset}`;
 
 /** @param {URLSearchParams} parameters */
 const viewOf = parameters =>
   Object.fromEntries(['state', 'key', 'id', 'run', 'since', 'until', 'after'].map(name => [name, parameters.get(name) ?? '']));
 
-/** @param {() => void} changed called after jobs were cancelled or retried */
-export function jobsPanel(changed) {
+/**
+ * @param {() => void} changed called after jobs were cancelled or retried
+ * @param {(run: import('./states.js').RunSummary) => void} [showRun] receives the summary whenever a run's page is read
+ */
+export function jobsPanel(changed, showRun) {
   let queue = '';
   let view = viewOf(new URLSearchParams());
 
@@ -62,9 +65,10 @@ export function jobsPanel(changed) {
   const table = scrollBox('Table: jobs', h('table', { class: 'job-list' }, head, rows));
   const status = h('p', { class: 'hint', role: 'status' });
   const tools = [retry, cancel, commandButton(() => jobCommands(queue, view))];
+  const searches =
+    [field('Key', key), field('Id', id), field('Schedule or run', run), field('Since', since), field('Until', until)];
   const frame = panel({ title: 'Jobs', className: 'job-panel', tools, fold: 'Options' },
-    h('div', { class: 'filter foldable' },
-      field('State', state), field('Key', key), field('Id', id), field('Schedule or run', run), field('Since', since), field('Until', until)),
+    h('div', { class: 'filter foldable' }, field('State', state), ...showRun ? [] : searches),
     table, h('div', { class: 'pages' }, first, next, status));
   const poll = new Poll(signal => read(queue, view, signal), show, error => say('bad', error.message));
   frame.ready();
@@ -96,6 +100,10 @@ export function jobsPanel(changed) {
   /** @param {JobPage} loaded */
   function show(loaded) {
     page = loaded;
+    if (page.run) {
+      showRun?.(page.run);
+    }
+
     const chosen = page.jobs.filter(job => selected.has(keyOf(job))).length;
     keyed(rows, page.jobs, keyOf, (/** @type {Job} */ job) => jobRow(job, choose, act),
       (/** @type {ReturnType<jobRow>} */ row, /** @type {Job} */ job) => row.show(job, selected.has(keyOf(job))));
@@ -122,7 +130,7 @@ export function jobsPanel(changed) {
     const what = jobs.length === 1 ? `job ${nameOf(jobs[0])}` : plural(jobs.length, 'job');
     const question = { title: `Cancel ${what}?`, text: 'A running job is stopped. A cancelled job cannot be retried.', action: 'Cancel jobs', dismiss: 'Keep' };
     if (action === 'retry' || await confirm(question)) {
-      await perform(pressed, () => send(target, action, jobs).then(() => isPartial ? describeRest(target, shown) : ''),
+      await perform(pressed, () => send(action, jobs).then(() => isPartial ? describeRest(target, shown) : ''),
         (/** @type {string} */ rest) => `${actions[action].done} ${what}${rest}`);
       choose(jobs, false);
       if (poll.isRunning) {
@@ -136,7 +144,7 @@ export function jobsPanel(changed) {
     element: frame.element,
 
     /**
-     * @param {string} name
+     * @param {string} name the queue, or empty for the run in the parameters
      * @param {URLSearchParams} parameters
      */
     open(name, parameters) {
@@ -186,11 +194,12 @@ function setTime(input, time) {
 async function read(queue, view, signal) {
   /** @type {JobPage} */
   let page = { jobs: [], next: view.after };
+  const route = queue ? path`/live/groups/${queue}/jobs` : '/live/jobs';
   let requestsLeft = 10;
   do {
-    /** @type {{ jobs: { job: Job }[], next: string | null }} */
-    const { jobs, next } = await get(path`/live/groups/${queue}/jobs` + query({ ...view, after: page.next }), signal);
-    page = { jobs: jobs.map(({ job, ...additions }) => ({ ...job, ...additions })), next };
+    /** @type {Omit<JobPage, 'jobs'> & { jobs: { job: Job }[] }} */
+    const { jobs, ...rest } = await get(route + query({ ...view, after: page.next }), signal);
+    page = { jobs: jobs.map(({ job, ...additions }) => ({ ...job, ...additions })), ...rest };
   } while (page.jobs.length === 0 && page.next && --requestsLeft > 0);
   return page;
 }
@@ -207,11 +216,23 @@ async function describeRest(queue, view) {
 }
 
 /**
+ * Jobs that wait for a run come first, because cancelling the others would start them.
+ * @param {keyof actions} action
+ * @param {Job[]} jobs
+ */
+async function send(action, jobs) {
+  const ordered = jobs.toSorted((a, b) => Number(!a.waitsFor) - Number(!b.waitsFor));
+  for (const queue of new Set(ordered.map(job => job.queue))) {
+    await sendToQueue(queue, action, ordered.filter(job => job.queue === queue));
+  }
+}
+
+/**
  * @param {string} queue
  * @param {keyof actions} action
  * @param {Job[]} jobs
  */
-async function send(queue, action, jobs) {
+async function sendToQueue(queue, action, jobs) {
   /** @type {JobPage} */
   const result = await post(path`/v1/groups/${queue}/jobs/${action}`, {
     jobs: jobs.map(({ topic, topicNumber, partition, offset }) => ({ topic, topicNumber, partition, offset })),

@@ -1,7 +1,12 @@
-// The names and colors of job states.
+// The names and colors of the states of jobs and runs.
 
 import { addressOf } from '../core/address.js';
-import { count } from '../core/format.js';
+import { count, duration } from '../core/format.js';
+
+/**
+ * @typedef {{ id: string, state: string, unfinished: number, done: number, dead: number, cancelled: number, startedAt: string,
+ *   endedAt?: string }} RunSummary
+ */
 
 export const mainStates = ['waiting', 'running', 'retrying', 'postponed', 'dead', 'done'];
 
@@ -23,6 +28,21 @@ export const countOf = (jobs, state) => (jobs[state] ?? 0) - (state === 'waiting
  * @param {number} jobs how many have this state
  */
 export const countTone = (state, jobs) => jobs > 0 ? tones[state] ?? '' : '';
+
+/** @param {string} run */
+export const runAddress = run => addressOf('schedules', [run]);
+
+/** @param {RunSummary} run */
+export const runDuration = ({ startedAt, endedAt }) =>
+  duration(Math.max(0, (endedAt ? Date.parse(endedAt) : Date.now()) - Date.parse(startedAt)));
+
+/** @param {RunSummary} run */
+export const runCounts = ({ dead, cancelled, unfinished, done }) =>
+  Object.entries({ dead, cancelled, unfinished, done }).filter(([, jobs]) => jobs > 0)
+    .map(([state, jobs]) => `${count(jobs)} ${state}`).join(', ');
+
+/** @param {RunSummary} run */
+export const describeRun = run => `${run.state} after ${runDuration(run)}: ${runCounts(run)}`;
 
 /** @type {import('../core/table.js').Column<any>[]} Counts that open their jobs. */
 export const jobColumns = mainStates.map(state => ({

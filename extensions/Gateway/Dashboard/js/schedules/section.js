@@ -7,9 +7,11 @@ import { button } from '../core/controls.js';
 import { confirm, perform } from '../core/dialog.js';
 import { h, setAvailable } from '../core/dom.js';
 import { plural, relative } from '../core/format.js';
+import { listAndDetail } from '../core/place.js';
 import { polledList } from '../core/polledlist.js';
 import { problemsOf, toneOf } from '../core/problems.js';
 import { powerShell, sh } from '../core/shell.js';
+import { runDetail } from './detail.js';
 import { recentRuns } from './runs.js';
 
 /**
@@ -43,7 +45,15 @@ export function schedulesSection() {
     keyOf: each => `${each.name} ${each.topic}`,
     columns,
   });
-  return list;
+  const detail = runDetail();
+
+  /** @param {URLSearchParams} query */
+  function open(query) {
+    list.open({ section: 'schedules', parts: [], query });
+    list.show();
+  }
+
+  return listAndDetail({ list: { elements: list.elements, open, close: list.hide }, detail, feeds: [] });
 }
 
 /** @param {Schedule} schedule */
@@ -101,7 +111,9 @@ function actions({ name, topic }, changed) {
    * @param {string} [query]
    */
   const send = (pressed, action, done, query = '') =>
-    perform(pressed, () => post(path`/v1/schedules/${name}/${action}` + query), () => `${done} ${name}`).then(changed);
+    perform(pressed, () => post(path`/v1/schedules/${name}/${action}` + query),
+      (/** @type {{ overlaps?: string }} */ { overlaps }) =>
+        `${done} ${name}${overlaps ? `; this run overlaps the unfinished run ${overlaps}` : ''}`).then(changed);
   const run = button('Run now', 'plain', async pressed => {
     const text = `Its message is published to ${topic}. The next run does not change.`;
     if (await confirm({ title: `Run ${name} now?`, text, action: 'Run now', isDanger: false, tools: [commandButton(() => commands(name))] })) {

@@ -1,0 +1,131 @@
+using System.Runtime.CompilerServices;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Client.Consuming.Queues;
+
+/// <summary>
+/// Selects the jobs of a run in all queues, for the CLI and the module. A page is read only when the caller asks for it.
+/// </summary>
+/// <param name="client">The client.</param>
+/// <param name="filter">The conditions, which include a run.</param>
+internal sealed class RunJobs(WiberClient client, JobFilter filter)
+{
+    /// <summary>The run as of the last page. Null before that, and if the queues were searched instead.</summary>
+    public RunSummary? Summary { get; private set; }
+
+    /// <summary>
+    /// Whether the run is missing only as a record, so that its jobs may still be found by their IDs in each queue.
+    /// </summary>
+    public static bool NeedsSearch(WiberApiException error, string run) =>
+        error.Code is "unknown_path" or WiberErrorCodes.UnknownJob && ParentJob.Split(run) is null;
+
+    /// <summary>Lists the jobs, with the failures first unless the queues have to be searched.</summary>
+    public IAsyncEnumerable<IReadOnlyList<QueueJob>> ListAsync(long max, CancellationToken cancellationToken) =>
+        ListAsync(filter.State, max, cancellationToken);
+
+    /// <summary>Lists the jobs to retry: by default, those that have failed. Each list has the jobs of one queue.</summary>
+    public async IAsyncEnumerable<IReadOnlyList<QueueJob>> ListToRetryAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        // In the other order, a dead job that fails again would be retried twice.
+        string[] states = filter.State is { } only ? [only] : [JobStatus.Retrying.ToName(), JobStatus.Dead.ToName()];
+        foreach (string state in states)
+        {
+            await foreach (IReadOnlyList<QueueJob> page in
+                ListAsync(state, long.MaxValue, cancellationToken).ConfigureAwait(false))
+            {
+                foreach (QueueJob[] jobs in SplitByQueue(page))
+                {
+                    yield return jobs;
+                }
+            }
+        }
+    }
+
+    /// <summary>
+    /// Lists the jobs to cancel. Those that wait for the run come first, because the other cancellations would start them.
+    /// </summary>
+    public async IAsyncEnumerable<IReadOnlyList<QueueJob>> ListToCancelAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        string postponed = JobStatus.Postponed.ToName();
+
+        // The second pass finds the children that a parent has started during the first.
+        for (int pass = 0; pass < 2; pass++)
+        {
+            foreach (bool isWaiting in (filter.State ?? postponed) == postponed ? [true, false] : (bool[])[false])
+            {
+                await foreach (IReadOnlyList<QueueJob> page in
+                    ListAsync(isWaiting ? postponed : filter.State, long.MaxValue, cancellationToken).ConfigureAwait(false))
+                {
+                    foreach (QueueJob[] jobs in SplitByQueue(page.Where(
+                        job => isWaiting ? job.WaitsFor is not null : job.CanCancel && job.Status != JobStatus.Cancelling)))
+                    {
+                        yield return jobs;
+                    }
+
+                    if (Summary is not null && page is [.., { Status: JobStatus.Done }])
+                    {
+                        break;
+                    }
+                }
+            }
+        }
+    }
+
+    private static IEnumerable<QueueJob[]> SplitByQueue(IEnumerable<QueueJob> jobs) =>
+        jobs.GroupBy(job => (job.Queue, Waits: job.WaitsFor is not null))
+            .OrderByDescending(group => group.Key.Waits)
+            .Select(group => group.ToArray());
+
+    private async IAsyncEnumerable<IReadOnlyList<QueueJob>> ListAsync(
+        string? state, long max, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        JobPage? page = null;
+        try
+        {
+            // Only the routes of the queues evaluate other conditions.
+            page = filter with { State = null, Run = null } == default
+                ? await ReadAsync(after: null).ConfigureAwait(false)
+                : null;
+        }
+        catch (WiberApiException error) when (NeedsSearch(error, filter.Run!))
+        {
+            // The queues are searched below.
+        }
+
+        if (page is not null)
+        {
+            yield return page.Jobs;
+            while (page.Next is { } next && (max -= page.Jobs.Count) > 0)
+            {
+                page = await ReadAsync(next).ConfigureAwait(false);
+                yield return page.Jobs;
+            }
+
+            yield break;
+        }
+
+        foreach (GroupSummary queue in await client.GetGroupsAsync(cancellationToken).ConfigureAwait(false))
+        {
+            await foreach (IReadOnlyList<QueueJob> jobs in client
+                .ListJobsAsync(queue.Group, filter with { State = state }, queue.Kind == "queue" ? max : 0, cancellationToken)
+                .ConfigureAwait(false))
+            {
+                max -= jobs.Count;
+                yield return jobs;
+            }
+        }
+
+        async Task<JobPage> ReadAsync(string? after)
+        {
+            // A schedule's name could select a newer run halfway through.
+            JobPage read = await client.GetRunAsync(
+                Summary?.Id ?? filter.Run!, state, after, (int)Math.Clamp(max, 1, WiberClient.JobsPerRequest), cancellationToken)
+                .ConfigureAwait(false);
+            Summary = read.Run;
+            return read;
+        }
+    }
+}

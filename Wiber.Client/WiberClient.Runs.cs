@@ -1,0 +1,116 @@
+using System.Globalization;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Publishing;
+using Wiber.Client.Transport;
+
+namespace Wiber.Client;
+
+public sealed partial class WiberClient
+{
+    private const int ChildBytesPerRequest = 512 * 1024;
+
+    /// <summary>
+    /// Starts any number of jobs in the run of a parent. A child's ID gets the parent's ID and a slash as a prefix, and a child
+    /// without an ID is identified by its position, so a parent that runs again starts no job twice. Do not start children
+    /// without IDs concurrently.
+    /// </summary>
+    /// <param name="queue">The declared queue of the children.</param>
+    /// <param name="parent">The parent as <c>QUEUE/ID</c>, such as <see cref="Message.JobName"/>.</param>
+    /// <param name="jobs">The children.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. Some jobs might still be stored.</param>
+    /// <exception cref="WiberApiException">
+    /// A request was rejected or timed out. Or a child's ID belongs to an earlier child with another payload: the code is then
+    /// <see cref="WiberErrorCodes.RunConflict"/>, and the other children are started.
+    /// </exception>
+    public Task<IReadOnlyList<JobHandle>> StartChildrenAsync(
+        string queue, string parent, IEnumerable<OutgoingMessage> jobs, CancellationToken cancellationToken = default) =>
+        StartInRunAsync(queue, new(parent, WaitsForRun: false), jobs, cancellationToken);
+
+    /// <summary>
+    /// Starts a child that waits until no other job of the parent's run is unfinished, whatever their outcomes. Its handler
+    /// receives the counts in <see cref="Message.Run"/>.
+    /// </summary>
+    /// <param name="queue">The declared queue of the child.</param>
+    /// <param name="parent">The parent as <c>QUEUE/ID</c>, such as <see cref="Message.JobName"/>.</param>
+    /// <param name="job">The child. It must not have a delay.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. The job might still be stored.</param>
+    /// <exception cref="WiberApiException">
+    /// The request was rejected or timed out, or the ID belongs to another payload.
+    /// </exception>
+    public async Task<JobHandle> StartJobAfterAsync(
+        string queue, string parent, OutgoingMessage job, CancellationToken cancellationToken = default) =>
+        (await StartInRunAsync(queue, new(parent, WaitsForRun: true), [job], cancellationToken).ConfigureAwait(false))[0];
+
+    /// <summary>
+    /// Gets a run's summary, and a page of its jobs in all queues: dead, cancelled, unfinished, and then done ones.
+    /// </summary>
+    /// <param name="run">A <see cref="RunSummary.Id"/>, or a schedule's name for its latest run.</param>
+    /// <param name="state">A <see cref="QueueJob.State"/>, or null for all jobs.</param>
+    /// <param name="after">The <see cref="JobPage.Next"/> of the previous page.</param>
+    /// <param name="limit">The maximum number of jobs, 1 to 1,000.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">
+    /// The cluster does not know the run, or the request was rejected or timed out.
+    /// </exception>
+    public async Task<JobPage> GetRunAsync(
+        string run, string? state = null, string? after = null, int limit = 100, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(run);
+        RequireQueues();
+        string path = "/v1/jobs?limit=" + limit.ToString(CultureInfo.InvariantCulture)
+            + Pair("run", run) + Pair("state", state) + Pair("after", after);
+        try
+        {
+            ApiRequest request = Change(HttpMethod.Get, path, default) with { Limit = _jobLimit };
+            JobPage page =
+                Read(await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false), WiberJsonContext.Default.JobPage);
+            return page.Run is null ? throw NotOfThisApi(null) : page;
+        }
+        catch (WiberApiException error) when (error.Code == "unknown_path")
+        {
+            throw NeedsUpgrade(error, "runs");
+        }
+    }
+
+    private static IEnumerable<List<OutgoingMessage>> SplitIntoRequests(IEnumerable<OutgoingMessage> jobs)
+    {
+        (List<OutgoingMessage> request, long bytes) = ([], 0);
+        foreach (OutgoingMessage job in jobs)
+        {
+            request.Add(job);
+            bytes += job.Payload.Length;
+            if (request.Count == JobsPerRequest || bytes >= ChildBytesPerRequest)
+            {
+                yield return request;
+                (request, bytes) = ([], 0);
+            }
+        }
+
+        if (request.Count > 0)
+        {
+            yield return request;
+        }
+    }
+
+    private async Task<IReadOnlyList<JobHandle>> StartInRunAsync(
+        string queue, ParentJob parent, IEnumerable<OutgoingMessage> jobs, CancellationToken cancellationToken)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(parent.Name, nameof(parent));
+        ArgumentNullException.ThrowIfNull(jobs);
+        QueueDescription declared = await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false);
+        var handles = new List<JobHandle>();
+        var dropped = new DroppedDuplicates();
+        foreach (List<OutgoingMessage> request in SplitIntoRequests(jobs))
+        {
+            IReadOnlyList<PublishAnswer> results =
+                await PublishJobsAsync(declared, parent, request, cancellationToken).ConfigureAwait(false);
+            dropped.Add(results);
+            handles.AddRange(results.Select(result => new JobHandle(this, queue, result)));
+        }
+
+        return dropped.ChildProblem is { } problem
+            ? throw new WiberApiException(WiberErrorCodes.RunConflict, 409, problem)
+            : handles;
+    }
+}

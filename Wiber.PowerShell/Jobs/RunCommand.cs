@@ -1,0 +1,70 @@
+using System.Management.Automation;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
+using Wiber.PowerShell.Completion;
+using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Parameters;
+
+namespace Wiber.PowerShell.Jobs;
+
+/// <summary>The base class of the cmdlets that act on given jobs, or on a whole run.</summary>
+public abstract class RunCommand : JobCommand
+{
+    /// <summary>
+    /// Selects a run: a schedule's name for its latest run, an ID from its RecentRuns, or a parent as QUEUE/ID.
+    /// </summary>
+    [Parameter(Mandatory = true, ParameterSetName = nameof(Run))]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? Run { get; set; }
+
+    /// <summary>
+    /// Specifies the timeout for a request to the cluster, including all retries, in seconds or as a duration such as 500ms or
+    /// 2m. If omitted, a request fails after 10 seconds without progress.
+    /// </summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(100, 3_600_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    [Alias("R")] // -Run would make this abbreviation ambiguous.
+    public new object RequestTimeout { get => base.RequestTimeout; set => base.RequestTimeout = value; }
+
+    internal override void ProcessInput()
+    {
+        if (Run is null)
+        {
+            base.ProcessInput();
+        }
+        else
+        {
+            ProcessRun(Piped?.Message is { } piped ? throw piped.Reject("-Run would search all queues") : ConnectToLeader());
+        }
+    }
+
+    private protected abstract void ProcessRun(ClusterConnection connection);
+
+    /// <summary>Changes each page of jobs before it reads the next.</summary>
+    private protected void ChangeRun(
+        ClusterConnection connection, Func<RunJobs, CancellationToken, IAsyncEnumerable<IReadOnlyList<QueueJob>>> list)
+    {
+        if (!ShouldProcess($"the jobs of run {Run}, cluster of {connection.ConfigOrAddresses}", Operation!))
+        {
+            return;
+        }
+
+        long count = 0;
+        foreach (IReadOnlyList<QueueJob> jobs in
+            Enumerate(token => list(new RunJobs(connection.Client, new JobFilter { Run = Run }), token)))
+        {
+            Progress($"{Operation} jobs", $"{count} so far");
+            Apply(connection, CreateControl(connection, jobs[0].Queue), [.. jobs.Select(job => job.ToRange())]);
+            count += jobs.Count;
+        }
+
+        if (count == 0)
+        {
+            WriteWarning($"Run {Run} has no job to {Operation!.ToLowerInvariant()}.");
+        }
+    }
+}

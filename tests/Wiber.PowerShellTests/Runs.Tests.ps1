@@ -1,0 +1,138 @@
+# Jobs with a parent, jobs that wait for a run, and the guide to nightly jobs.
+
+BeforeAll {
+    Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
+    $ErrorActionPreference = 'Stop'
+    $PSDefaultParameterValues = $PSDefaultParameterValues.Clone()
+    $PSDefaultParameterValues['*-WiberJob:Timeout'] = 180
+}
+
+Describe 'A run' {
+    BeforeAll {
+        $cluster = Start-ScenarioCluster -Nodes 1
+        Push-Location $TestDrive
+    }
+
+    BeforeEach {
+        $split, $rows, $summary = 1..3 | ForEach-Object { "q$_$((New-Guid).ToString('n').Substring(20))" }
+        $split, $rows, $summary | ForEach-Object { $null = New-WiberQueue $_ -Attempts 1 }
+    }
+
+    AfterEach { Get-WiberHandler | Unregister-WiberHandler }
+
+    AfterAll {
+        Pop-Location
+        Stop-ScenarioCluster $cluster
+    }
+
+    It 'begins in a script file, whose output only counts the children' {
+        Set-Content split.ps1 "1..500 | Start-WiberJob $rows -Parent `$WiberMessage"
+        $null = Register-WiberHandler $split -FilePath ./split.ps1
+        $null = Register-WiberHandler $rows -Parallel 4 { }
+        $job = Start-WiberJob $split
+
+        "$($job | Wait-WiberJob -WholeRun)" | Should -Be '501 done'
+        "$($job | Receive-WiberJob 6>&1)" | Should -Be "started jobs: 500 in $rows"
+    }
+
+    It 'fails its parent if two rows have one ID, after it has started the others' {
+        $null = Register-WiberHandler $split {
+            'a1', 'a2', 'b1' | Start-WiberJob $using:rows -Parent $_ -Id { $_.Substring(0, 1) }
+        }
+
+        (Start-WiberJob $split -Id day | Wait-WiberJob).LastError | Should -BeLike '*"day/a"*another payload*'
+        (Get-WiberJob $rows).Preview | Should -Be a1, b1
+    }
+
+    It 'is cancelled without starting its summary, <By>' -ForEach @(
+        @{ By = 'by its name'; Cancel = { Stop-WiberJob -Run "$split/day" } }
+        @{ By = 'in a pipeline'; Cancel = { Get-WiberJob -Run "$split/day" | Sort-Object Queue | Stop-WiberJob } }
+    ) {
+        $null = Register-WiberHandler $summary { New-Item $using:summary }
+        $parent = Start-WiberJob $split -Id day
+        $null = 1..3 | Start-WiberJob $rows -Parent $parent
+        $waiting = Start-WiberJob $summary -After "$split/day"
+        $waiting.StatusMessage | Should -Be "waits for run $split/day"
+        { $waiting | Restart-WiberJob } | Should -Throw '*early*waits for run*'
+
+        & $Cancel
+
+        { Wait-WiberJob -Run "$split/day" } | Should -Throw '*is cancelled: 5 cancelled*' -ErrorId 'RunFailed,*'
+        $summary | Should -Not -Exist
+    }
+
+    It 'rejects a parent that is not a job' {
+        { Start-WiberJob $rows -Parent ([pscustomobject] @{ Queue = $split; Id = 'day' }) } | Should -Throw '*a parent must be*'
+        { Start-WiberJob $rows -Parent "$split/none" } | Should -Throw -ErrorId 'UnknownJob,*'
+        { Start-WiberJob $rows -After "$split/none" -Delay 1h } | Should -Throw '*cannot be combined*'
+    }
+}
+
+Describe 'The guide to nightly jobs' {
+    BeforeAll {
+        $cluster = Start-ScenarioCluster
+        $null, $workers, $install, $watch, $list, $retry, $null = Get-GuideBlock jobs.md
+        $PSDefaultParameterValues['New-WiberQueue:Pause'] = '100ms'
+
+        # A paused schedule cannot add a run if the test happens to run at two o'clock.
+        $PSDefaultParameterValues['New-WiberSchedule:Paused'] = $true
+        Push-Location (New-Item "$TestDrive/nightly" -ItemType Directory)
+        Copy-Item "$PSScriptRoot/../../samples/Import-CheckedCsv.ps1" .
+    }
+
+    AfterAll {
+        $script:worker | Stop-Process -Force -ErrorAction Ignore
+        Get-WiberHandler | Unregister-WiberHandler
+        Pop-Location
+        Stop-ScenarioCluster $cluster
+    }
+
+    It 'reports three bad rows of 2,000 once, although the leader and a worker are killed' {
+        function Get-Alert { @(Get-Content alerts -ErrorAction Ignore) -match 'import' }
+
+        Set-Content workers.ps1 $workers
+        Set-Content customers.csv (@('Customer,Amount') + (1..2000).ForEach({ "c$_,$_" }))
+        Set-Content Send-Summary.ps1 'Add-Content summaries $args'
+        Set-Content Send-Alert.ps1 'Add-Content alerts $args'
+        Set-Content Import-Row.ps1 @'
+param([psobject] $Row)
+while ($Row.Amount -eq 1000 -and -not (Test-Path killed)) { Set-Content halfway ''; Start-Sleep -Milliseconds 100 }
+if ($Row.Amount -in 1500, 1700, 1900 -and -not (Test-Path fixed)) { throw 'no account' }
+'@
+
+        # The guest suite installs the service. The first worker has no watcher, because its successor would repeat alerts.
+        Invoke-Expression ($install -replace 'Install-WiberWorker .*') | Out-Null
+        Set-Content first.ps1 "Import-Module '$(Get-ModulePath)'; Connect-WiberCluster -Config '$($cluster.Config)'",
+            ($workers -replace '.* -Problem .*'), 'Start-Sleep 600'
+        $program = (Get-Process -Id $PID).Path
+        $arguments = @(if ((Split-Path $program -LeafBase) -eq 'dotnet') { Join-Path $PSHOME 'pwsh.dll' })
+        $script:worker = Start-Process $program ($arguments + '-NoProfile', 'first.ps1') -PassThru -RedirectStandardOutput first.log
+        Start-WiberSchedule nightly
+        Wait-Until { Test-Path halfway } -For 'row 1000' -Seconds 180
+
+        $leader = Get-WiberNode | Where-Object Role -EQ Leader
+        $leader | Stop-WiberNode -Force
+        $script:worker | Stop-Process -Force -PassThru | Wait-Process
+        Set-Content killed ''
+        $leader | Start-WiberNode -Timeout 60
+        $null = ./workers.ps1
+
+        { Wait-WiberJob -Run nightly 3>$null } | Should -Throw '*is dead: 3 dead, 1999 done*'
+        Get-Content summaries | Should -Be 'Nightly import: 3 dead, 1998 done'
+        Wait-Until { Get-Alert } -For 'the alert'
+        Get-Alert | Should -Match 'no account'
+        $shown = Invoke-Expression $list | Out-String -Width 80
+        $shown | Should -Match '(?m)dead +[:\d]+ +2002 +1999 +3 nightly@\w+\s*$'
+        $shown | Should -Match '(?s)/c1500.*no account.*line 3'
+
+        Set-Content fixed ''
+        "$(Invoke-Expression $retry)" | Should -Be '2002 done'
+        Wait-Until { (Get-Alert).Count -gt 1 } -For 'the end of the alert' -Seconds 120
+        (Get-Alert).Count | Should -Be 2
+        (Get-Alert)[1] | Should -Match 'ended'
+
+        Set-Content customers.csv 'Customer,Amount', 'a,1'
+        "$(Invoke-Expression $watch)" | Should -Be '3 done'
+        Get-Content summaries | Should -Be 'Nightly import: 3 dead, 1998 done', 'Nightly import: 2 done'
+    }
+}

@@ -1,0 +1,102 @@
+using Wiber.Client;
+using Wiber.Testing;
+using Wiber.Tui.CommandLine;
+using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Consuming;
+using static Wiber.UnitTests.Tui.StepProgram;
+
+namespace Wiber.UnitTests.Tui;
+
+/// <summary>A run in the CLI, from its start to its retry or cancellation.</summary>
+public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime
+{
+    private readonly WiberClient _client = new([node.Http.BaseAddress!], LongTimeouts.Client);
+    private readonly CancellationTokenSource _deadline = new(TimeSpan.FromMinutes(2));
+    private readonly string _folder = Directory.CreateTempSubdirectory("wiber-run-").FullName;
+    private readonly string _name = $"n{Guid.NewGuid():n}"[..7];
+    private readonly List<Task> _workers = [];
+
+    public async Task InitializeAsync()
+    {
+        await _client.CreateQueueAsync(_name, new() { Attempts = 1 });
+        await _client.CreateQueueAsync($"{_name}-rows", new() { Attempts = 1 });
+        await _client.CreateScheduleAsync(_name, "0 2 29 2 *", _name, "file", new() { SkipIfUnfinished = true });
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _deadline.CancelAsync();
+        await Task.WhenAll(_workers);
+        _deadline.Dispose();
+        _client.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    [Fact]
+    public async Task A_bad_night_is_dead_until_one_command_retries_it()
+    {
+        (string log, string fix) = (Path.Combine(_folder, "log"), Path.Combine(_folder, "fixed"));
+        string run = (await _client.RunScheduleAsync(_name)).Id!;
+        await RunAsync($"queue start NAME-rows --parent NAME/{run}", "a\nb\n");
+        await RunAsync($"queue start NAME summary --id last --after NAME/{run}");
+        Assert.Contains($"waits for run {run}", (await RunAsync("jobs --run NAME")).Output, StringComparison.Ordinal);
+        Work("NAME", $"write|{log}|%WIBER_MESSAGE_JOB% %WIBER_MESSAGE_RUN_DEAD%\n");
+        Work("NAME-rows", $"unless|{fix}|exit|1");
+
+        ConsoleRun failed = await RunAsync("jobs wait --run NAME");
+
+        Assert.Equal(ExitCode.Failed, failed.ExitCode);
+        Assert.Matches($"^{run} is dead after .*: 2 dead, 2 done\n.*\n.*-rows.* dead ", failed.Output);
+        Assert.Equal($"{_name}/{run}/last 2", File.ReadLines(log).Last());
+        Assert.Matches($@"^TIME.*\n.* dead .* 4 +2 +2  {run}\n$", (await RunAsync("schedule history NAME")).Output);
+
+        await File.WriteAllTextAsync(fix, "");
+        Assert.Equal(ExitCode.Done, (await RunAsync("jobs retry --run NAME")).ExitCode);
+        Assert.Matches("\"state\":\"done\".*\"done\":4", (await RunAsync("jobs wait NAME NAME@0 --whole-run --json")).Output);
+    }
+
+    [Fact]
+    public async Task A_cancelled_run_does_not_start_its_summary()
+    {
+        string run = (await _client.RunScheduleAsync(_name)).Id!;
+        await RunAsync($"queue start NAME row --parent NAME/{run}");
+        await RunAsync($"queue start NAME-rows summary --after NAME/{run}");
+        Assert.Contains($"unfinished run {run}", (await RunAsync("schedule run NAME")).Error, StringComparison.Ordinal);
+
+        ConsoleRun cancelled = await RunAsync($"jobs cancel --run {run} --json");
+
+        Assert.Contains("summary", cancelled.Output.Split('\n')[0], StringComparison.Ordinal);
+        Assert.Equal("3 cancelled", (await _client.GetRunAsync(run)).Run!.ToString());
+    }
+
+    [Fact]
+    public async Task A_changed_row_fails_the_start_of_children()
+    {
+        await RunAsync("queue start NAME file --id day");
+        await RunAsync("queue start NAME-rows old --id ana --parent NAME/day");
+
+        ConsoleRun changed = await RunAsync("queue start NAME-rows new --id ana --parent NAME/day");
+
+        Assert.Equal(ExitCode.Failed, changed.ExitCode);
+        Assert.Contains("\"day/ana\" belongs to a job with another payload", changed.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("jobs retry --state dead")]
+    [InlineData("jobs wait")]
+    [InlineData("jobs wait NAME --whole-run")]
+    [InlineData("jobs wait --run NAME --state dead")]
+    [InlineData("queue start NAME x --parent day")]
+    [InlineData("queue start NAME x --after NAME/day --delay 1h")]
+    public async Task An_incomplete_or_contradictory_selection_is_rejected(string line) =>
+        Assert.Equal(ExitCode.Usage, (await RunAsync(line)).ExitCode);
+
+    private void Work(string queue, string step) =>
+        _workers.Add(
+            Task.Run(() => ConsoleRun.OfAsync([.. Split($"queue run {queue}"), "--", Dotnet, Steps, step], "", _deadline.Token)));
+
+    private Task<ConsoleRun> RunAsync(string line, string input = "") => ConsoleRun.OfAsync(Split(line), input, _deadline.Token);
+
+    private string[] Split(string line) =>
+        [.. line.Replace("NAME", _name, StringComparison.Ordinal).Split(' '), "--config", node.Http.BaseAddress!.ToString()];
+}
