@@ -149,10 +149,17 @@ internal enum ApplyStatus
 
     /// <summary>A child has the id of a message that its parent did not start.</summary>
     IdOutsideRun = 104,
+
+    /// <summary>A cancelled job starts no children, even if its worker has not stopped it yet.</summary>
+    ParentCancelled = 105,
 }
 
 /// <summary>Where a message is.</summary>
 /// <param name="Partition">Its partition; of a duplicate, the one of the original.</param>
 /// <param name="Offset">Its offset; of a duplicate, the one of the original.</param>
 /// <param name="Duplicate">The message was there before and was not stored again.</param>
-internal readonly record struct MessageOutcome(int Partition, long Offset, bool Duplicate);
+internal readonly record struct MessageOutcome(int Partition, long Offset, bool Duplicate)
+{
+    /// <summary>Whether a repeated child's payload differs byte for byte. Its run knows that even after its message is removed.</summary>
+    public bool HasOtherBytes { get; init; }
+}

@@ -54,6 +54,7 @@ return args switch
     ["idle", ("all" or "partitions" or "readers" or "groups" or "transactions") and var selection, .. var rest] =>
         await new IdleTrial(nodes: rest is [_, "1"] ? 1 : 3, messages: Number([.. rest.Take(1)], 3_000_000)).RunAsync(selection),
     ["job-cost", var before, var after, .. var rest] => await JobCostTrial.RunAsync(before, after, Number(rest, 1_000_000)),
+    ["run-cost", .. var rest] => await RunCostTrial.RunAsync(jobs: Number(rest, 100_000)),
     ["job-rows", .. var rest] => await JobRowsTrial.RunAsync(jobs: Number([.. rest.Take(1)], 1_000_000), states: [.. rest.Skip(1)]),
     ["fair-rate", .. var rest] => await FairRateTrial.RunAsync(seconds: Number(rest, 120)),
     ["latencies"] => await LatenciesTrial.RunAsync(),
@@ -155,6 +156,7 @@ static int Usage()
           job-rows [JOBS [STATE...]]
                                  JOBS (1,000,000) dead, postponed and retrying jobs in turn: memory, a page, a lookup by id and a
                                  new job cost at most twice as much as with 1,000
+          run-cost [JOBS]        runs of JOBS (100,000) and of a tenth as many: the time per job and to read the outcome do not grow
           full-disk              a node whose disk is full: it says so, the others go on, and it comes back (root)
         """);
     return 2;

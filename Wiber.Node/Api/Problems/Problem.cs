@@ -212,7 +212,7 @@ internal static class ProblemCode
     /// <summary>404: the parent of a job, or a run, does not exist.</summary>
     public const string UnknownJob = "unknown_job";
 
-    /// <summary>409: a run is at one of its limits, or a child has the id of a job outside it.</summary>
+    /// <summary>409: a run is at one of its limits, the parent is cancelled, or a child has the id of a job outside it.</summary>
     public const string RunConflict = "run_conflict";
 
     /// <summary>409: so many later sequences of this producer came that it cannot be known whether this one is a retry.</summary>

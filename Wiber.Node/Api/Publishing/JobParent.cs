@@ -9,8 +9,7 @@ namespace Wiber.Node.Api.Publishing;
 
 /// <summary>The parent of a request's jobs.</summary>
 /// <param name="Link">Its name and position.</param>
-/// <param name="Id">Its own id.</param>
-internal sealed record JobParent(RunLink Link, string Id)
+internal sealed record JobParent(RunLink Link)
 {
     private const int ShortIdChars = 32;
 
@@ -27,7 +26,7 @@ internal sealed record JobParent(RunLink Link, string Id)
     };
 
     /// <summary>Ids grow with the depth of a run, so the parent's part becomes a hash if both do not fit.</summary>
-    private string Derive(string id) => Encoding.UTF8.GetByteCount(Id) + 1 + Encoding.UTF8.GetByteCount(id) <= MessageBatchLimits.IdBytesMax
-        ? $"{Id}/{id}"
-        : $"{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Id)))[..ShortIdChars]}/{id}";
+    private string Derive(string id) => $"{Link.Id}/{id}" is var whole && Encoding.UTF8.GetByteCount(whole) <= MessageBatchLimits.IdBytesMax
+        ? whole
+        : $"{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Link.Id)))[..ShortIdChars]}/{id}";
 }

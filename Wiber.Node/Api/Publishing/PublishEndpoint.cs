@@ -220,9 +220,11 @@ internal static class PublishAnswer
                 json.WriteBoolean("cancelled"u8, true);
             }
 
-            // Without the right to read, the result would confirm a guess of another sender's payload.
-            if (originals.PayloadDiffers(place.Part, place.Position)
-                && Caller.Of(response.HttpContext.Request).May(ClientAction.ReadTopic, destination ?? outcome.Topic))
+            // Without the right to read, the result would confirm a guess of another sender's payload. A child has no other sender.
+            if (isRepeatedChild
+                ? originals.PayloadDiffers(place.Part, place.Position) || (message.HasOtherBytes && originals.FindId(outcome, message) is null)
+                : originals.PayloadDiffers(place.Part, place.Position)
+                    && Caller.Of(response.HttpContext.Request).May(ClientAction.ReadTopic, destination ?? outcome.Topic))
             {
                 json.WriteBoolean("payloadDiffers"u8, true);
             }

@@ -140,6 +140,7 @@ internal static class PublishProblems
             outcome, $"a job would have more than {JobBounds.Default.RunDepth} ancestors; name one of those as the parent"),
         ApplyStatus.TooManyHeld => RunConflict(
             outcome, $"more than {JobBounds.Default.RowsPerEntry} jobs would wait for the run; let one job wait, and start the others in it"),
+        ApplyStatus.ParentCancelled => RunConflict(outcome, "that job was cancelled"),
         ApplyStatus.IdOutsideRun => RunConflict(
             outcome, "an id belongs to a job that this parent did not start; give the parent or the child a new id"),
         ApplyStatus.NotCompacted => NotCompacted(outcome.Topic),
@@ -154,12 +155,12 @@ internal static class PublishProblems
         _ => throw new InvariantException($"internal error: unexpected result of a message entry: {outcome.Status}"),
     };
 
-    /// <summary>Omits the actual offset: the caller may lack the right to read.</summary>
     private static Problem RunConflict(ApplyOutcome outcome, string cause) => new(
         StatusCodes.Status409Conflict,
         ProblemCode.RunConflict,
         $"no job of this request was started for {RunLink.Read(outcome.OpenBatch()).Parent}, because {cause}");
 
+    /// <summary>Omits the actual offset: the caller may lack the right to read.</summary>
     private static Problem ConditionFailed(ApplyOutcome outcome)
     {
         long? expected = outcome.OpenBatch().ExpectedOffset;

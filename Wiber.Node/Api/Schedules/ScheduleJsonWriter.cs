@@ -127,6 +127,12 @@ internal sealed class ScheduleJsonWriter(
         }
     }
 
+    /// <summary>The state of a run's first job while that is unfinished, and then the worse of it and the whole run's.</summary>
+    private static JobStatus Combine(JobStatus first, RunSummary? whole) =>
+        first < JobStatus.Done || JobStatusNames.Parse(whole?.State) is not { } run ? first
+        : run == JobStatus.Running || Array.IndexOf(WorstFirst, run) < Array.IndexOf(WorstFirst, first) ? run
+        : first;
+
     private void WriteRecentRuns(Utf8JsonWriter json, StoredSchedule schedule)
     {
         if (schedule.RecentRuns.Length == 0)
@@ -150,9 +156,7 @@ internal sealed class ScheduleJsonWriter(
                 Time = clocks.FindDate(new Timestamp(timestampUs)).Date,
                 Job = new() { Topic = schedule.Definition.Topic, TopicNumber = topic, Partition = partition, Offset = job.Offset },
                 Queue = queue,
-                State = queue is null ? null
-                    : whole is null || status is < JobStatus.Done or JobStatus.Expired ? status.ToName()
-                    : whole.State,
+                State = queue is null ? null : Combine(status, whole).ToName(),
                 Run = whole,
             };
 

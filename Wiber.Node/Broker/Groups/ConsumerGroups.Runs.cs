@@ -23,14 +23,18 @@ internal sealed partial class ConsumerGroups
     public ChildPlan PlanChildren(RunLink link, JobId first, IReadOnlyList<Child> children, LogIndex at) =>
         Read(_ => new ChildPlan(_table, _topics, link, first, children, at));
 
-    public void AddChildren(ChildPlan plan, LogEntry entry, GroupChanges changes) => ChangeRuns(entry, changes, runs => runs.AddChildren(plan));
+    /// <inheritdoc cref="RunApplier.AddChildren"/>
+    public void AddChildren(ChildPlan plan, RecentRun? scheduled, LogEntry entry, GroupChanges changes) =>
+        ChangeRuns(entry, changes, runs => runs.AddChildren(plan, scheduled));
 
-    /// <inheritdoc cref="RunApplier.AddScheduled"/>
+    /// <summary>Starts the run of a schedule's message. Any reader can create a queue, so it counts only if none is declared.</summary>
     public void AddScheduled(RecentRun run, LogEntry entry, GroupChanges changes)
     {
-        if (SortQueues(run.Job) is [_, ..] queues)
+        ConsumerGroup[] all = SortQueues(run.Job);
+        ConsumerGroup[] declared = Array.FindAll(all, each => each.Queue!.Policy?.Topic == _topics.FindName(run.Job.Partition.Topic));
+        if (all.Length > 0)
         {
-            ChangeRuns(entry, changes, runs => runs.AddScheduled(run, queues));
+            ChangeRuns(entry, changes, runs => runs.AddScheduled(run, declared.Length > 0 ? declared : all));
         }
     }
 

@@ -17,30 +17,31 @@ internal sealed class RunApplier(GroupStep step)
 
     private int Budget => step.Table.Bounds.RowsPerEntry;
 
-    public void AddChildren(ChildPlan plan)
+    /// <param name="plan">The children.</param>
+    /// <param name="scheduled">The message of a schedule that has the parent's id, or null.</param>
+    public void AddChildren(ChildPlan plan, RecentRun? scheduled)
     {
-        StoredRun run = OpenRun(plan);
+        StoredRun run = OpenRun(plan, scheduled);
         foreach ((long lane, SiblingCount count) in plan.Siblings)
         {
             Runs.AddSiblings(run, lane, count);
         }
 
-        foreach ((KeyHash identity, (JobId id, _)) in plan.Added)
+        foreach ((KeyHash identity, (JobId id, Child child)) in plan.Added)
         {
-            Runs.AddChild(run, identity, id);
+            Runs.AddChild(run, identity, id, child.Checksum);
         }
 
         foreach (ConsumerGroup queue in plan.Queues)
         {
-            Add(run, queue, plan.Added.Values.Select(child => child.Id), isHeld: plan.Link.Waits);
+            Add(run, queue, plan.Added.Values.Select(each => each.Id), isHeld: plan.Link.Waits);
             if (plan.Link.Waits)
             {
-                Change(queue, jobs => jobs.NoteStored([.. plan.Added.Values.Select(child => new JobArrival(child.Id, child.Held))]));
+                Change(queue, jobs => jobs.NoteStored([.. plan.Added.Values.Select(each => new JobArrival(each.Id, each.Child.Held))]));
             }
         }
     }
 
-    /// <summary>Starts the run of a schedule's message, with its job in each queue.</summary>
     public void AddScheduled(RecentRun recent, ConsumerGroup[] queues)
     {
         StoredRun run = Runs.Create(parent: null, RunKind.Scheduled, recent.Id, queues[0].Name, recent.Job, step.TimestampUs);
@@ -115,8 +116,11 @@ internal sealed class RunApplier(GroupStep step)
 
     private bool Exists(JobId job) => step.Topics.CountRetained(job.Partition, job.Offset, job.Offset + 1) > 0;
 
-    /// <summary>Returns the run that begins with the parent, and creates it for the first child.</summary>
-    private StoredRun OpenRun(ChildPlan plan)
+    /// <summary>
+    /// Returns the run that begins with the parent, and creates it for the first child. A schedule's message has no run yet if it was
+    /// published before its queue existed, or before cluster version 8.
+    /// </summary>
+    private StoredRun OpenRun(ChildPlan plan, RecentRun? scheduled)
     {
         (RunMember? member, FoundJob parent) = (plan.Member, plan.Parent);
         StoredRun? outer = member is null ? null : Runs.Find(member.Root, member.Run);
@@ -126,7 +130,9 @@ internal sealed class RunApplier(GroupStep step)
         }
 
         long startedUs = parent.State is { Holder: not null } leased ? leased.TimeUs : step.TimestampUs;
-        StoredRun run = Runs.Create(outer, RunKind.Job, plan.Link.Parent, plan.Link.Queue, parent.Id, startedUs);
+        StoredRun run = member is null && scheduled is { } recent && recent.Job == parent.Id && _finder.FindScheduled(recent) is null
+            ? Runs.Create(parent: null, RunKind.Scheduled, recent.Id, plan.Link.Queue, recent.Job, recent.TimestampUs)
+            : Runs.Create(outer, RunKind.Job, plan.Link.Parent, plan.Link.Queue, parent.Id, startedUs);
         Runs.Put(member, (member ?? CreateMember(run, step.Table.Find(plan.Link.Queue)!, parent.Id)) with
         {
             Run = run.Number,
@@ -138,9 +144,11 @@ internal sealed class RunApplier(GroupStep step)
 
     private void Add(StoredRun run, ConsumerGroup queue, IEnumerable<JobId> jobs, bool isFirst = false, bool isHeld = false)
     {
-        foreach (JobId job in jobs)
+        // The copy of a dead member has its place in another run, whatever its id is.
+        foreach (RunMember member in jobs.Select(job => CreateMember(run, queue, job))
+            .Where(member => Runs.FindMember(member.Owner, member.Job) is null))
         {
-            Runs.Put(before: null, CreateMember(run, queue, job) with { IsFirst = isFirst, IsHeld = isHeld });
+            Runs.Put(before: null, member with { IsFirst = isFirst, IsHeld = isHeld });
         }
     }
 

@@ -12,9 +12,6 @@ internal sealed record StoredRun(long Root, long Number, RunKind Kind, string Id
     /// <summary>The run that contains it, or 0.</summary>
     public long Parent { get; init; }
 
-    /// <summary>The number of runs that contain it.</summary>
-    public int Depth { get; init; }
-
     /// <summary>Of all its members, at any depth.</summary>
     public RunCounts Counts { get; init; }
 
@@ -48,7 +45,6 @@ internal sealed record StoredRun(long Root, long Number, RunKind Kind, string Id
             reader.ReadInt64(), reader.ReadInt64(), (RunKind)reader.ReadByte(), reader.ReadText(), reader.ReadText(), JobId.Read(ref reader))
         {
             Parent = reader.ReadInt64(),
-            Depth = reader.ReadInt32(),
             Counts = RunCounts.Read(ref reader),
             HeldCount = reader.ReadInt64(),
             IsHeld = reader.ReadFlag(),
@@ -69,7 +65,6 @@ internal sealed record StoredRun(long Root, long Number, RunKind Kind, string Id
         writer.Write(Queue);
         First.Write(ref writer);
         writer.Write(Parent);
-        writer.Write(Depth);
         Counts.Write(ref writer);
         writer.Write(HeldCount);
         writer.Write((byte)(IsHeld ? 1 : 0));

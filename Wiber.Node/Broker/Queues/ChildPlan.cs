@@ -49,6 +49,7 @@ internal sealed class ChildPlan
         int added = Added.Count * Queues.Length;
         JobBounds bounds = groups.Bounds;
         Rejection = added == 0 ? null
+            : Parent.Status is JobStatus.Cancelling or JobStatus.Cancelled ? ApplyStatus.ParentCancelled
             : (runs.LastOrDefault()?.Counts.Total ?? 1) + added > bounds.JobsPerRun ? ApplyStatus.RunTooLarge
             : runs.Length + (own is null ? 1 : 0) > bounds.RunDepth ? ApplyStatus.RunTooDeep
             : link.Waits && (own?.HeldCount ?? 0) + added > bounds.RowsPerEntry ? ApplyStatus.TooManyHeld
@@ -71,7 +72,7 @@ internal sealed class ChildPlan
     public MessageOutcome[] Outcomes { get; } = [];
 
     /// <summary>The new children by their identity, in order.</summary>
-    public OrderedDictionary<KeyHash, (JobId Id, JobState Held)> Added { get; } = [];
+    public OrderedDictionary<KeyHash, (JobId Id, Child Child)> Added { get; } = [];
 
     /// <summary>By lane.</summary>
     public SortedDictionary<long, SiblingCount> Siblings { get; } = [];
@@ -79,14 +80,19 @@ internal sealed class ChildPlan
     private MessageOutcome Place(StoredRun? run, JobId first, Child child)
     {
         KeyHash identity = child.Id ?? TakePosition(run, first.Partition, child);
-        JobId? known = Added.TryGetValue(identity, out var earlier) ? earlier.Id : run is null ? null : _runs.FindChild(run, identity);
-        JobId id = known ?? first with { Offset = first.Offset + Added.Count };
+        (JobId Id, uint Checksum)? known = Added.TryGetValue(identity, out var earlier) ? (earlier.Id, earlier.Child.Checksum)
+            : run is null ? null
+            : _runs.FindChild(run, identity);
+        JobId id = known?.Id ?? first with { Offset = first.Offset + Added.Count };
         if (known is null)
         {
-            Added.Add(identity, (id, child.Held));
+            Added.Add(identity, (id, child));
         }
 
-        return new MessageOutcome(id.Partition.Partition, id.Offset, Duplicate: known is not null);
+        return new MessageOutcome(id.Partition.Partition, id.Offset, Duplicate: known is not null)
+        {
+            HasOtherBytes = known is { Checksum: var checksum } && checksum != child.Checksum,
+        };
     }
 
     /// <summary>
@@ -95,7 +101,7 @@ internal sealed class ChildPlan
     /// </summary>
     private KeyHash TakePosition(StoredRun? run, TopicPartition partition, Child child)
     {
-        long lane = JobRows.ScopeOf(child.Held.Key == 0 ? partition with { Partition = -1 } : partition);
+        long lane = (JobRows.ScopeOf(child.Held.Key == 0 ? partition with { Partition = -1 } : partition) << 1) | (Link.Waits ? 1L : 0);
         if (!Siblings.TryGetValue(lane, out SiblingCount count))
         {
             SiblingCount last = (run is null ? null : _runs.FindSiblings(run, lane, _at)) ?? default;
@@ -115,4 +121,5 @@ internal sealed class ChildPlan
 /// <summary>A message of a batch with a <see cref="RunLink"/>.</summary>
 /// <param name="Id">The hash of its id, or null if it has none.</param>
 /// <param name="Held">Its state if it waits for the run.</param>
-internal readonly record struct Child(KeyHash? Id, JobState Held);
+/// <param name="Checksum">That of its payload.</param>
+internal readonly record struct Child(KeyHash? Id, JobState Held, uint Checksum);

@@ -30,6 +30,12 @@ internal sealed partial class JobTransitions
         {
             EndUnread(new TopicPartition(scan.Topic, gap.Partition), gap.From, gap.To, JobPhase.Cancelled);
         }
+
+        // A message that is addressed to another group is passed without a transition.
+        foreach (ScannedRange range in scan.JobCount < scan.Ranges.Sum(each => each.To - each.From) ? scan.Ranges : [])
+        {
+            NoteForRuns(new JobId(new TopicPartition(scan.Topic, range.Partition), range.From), range.To);
+        }
     }
 
     public void NoteStored(IReadOnlyList<JobArrival> arrivals)

@@ -28,9 +28,8 @@ internal sealed class RunFinder(GroupTable groups)
 
     public FoundJob? FindJob(RunMember member) => FindQueue(member) is { } group ? new JobFinder(group, group.Queue!).Find(member.Job) : null;
 
-    public StoredRun? FindScheduled(RecentRun recent) => Table.Count == 0
-        ? null
-        : Table.Find(recent.Id).FirstOrDefault(run => run.Kind == RunKind.Scheduled && run.First == recent.Job);
+    public StoredRun? FindScheduled(RecentRun recent) =>
+        Table.Find(recent.Id).FirstOrDefault(run => run.Kind == RunKind.Scheduled && run.First == recent.Job);
 
     /// <summary>The queues in which a run has unfinished members. It reads one member of each.</summary>
     public IEnumerable<string> ListAwaitedQueues(StoredRun run)

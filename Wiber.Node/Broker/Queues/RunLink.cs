@@ -20,6 +20,8 @@ internal sealed record RunLink(string Parent, int Partition, long Offset, bool W
 
     public string Queue => Parent.Split('/', 2)[0];
 
+    public string Id => Parent.Split('/', 2)[1];
+
     /// <summary>Each job of the batch has it.</summary>
     public MessageHeader Header => new(Waits ? AfterHeader : ParentHeader, Parent);
 

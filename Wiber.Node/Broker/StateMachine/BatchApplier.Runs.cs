@@ -1,4 +1,5 @@
 using System.Text;
+using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;
@@ -22,7 +23,8 @@ internal sealed partial class BatchApplier
             int kibibytes = JobArrival.ToKibibytes(each.CurrentBytes.Length);
             children[each.Position] = new Child(
                 message.Id.IsEmpty ? null : KeyHash.Of(step.Topic.Number, message.Id),
-                new JobState(0, JobArrival.HashKey(message), kibibytes) { Phase = JobPhase.Delayed, TimeUs = JobState.HeldUs });
+                new JobState(0, JobArrival.HashKey(message), kibibytes) { Phase = JobPhase.Delayed, TimeUs = JobState.HeldUs },
+                Crc32C.Compute(message.Payload));
         }
 
         var first = new JobId(new TopicPartition(step.Topic.Number, step.Partition.Partition), step.Partition.EndOffset);

@@ -230,7 +230,7 @@ internal sealed partial class BatchApplier(AppliedState state)
 
         if (children is not null)
         {
-            state.Groups.AddChildren(children, step.Entry, state.Changes.Groups);
+            state.Groups.AddChildren(children, state.Schedules.FindRecent(children.Link.Id), step.Entry, state.Changes.Groups);
         }
         else if (summary.HasIds && batch.Numbers is null && state.Groups.HasRuns)
         {

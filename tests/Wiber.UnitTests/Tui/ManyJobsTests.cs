@@ -45,6 +45,40 @@ public sealed class ManyJobsTests(SingleNode node) : IClassFixture<SingleNode>, 
     }
 
     [Fact]
+    public async Task Sending_back_the_letter_of_a_cancelled_job_warns()
+    {
+        JobRange[] jobs = await StartAsync(2);
+        await FailAsync(2);
+        await _client.CancelJobsAsync(_queue, [jobs[1]]);
+
+        ConsoleRun sent = await RunAsync($"dead send-back {_queue}.dead --all");
+
+        Assert.Equal($"wiber: job {_queue}[0]@1 of queue {_queue} was cancelled, and runs again\n", sent.Error);
+    }
+
+    [Fact]
+    public async Task A_start_warns_of_an_id_that_went_with_an_earlier_queue()
+    {
+        await _client.CreateQueueAsync(_queue);
+        await RunAsync($"queue start {_queue} job --id ana");
+        Assert.Equal("", (await RunAsync($"queue start {_queue} job --id ana")).Error);
+        await _client.DeleteGroupAsync(_queue);
+        await _client.CreateQueueAsync(_queue);
+
+        Assert.Contains("will not run", (await RunAsync($"queue start {_queue} job --id ana")).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_skipped_job_shows_who_reset_the_queue()
+    {
+        JobRange[] jobs = await StartAsync(1);
+
+        await _client.ResetGroupAsync(_queue, new GroupReset { Topic = _queue, To = "latest" });
+
+        Assert.True(await _client.WaitForJobsAsync(_queue, jobs) is [{ State: "cancelled", ChangedBy: not null, ChangedAt: not null }]);
+    }
+
+    [Fact]
     public async Task A_list_of_dead_jobs_omits_the_copy_of_a_job_that_was_retried_meanwhile()
     {
         await StartAsync(Count);

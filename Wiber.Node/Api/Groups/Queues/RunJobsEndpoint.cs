@@ -39,7 +39,7 @@ internal sealed class RunJobsEndpoint(MessageBroker broker, NodeLimits limits, C
         var jobs = new List<QueueJob>();
         var readers = new Dictionary<string, JobReader>();
         string? next = null;
-        foreach ((int count, (Cursor at, RunMember member, bool hasQueue)) in List(runs, run, status, first).Index())
+        foreach ((int count, (Cursor at, RunMember member, JobStatus? known)) in List(runs, run, status, first).Index())
         {
             if (jobs.Count == limit || count == CandidatesMax || readers.Values.Any(reader => reader.IsSpent))
             {
@@ -47,7 +47,9 @@ internal sealed class RunJobsEndpoint(MessageBroker broker, NodeLimits limits, C
                 break;
             }
 
-            if (runs.MayRead(member.Queue, member.Job) && Describe(member, hasQueue) is var job && job.Status == (status ?? job.Status))
+            // The job's own state is cheaper to read than its description, but can have changed by then.
+            if (runs.MayRead(member.Queue, member.Job) && (status is null || known is null or JobStatus.Unknown || known == status)
+                && Describe(member, hasQueue: known is not null) is var job && job.Status == (status ?? job.Status))
             {
                 jobs.Add(job);
             }
@@ -77,7 +79,7 @@ internal sealed class RunJobsEndpoint(MessageBroker broker, NodeLimits limits, C
         }
     }
 
-    private IEnumerable<(Cursor At, RunMember Member, bool HasQueue)> List(RunReader reader, StoredRun run, JobStatus? status, Cursor first)
+    private IEnumerable<(Cursor At, RunMember Member, JobStatus? Status)> List(RunReader reader, StoredRun run, JobStatus? status, Cursor first)
     {
         StoredRun[] parts = broker.Groups.ReadRuns(runs => reader.ListParts(runs, run));
         RunOutcome? wanted = status is null ? null : RunFinder.OutcomeOf(status, RunOutcome.Cancelled);
@@ -92,18 +94,18 @@ internal sealed class RunJobsEndpoint(MessageBroker broker, NodeLimits limits, C
     }
 
     /// <summary>Each chunk is read under the lock of all groups.</summary>
-    private IEnumerable<(Cursor At, RunMember Member, bool HasQueue)> List(StoredRun run, Cursor next)
+    private IEnumerable<(Cursor At, RunMember Member, JobStatus? Status)> List(StoredRun run, Cursor next)
     {
-        (RunMember Member, bool HasQueue)[] chunk;
+        (RunMember Member, JobStatus? Status)[] chunk;
         do
         {
             chunk = broker.Groups.ReadRuns(runs => runs.Table.ListMembers(run, next.Outcome, next.Owner, next.Position)
-                .Take(JobReader.ReadCount).Select(member => (member, runs.FindQueue(member) is not null)).ToArray());
-            foreach ((RunMember member, bool hasQueue) in chunk)
+                .Take(JobReader.ReadCount).Select(member => (member, runs.FindJob(member)?.Status)).ToArray());
+            foreach ((RunMember member, JobStatus? status) in chunk)
             {
                 Cursor at = next with { Owner = member.Owner, Position = JobRows.Pack(member.Job) };
                 next = at with { Position = at.Position + 1 };
-                yield return (at, member, hasQueue);
+                yield return (at, member, status);
             }
         }
         while (chunk.Length == JobReader.ReadCount);

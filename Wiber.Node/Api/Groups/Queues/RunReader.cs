@@ -29,7 +29,7 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
 
         return broker.Groups.ReadRuns(runs => (broker.Schedules.Find(name)?.RecentRuns is [var latest, ..]
             ? [runs.FindScheduled(latest)]
-            : runs.Table.Find(name).Cast<StoredRun?>()).FirstOrDefault(run => run is not null && MayRead(run.Queue, run.First)));
+            : runs.Table.Find(name).Cast<StoredRun?>()).FirstOrDefault(run => run is not null && MayRead(run)));
     }
 
     /// <summary>Resolves <c>QUEUE/ID</c>. A child can keep its parent's run from ending, so the caller needs the rights of a worker.</summary>
@@ -42,15 +42,17 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
         }
 
         caller.Require(ClientAction.Consume, queue);
-        caller.Require(ClientAction.ReadTopic, broker.Groups.FindPolicy(queue)?.Topic
-            ?? throw Unknown($"the parent must be a job of a declared queue: {DeclaredQueues.Unknown(broker, caller, queue).Problem.Detail}"));
+        string topic = broker.Groups.FindPolicy(queue)?.Topic ?? throw Unknown(
+            $"the parent must be a job of a declared queue: {DeclaredQueues.Unknown(broker, caller, queue).Problem.Detail}");
+        caller.Require(ClientAction.ReadTopic, topic);
 
         // A run outlasts the message of its first job.
         (JobId job, string ownId) = FindJob(queue, id)
-            ?? ((Find(name) ?? Find(id)) is { } run && run.Queue == queue && (run.Id == name || run.Id == id)
+            ?? ((Find(name) ?? Find(id)) is { } run && (run.Id == name || run.Id == id)
+                && broker.FindTopicName(run.First.Partition.Topic) == topic
                 ? (run.First, id)
                 : throw Unknown($"queue \"{queue}\" has no job with the id \"{id}\", so nothing was started"));
-        return new JobParent(new RunLink($"{queue}/{ownId}", job.Partition.Partition, job.Offset, waits), ownId);
+        return new JobParent(new RunLink($"{queue}/{ownId}", job.Partition.Partition, job.Offset, waits));
     }
 
     /// <summary>The run of a schedule's message, or null.</summary>
@@ -91,6 +93,11 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
     public bool MayRead(string queue, JobId job) => caller.May(ClientAction.DescribeGroup, queue)
         && caller.May(ClientAction.ReadTopic, broker.FindTopicName(job.Partition.Topic) ?? queue);
 
+    /// <summary>A schedule's run can begin in several queues, so only its topic counts.</summary>
+    private bool MayRead(StoredRun run) => run.Kind == RunKind.Scheduled
+        ? caller.May(ClientAction.ReadTopic, broker.FindTopicName(run.First.Partition.Topic) ?? run.Queue)
+        : MayRead(run.Queue, run.First);
+
     private RunSummary Describe(RunFinder runs, StoredRun run) => Summarize(run, ListParts(runs, run));
 
     private RunSummary Summarize(StoredRun run, StoredRun[] parts) => new()
@@ -124,7 +131,7 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
 
         var position = new JobId(new TopicPartition(result.Next.TopicNumber!.Value, stored.Partition), stored.Offset);
         return broker.Groups.TryFindJobs(queue, jobs => jobs.Find(position), out FoundJob job)
-            ? (job.Id, SentBackMark.FindProducerId(stored.Open(), topic) ?? id)
+            ? (job.Id, SentBackMark.FindProducerId(stored.Open(), topic) is { Length: <= MessageId.BytesMax } own ? own : id)
             : null;
     }
 }

@@ -7,8 +7,8 @@ namespace Wiber.Node.Broker.Queues.State;
 // What a parent has started. A topic forgets an id with its message, but a parent can run again after that.
 internal sealed partial class RunTable
 {
-    /// <summary>The message of a child, or null if the run's first job has not started it.</summary>
-    public JobId? FindChild(StoredRun run, KeyHash identity)
+    /// <summary>The message of a child and the checksum of its payload, or null if the run's first job has not started it.</summary>
+    public (JobId Id, uint Checksum)? FindChild(StoredRun run, KeyHash identity)
     {
         if (_table.Find(KeyOf(run, identity)) is not { } value)
         {
@@ -16,10 +16,11 @@ internal sealed partial class RunTable
         }
 
         var reader = new FieldReader(value);
-        return JobId.Read(ref reader);
+        return (JobId.Read(ref reader), (uint)reader.ReadInt64());
     }
 
-    public void AddChild(StoredRun run, KeyHash identity, JobId message) => Set(KeyOf(run, identity), FieldWriter.Encode(message.Write));
+    public void AddChild(StoredRun run, KeyHash identity, JobId message, uint checksum) =>
+        Set(KeyOf(run, identity), [.. FieldWriter.Encode(message.Write), .. Encode(checksum)]);
 
     /// <summary>The count of a lane after the last entry up to an index, or null.</summary>
     public SiblingCount? FindSiblings(StoredRun run, long lane, LogIndex through)

@@ -47,7 +47,7 @@ internal sealed partial class RunTable
         : null;
 
     /// <summary>The runs with an id, newest first.</summary>
-    public IEnumerable<StoredRun> Find(string id) => _table.List(KeyOf(RunIndex.ById, HashOf(id), long.MinValue))
+    public IEnumerable<StoredRun> Find(string id) => (Count == 0 ? [] : _table.List(KeyOf(RunIndex.ById, HashOf(id), long.MinValue)))
         .Select(entry => Find(entry.Key.Tie, -entry.Key.Order)!).Where(run => run.Id == id && IsLive(run.Root));
 
     public RunMember? FindMember(long owner, JobId job) =>
@@ -89,7 +89,6 @@ internal sealed partial class RunTable
         var run = new StoredRun(parent?.Root ?? number, number, kind, id, queue, first)
         {
             Parent = parent?.Number ?? 0,
-            Depth = parent is null ? 0 : parent.Depth + 1,
             StartedUs = startedUs,
             Principal = principal,
         };

@@ -33,8 +33,8 @@ internal sealed partial class QueueModel
             .Where(Owns).Select(job => job.Id),
     ];
 
-    /// <summary>Returns what a batch with one child comes to, or null if the child is new.</summary>
-    public Expectation? FindRepeatedChild(ModelTopic topic, MessageBatchReader batch)
+    /// <summary>Returns what a batch with one child comes to, or null if it must store that child.</summary>
+    public Expectation? CheckChild(ModelTopic topic, MessageBatchReader batch)
     {
         var link = RunLink.Read(batch);
         var position = new JobId(new TopicPartition(topic.Number, link.Partition), link.Offset);
@@ -48,6 +48,7 @@ internal sealed partial class QueueModel
         batch.MoveNext();
         return _parent.Children.GetValueOrDefault(Encoding.UTF8.GetString(batch.Current.Id))?.Job.Id is { } known
             ? new Expectation(ApplyStatus.Stored, topic, [(known.Partition.Partition, known.Offset)])
+            : Find(position).Status is JobStatus.Cancelling or JobStatus.Cancelled ? new Expectation(ApplyStatus.ParentCancelled, topic)
             : null;
     }
 

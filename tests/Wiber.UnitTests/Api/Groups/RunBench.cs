@@ -41,6 +41,13 @@ internal sealed class RunBench(Uri node, string? token) : IDisposable
         return JsonElement.Parse(await response.Content.ReadAsStringAsync());
     }
 
+    public async Task PutAsync(string path)
+    {
+        using var content = new StringContent("{}");
+        using HttpResponseMessage response = await _http.PutAsync(new Uri(path, UriKind.Relative), content);
+        response.EnsureSuccessStatusCode();
+    }
+
     public async Task<JsonElement> GetAsync(string path)
     {
         using HttpResponseMessage response = await _http.GetAsync(new Uri(path, UriKind.Relative));

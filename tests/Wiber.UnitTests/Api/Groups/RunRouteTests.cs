@@ -70,6 +70,73 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
     }
 
     [Fact]
+    public async Task A_changed_input_is_reported_after_the_children_were_removed()
+    {
+        (string split, string rows, _) = await CreateQueuesAsync();
+        await _admin.StartAsync(split, "", "night");
+        LeaseResponse first = await _admin.LeaseAsync(split);
+        await _admin.StartAsync(rows, $"parent={split}/night", "1", "2");
+        await _admin.EndAsync(first, fails: true);
+        await _admin.Client.DeleteMessageAsync(rows, 0, 0);
+        await _admin.Client.DeleteMessageAsync(rows, 0, 1);
+        await _admin.Client.RetryJobsAsync(split, [new JobRange { Topic = split, Partition = 0, Offset = 0 }]);
+        await _admin.LeaseAsync(split);
+
+        JsonElement again = await _admin.StartAsync(rows, $"parent={split}/night", "1", "9");
+
+        Assert.Equal([false, true], again.EnumerateArray().Select(result => result.TryGetProperty("payloadDiffers", out _)));
+    }
+
+    [Fact]
+    public async Task A_parent_is_named_by_its_message_id_if_the_id_in_its_header_is_too_long()
+    {
+        string queue = await _admin.CreateQueueAsync();
+        await _admin.PostAsync(
+            $"/v1/queues/{queue}/jobs",
+            $$$"""{"payload":"p","id":"p","headers":{"wiber-sent-back-to":"{{{queue}}}","wiber-sent-back-id":"{{{new string('x', 65_500)}}}"}}""");
+
+        Assert.Equal("p/c", (await _admin.StartAsync(queue, $"parent={queue}/p", "c"))[0].GetProperty("id").GetString());
+    }
+
+    [Fact]
+    public async Task The_name_of_a_deleted_parent_does_not_select_the_job_at_its_offset()
+    {
+        (string split, string rows, _) = await CreateQueuesAsync();
+        await _admin.StartAsync(split, "", "old");
+        await _admin.StartAsync(rows, $"parent={split}/old", "ana");
+        await _admin.Client.DeleteTopicAsync(split);
+        await _admin.Client.CreateQueueAsync(split);
+        await _admin.StartAsync(split, "", "new");
+
+        Assert.Equal("unknown_job", (await _admin.StartAsync(rows, $"parent={split}/old", "ben")).GetProperty("code").GetString());
+    }
+
+    [Fact]
+    public async Task A_schedule_has_the_run_of_a_message_that_precedes_its_queue()
+    {
+        (string split, string rows) = ($"q{Guid.NewGuid():n}", await _admin.CreateQueueAsync());
+        string run = await StartScheduleAsync(_admin, split);
+        await _admin.PutAsync($"/v1/queues/{split}?from=earliest");
+
+        await _admin.StartAsync(rows, $"parent={split}/{run}", "ana");
+        await _admin.RunNextAsync(split);
+
+        Assert.Equal("running: ana waiting, go done", await _admin.ListAsync(split));
+    }
+
+    [Fact]
+    public async Task A_queue_that_only_reads_the_topic_of_a_declared_one_does_not_join_its_runs()
+    {
+        string split = await _admin.CreateQueueAsync();
+        await _admin.Client.JoinGroupAsync($"a{split}", "w", new GroupJoin { Topics = [split], Queue = true });
+
+        await StartScheduleAsync(_admin, split);
+        await _admin.RunNextAsync(split);
+
+        Assert.Equal("done: go done", await _admin.ListAsync(split));
+    }
+
+    [Fact]
     public async Task Jobs_that_wait_for_a_run_that_has_ended_start_in_their_order()
     {
         (string split, _, string summary) = await CreateQueuesAsync();

@@ -33,7 +33,7 @@ internal sealed class ModelFamilies(ModelWorld world)
         var link = new RunLink($"{ModelWorld.Queue}/{parent.Name}", job.Position.Partition.Partition, job.Position.Offset, world.Chance(30));
         int partition = world.Random.Next(world.Broker.FindConfig(ModelWorld.Topic)!.Partitions);
         string? key = world.Chance(30) ? $"key {world.Random.Next(3)}" : null;
-        int lane = key is null ? -1 : partition;
+        int lane = (2 * (key is null ? -1 : partition)) + (link.Waits ? 1 : 0);
         (int Attempt, int Start, int Next) before = parent.PeekPosition(lane), position = before;
         TestMessage[] messages =
         [
@@ -119,6 +119,7 @@ internal sealed class ModelFamilies(ModelWorld world)
 
     private ApplyStatus Expect(ModelMember parent, int added, bool waits) =>
         added == 0 ? ApplyStatus.Stored
+        : parent.Job.Current.State is JobStatus.Cancelling or JobStatus.Cancelled ? ApplyStatus.ParentCancelled
         : parent.Root.Counts.Total + added > world.Node.Bounds.JobsPerRun ? ApplyStatus.RunTooLarge
         : parent.Depth >= world.Node.Bounds.RunDepth ? ApplyStatus.RunTooDeep
         : waits && parent.HeldCount + added > world.Node.Bounds.RowsPerEntry ? ApplyStatus.TooManyHeld
