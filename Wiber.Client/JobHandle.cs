@@ -46,8 +46,11 @@ public sealed class JobHandle
 
     /// <summary>Gets the output of the job's last attempt, or null.</summary>
     /// <exception cref="WiberApiException">A request was rejected or timed out.</exception>
-    public async Task<JobOutput?> GetOutputAsync(CancellationToken cancellationToken = default) =>
-        await _client.GetLastOutputAsync(await GetAsync(cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
+    public async Task<JobOutput?> GetOutputAsync(CancellationToken cancellationToken = default)
+    {
+        QueueJob job = await GetAsync(cancellationToken).ConfigureAwait(false);
+        return (await new JobStatusReader(_client, Queue).ReadOutputsAsync([job], cancellationToken).ConfigureAwait(false))[0];
+    }
 
     /// <summary>Cancels the job, and returns its state afterward.</summary>
     /// <exception cref="WiberApiException">A request was rejected or timed out.</exception>

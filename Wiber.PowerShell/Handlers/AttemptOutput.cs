@@ -138,11 +138,10 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
             return;
         }
 
-        string text = ObjectText.Of(value, callsGetters: _kept is not null);
-        string line = prefix + text + (endsLine ? "\n" : "");
+        (string text, string end) = (ObjectText.Of(value), endsLine ? "\n" : "");
         (kind == OutputKind.Warning ? warnings : log).Add(attempt.Message, text, prefix);
-        attempt.Print(line);
-        _kept?.AddText(line);
+        attempt.Print(prefix + text + end);
+        _kept?.AddText(prefix + ObjectText.Expand(value, text) + end);
 
         // A thread job, or a script in a view, can write while the formatter is running.
         if (Environment.CurrentManagedThreadId != _thread || host.Redirect is not null)

@@ -12,11 +12,17 @@ internal static class ObjectText
     private const int DepthMax = 2;
     private const int NestedItemsMax = 10;
 
-    /// <param name="written">The object.</param>
-    /// <param name="callsGetters">
-    /// Whether to list the properties of a .NET object without a text of its own. They can block.
-    /// </param>
-    public static string Of(object? written, bool callsGetters = false) => Describe(written, depth: 0, callsGetters);
+    /// <summary>The text shares its size limit with the objects, so it must not repeat a large property.</summary>
+    private const int PropertyCharsMax = 120;
+
+    public static string Of(object? written) => Describe(written, depth: 0);
+
+    /// <summary>
+    /// Lists the properties of a .NET object whose text is only its type name. Getters can block, or return secrets, so this is only
+    /// for kept output, which has the properties anyway.
+    /// </summary>
+    public static string Expand(object written, string text) =>
+        text == PSObject.AsPSObject(written).BaseObject.GetType().ToString() ? Describe(written, depth: 0, callsGetters: true) : text;
 
     private static string Describe(object? written, int depth, bool callsGetters = false)
     {
@@ -40,12 +46,16 @@ internal static class ObjectText
             return value.BaseObject.GetType().ToString();
         }
 
-        string Pair(string name, object? item) => $"{name}={Describe(item, depth + 1)}";
+        string Pair(string name, object? item) => $"{name}={Truncate(Describe(item, depth + 1))}";
 
         string List(ICollection items) =>
             $"{{{string.Join(", ", items.Cast<object?>().Take(NestedItemsMax).Select(item => Describe(item, depth + 1)))}"
             + (items.Count > NestedItemsMax ? "…}" : "}");
     }
+
+    private static string Truncate(string text) => text.Length <= PropertyCharsMax
+        ? text
+        : $"{text.AsSpan(0, PropertyCharsMax - (char.IsHighSurrogate(text[PropertyCharsMax - 1]) ? 1 : 0))}…";
 
     private static string Join(IEnumerable<string> pairs) => $"@{{{string.Join("; ", pairs)}}}";
 

@@ -128,6 +128,9 @@ public sealed class WaitWiberJobCommand : RunCommand
     [Parameter(ParameterSetName = nameof(Key))]
     public SwitchParameter WholeRun { get; set; }
 
+    /// <summary>A script would take a wait for no run as a success.</summary>
+    internal override bool RequiresKeyMatch => WholeRun;
+
     internal override void ProcessInput()
     {
         HandlerList.Watch(WholeRun || Run is not null ? null : Queue);
@@ -244,6 +247,8 @@ public abstract class JobCommand : ClusterCommand
 
     internal virtual bool ReturnsJobs => true;
 
+    internal virtual bool RequiresKeyMatch => false;
+
     internal abstract Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token);
 
     internal override void ProcessInput()
@@ -291,12 +296,12 @@ public abstract class JobCommand : ClusterCommand
 
     private protected void RequireMatch(int count)
     {
-        if (count == 0 && Id is not null)
+        if (count == 0 && (Id is not null || RequiresKeyMatch))
         {
             throw new CommandException(
                 new Failure("UnknownMessage", ErrorCategory.ObjectNotFound, "Run Get-WiberJob to list the jobs."),
-                $"queue {Queue} has no job with the ID \"{Id}\"",
-                Id);
+                $"queue {Queue} has no job with the {(Id is null ? "key" : "ID")} \"{Id ?? Key}\"",
+                Id ?? Key);
         }
     }
 

@@ -16,9 +16,11 @@ internal sealed class WebhookReceiver(Uri url) : IDisposable
     /// <exception cref="MessageFailedException">The webhook did not accept the alert.</exception>
     public async Task SendAsync(Alert alert, CancellationToken cancellationToken)
     {
+        // Chat services would turn "<!channel>" in a job's error into a mention, and "<URL|text>" into a link.
+        AlertDocument document = AlertDocument.Of(alert) with { Text = alert.Text.Replace("<", "&lt;", StringComparison.Ordinal) };
         using var request = new HttpRequestMessage(HttpMethod.Post, url)
         {
-            Content = new StringContent(JsonLine.Of(AlertDocument.Of(alert)), Encoding.UTF8, "application/json"),
+            Content = new StringContent(JsonLine.Of(document), Encoding.UTF8, "application/json"),
         };
 
         // Alerts are rare, so an idle connection would be stale.

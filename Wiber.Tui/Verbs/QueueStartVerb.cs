@@ -83,9 +83,11 @@ internal static class QueueStartVerb
         QueueDescription queue = await client.GetQueueAsync(name, context.CancellationToken);
         var jobs = new List<JobRange>();
         var dropped = new DroppedDuplicates();
-        await PublishAsync(context, client, queue, parent, send, results =>
+        QueueJob? ignored = null;
+        await PublishAsync(context, client, queue, parent, send, async results =>
         {
             dropped.Add(results);
+            ignored ??= await FindIgnoredAsync(client, name, results, context.CancellationToken);
             foreach (PublishAnswer result in results)
             {
                 JobRange job = new JobHandle(client, name, result).ToRange();
@@ -99,8 +101,15 @@ internal static class QueueStartVerb
                 }
             }
 
-            return context.Output.FlushAsync(context.CancellationToken);
+            await context.Output.FlushAsync(context.CancellationToken);
         });
+        if (ignored is not null)
+        {
+            context.Error.WriteLine(
+                $"warning: an ID belongs to the message {JobPosition.Format(ignored.ToRange())}, which the queue will not run; "
+                + "start the job with a new ID");
+        }
+
         bool hasFailed = waits && !await WaitAsync(context, client, queue, jobs);
         int exitCode = parent is not null && dropped.ChildProblem is { } conflict
             ? throw new CommandException(ExitCode.Failed, conflict)
@@ -137,16 +146,38 @@ internal static class QueueStartVerb
         }
     }
 
+    /// <summary>Returns a duplicate that is not a job of the queue, such as a message from before its creation; or null.</summary>
+    private static async Task<QueueJob?> FindIgnoredAsync(
+        WiberClient client, string queue, IReadOnlyList<PublishAnswer> results, CancellationToken cancellationToken)
+    {
+        IEnumerable<JobRange> duplicates = results.Where(result => result is { Duplicate: true, Cancelled: false })
+            .Select(result => new JobHandle(client, queue, result).ToRange());
+        try
+        {
+            return (await client.SendJobsAsync(queue, "status", duplicates, cancellationToken))
+                .FirstOrDefault(job => job.Status == JobStatus.Unknown);
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.Forbidden)
+        {
+            // Starting jobs needs no right to read them.
+            return null;
+        }
+    }
+
     /// <summary>Returns whether all jobs are done, and their kept output is complete.</summary>
     private static async Task<bool> WaitAsync(CommandContext context, WiberClient client, QueueDescription queue, List<JobRange> jobs)
     {
         // On a terminal, the output shows the progress.
         using var progress = new ProgressLine(context.Streams) { IsHidden = context.Streams.IsOutputTerminal || jobs.Count < 2 };
-        var control = new JobControl(client, queue.Queue, progress.Show) { Warn = progress.Warn };
+        var control = new JobControl(client, queue.Queue, progress.Show)
+        {
+            Warn = progress.Warn,
+            KeepsOutput = queue.Policy.KeepOutput == true,
+        };
         bool isComplete = true;
         await foreach ((QueueJob job, JobOutput? output) in control.ReceiveAsync(jobs, timeout: null, context.CancellationToken))
         {
-            if (queue.Policy.KeepOutput == true || job is not { Status: JobStatus.Done, LastAttempt: null })
+            if (control.KeepsOutput || job is not { Status: JobStatus.Done, LastAttempt: null })
             {
                 isComplete &= await JobOutputPrinter.PrintAsync(context, job, output);
             }

@@ -75,6 +75,12 @@ Describe 'Kept output' {
         (Get-Text) -split '\s*\n' -ne '' -join '|' | Should -BeLikeExactly $Text
     }
 
+    It 'does not repeat a large property in the text' {
+        $job = Invoke-Job { [pscustomobject] @{ Page = 'x' * 600000; N = 1 } }
+        ($job | Receive-WiberJob -ErrorAction Stop).Page.Length | Should -Be 600000
+        Get-Text | Should -Match '^@\{Page=x{120}…; N=1\}'
+    }
+
     It 'is compressed before the limit applies' {
         Set-Content app.log (1..1000)
         Invoke-Job { Get-Content app.log } | Receive-WiberJob -ErrorAction Stop | Should -Be (1..1000)

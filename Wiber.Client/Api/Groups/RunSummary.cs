@@ -41,6 +41,18 @@ public sealed class RunSummary
         new (long Count, string State)[] { (Dead, "dead"), (Cancelled, "cancelled"), (Unfinished, "unfinished"), (Done, "done") }
             .Where(each => each.Count > 0).Select(each => $"{each.Count} {each.State}"));
 
+    /// <summary>A job is a run before its first child starts, although the cluster stores none.</summary>
+    internal static RunSummary OfChildless(QueueJob job) => new()
+    {
+        Id = ParentJob.NameOf(job.Queue, job.Id),
+        Unfinished = job.HasEnded ? 0 : 1,
+        Done = job.Status == JobStatus.Done ? 1 : 0,
+        Dead = job.Status == JobStatus.Dead ? 1 : 0,
+        Cancelled = job.Status > JobStatus.Dead ? 1 : 0,
+        StartedAt = job.LastAttempt?.StartedAt ?? job.Since ?? default,
+        EndedAt = !job.HasEnded ? null : job.LastAttempt?.StartedAt.AddMilliseconds(job.LastAttempt.DurationMs) ?? job.Since,
+    };
+
     /// <summary>The time from the start to the end, or until now.</summary>
     internal TimeSpan Measure(DateTimeOffset now) => (EndedAt ?? now) - StartedAt is { Ticks: > 0 } time ? time : TimeSpan.Zero;
 }

@@ -34,6 +34,9 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     /// </summary>
     public bool RequiresQueue { get; init; }
 
+    /// <inheritdoc cref="JobStatusReader.KeepsOutput"/>
+    public bool KeepsOutput { get; init; } = true;
+
     /// <summary>Why the last cancellation or retry left a job unchanged, for each such job.</summary>
     public Dictionary<QueueJob, string> Errors { get; } = [];
 
@@ -146,7 +149,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         // accumulate.
         var released = Channel.CreateUnbounded<QueueJob>();
         var turns = new JobTurns();
-        var reader = new JobStatusReader(client, queue) { ExpectsOutput = true };
+        var reader = new JobStatusReader(client, queue) { ExpectsOutput = true, KeepsOutput = KeepsOutput };
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task waiting =
             WaitAsync(reader, jobs, (states, indexes) => Release(turns.Release(states, indexes)), timeout, ending.Token);

@@ -13,6 +13,7 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
     private const int SeparateReadsMax = 16;
 
     private volatile bool _isOlderNode;
+    private volatile bool _readsSeparately;
     private volatile JobPage? _lastPoll;
 
     public TimeProvider Time => client.Time;
@@ -21,6 +22,9 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
     /// Whether the long poll for a single job includes its output, which saves <see cref="ReadOutputsAsync"/> a request.
     /// </summary>
     public bool ExpectsOutput { get; init; }
+
+    /// <summary>If false, a job without a recorded attempt has no output, so the caller needs no right to read any.</summary>
+    public bool KeepsOutput { get; init; } = true;
 
     public Task<IReadOnlyList<QueueJob>> ReadAsync(QueueJob[] jobs, CancellationToken cancellationToken) =>
         client.SendJobsAsync(queue, "status", jobs.Select(job => job.ToRange()), cancellationToken);
@@ -39,7 +43,7 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
 
         try
         {
-            bool includesOutput = ExpectsOutput && jobs is [{ HasFailed: false }];
+            bool includesOutput = ExpectsOutput && !_readsSeparately && jobs is [{ HasFailed: false }];
             _lastPoll = await TryReadAsync(jobs, timeout, includesOutput, cancellationToken).ConfigureAwait(false);
             return _lastPoll?.Jobs;
         }
@@ -54,17 +58,22 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
     {
         QueueJob[] first = [.. jobs.Take(WiberClient.JobsPerRequest)];
         JobPage? page = _lastPoll is { Outputs: not null } polled && polled.Jobs[0] == first[0] ? polled
-            : _isOlderNode ? null
+            : _isOlderNode || _readsSeparately ? null
             : await TryReadAsync(first, TimeSpan.Zero, includesOutput: true, cancellationToken).ConfigureAwait(false);
-        if (page is null)
+
+        // The node selects an output by the job's current state, but the caller reports the state that it has read.
+        QueueJob[] unchanged = [.. (page?.Jobs ?? []).TakeWhile((job, i) => job.Status == first[i].Status)];
+        if (unchanged.Length == 0)
         {
-            return await Task.WhenAll(
-                first.Take(SeparateReadsMax).Select(job => client.GetLastOutputAsync(job, cancellationToken)))
-                .ConfigureAwait(false);
+            return await Task.WhenAll(first.Take(SeparateReadsMax).Select(ReadSeparatelyAsync)).ConfigureAwait(false);
         }
 
-        ILookup<JobRange, JobOutput> outputs = (page.Outputs ?? []).ToLookup(output => output.Job);
-        return [.. page.Jobs.Select(job => outputs[job.ToRange()].FirstOrDefault())];
+        ILookup<JobRange, JobOutput> outputs = (page!.Outputs ?? []).ToLookup(output => output.Job);
+        return Array.ConvertAll(unchanged, job => outputs[job.ToRange()].FirstOrDefault());
+
+        Task<JobOutput?> ReadSeparatelyAsync(QueueJob job) => KeepsOutput || job.LastAttempt is not null
+            ? client.GetLastOutputAsync(job, cancellationToken)
+            : Task.FromResult<JobOutput?>(null);
     }
 
     private async Task<bool> TryEnterAsync(TimeSpan timeout, CancellationToken cancellationToken)
@@ -94,6 +103,13 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
         catch (WiberApiException error) when (error.IsOfRequestItself)
         {
             _isOlderNode = true;
+            return null;
+        }
+        catch (WiberApiException error) when (
+            includesOutput && error.Code is WiberErrorCodes.Forbidden or WiberErrorCodes.UnknownGroup)
+        {
+            // Only a job that has output needs the right to read it, and outputs outlast their queue.
+            _readsSeparately = true;
             return null;
         }
     }

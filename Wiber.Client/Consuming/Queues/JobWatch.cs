@@ -78,10 +78,14 @@ internal sealed class JobWatch
                 // The jobs outlast the outage too.
                 (IsRefreshed, intervalMs) = (true, waitMs);
             }
+            finally
+            {
+                // A timeout between the two requests of a poll must not hide the jobs that the first has returned.
+                IsRefreshed |= EndedCount == _jobs.Length;
+                read.Sort();
+                polled(read);
+            }
 
-            IsRefreshed |= EndedCount == _jobs.Length;
-            read.Sort();
-            polled(read);
             if (IsRefreshed)
             {
                 (refreshedAt, waitMs) = (_reader.Time.GetTimestamp(), Math.Min(2 * waitMs, RefreshMs));

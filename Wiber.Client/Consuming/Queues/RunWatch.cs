@@ -35,20 +35,6 @@ internal sealed class RunWatch(WiberClient client, Action<ProgressReport> progre
     /// <exception cref="TimeoutException">The run has not ended within the timeout.</exception>
     public async Task<RunSummary> WaitAsync(string run, TimeSpan? timeout, CancellationToken cancellationToken)
     {
-        // A job is a run before its first child starts, but only its queue knows it then.
-        if (ParentJob.Split(run) is var (queue, id))
-        {
-            var filter = new JobFilter { Id = id };
-            await foreach (IReadOnlyList<QueueJob> page in
-                client.ListJobsAsync(queue, filter, 1, cancellationToken).ConfigureAwait(false))
-            {
-                if (page is [var job])
-                {
-                    return (await WaitAsync(queue, [job.ToRange()], timeout, cancellationToken).ConfigureAwait(false))[0];
-                }
-            }
-        }
-
         var state = new Watched[1];
         await PollAsync(state, ReadAsync, timeout, cancellationToken).ConfigureAwait(false);
         return state[0].Run!;
@@ -78,21 +64,10 @@ internal sealed class RunWatch(WiberClient client, Action<ProgressReport> progre
                 await client.SendJobsAsync(queue, "status", indexes.Select(i => jobs[i]), token).ConfigureAwait(false);
             foreach ((int index, QueueJob job) in indexes.Zip(read))
             {
-                states[index] = new(job.Run ?? ToOwnRun(job), job);
+                states[index] = new(job.Run ?? RunSummary.OfChildless(job), job);
             }
         }
     }
-
-    private static RunSummary ToOwnRun(QueueJob job) => new()
-    {
-        Id = ParentJob.NameOf(job.Queue, job.Id),
-        Unfinished = job.HasEnded ? 0 : 1,
-        Done = job.Status == JobStatus.Done ? 1 : 0,
-        Dead = job.Status == JobStatus.Dead ? 1 : 0,
-        Cancelled = job.Status > JobStatus.Dead ? 1 : 0,
-        StartedAt = job.LastAttempt?.StartedAt ?? job.Since ?? default,
-        EndedAt = !job.HasEnded ? null : job.LastAttempt?.StartedAt.AddMilliseconds(job.LastAttempt.DurationMs) ?? job.Since,
-    };
 
     private async Task PollAsync(
         Watched[] states, Func<CancellationToken, Task> read, TimeSpan? timeout, CancellationToken cancellationToken)

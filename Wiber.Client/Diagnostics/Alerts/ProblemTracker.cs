@@ -15,6 +15,9 @@ internal sealed class ProblemTracker
 
     public const long EndDelayMs = 30_000;
 
+    /// <summary>Only the leader counts a worker's failures, so a new leader needs some backoffs to find it again.</summary>
+    public const long WorkerEndDelayMs = 15 * 60_000;
+
     /// <summary>A count is worse when it has grown by this factor, so a bad night sends a few alerts at any size.</summary>
     public const int GrowthFactor = 10;
 
@@ -55,7 +58,7 @@ internal sealed class ProblemTracker
         var changes = new List<(AlertChange, ClusterFinding)>();
         foreach ((string key, Problem problem) in _problems.ToArray())
         {
-            problem.Advance(found[key], list.Term, stepMs, IsKnownAbsent);
+            problem.Advance(found[key], list.Term, nowMs, stepMs, IsKnownAbsent);
             if (problem.Decide(nowMs) is { } change)
             {
                 changes.Add(change);
@@ -88,14 +91,16 @@ internal sealed class ProblemTracker
 
         public bool IsEmpty => _levels.Count == 0;
 
-        public void Advance(IEnumerable<ClusterFinding> findings, long? term, long stepMs, Func<Level, bool> isKnownAbsent)
+        public void Advance(
+            IEnumerable<ClusterFinding> findings, long? term, long nowMs, long stepMs, Func<Level, bool> isKnownAbsent)
         {
             ILookup<(FindingSeverity, int), ClusterFinding> present = findings.ToLookup(OrderOf);
             foreach (((FindingSeverity, int) order, Level level) in _levels.Where(each => !present.Contains(each.Key)).ToArray())
             {
                 level.IsPresent = false;
                 level.AbsentMs += isKnownAbsent(level) ? stepMs : 0;
-                if (level.AbsentMs >= EndDelayMs)
+                bool isRecounted = level.Finding.Check == WorkFindings.WorkerCheck && level.Term != term;
+                if (level.AbsentMs >= (isRecounted ? WorkerEndDelayMs : EndDelayMs))
                 {
                     _levels.Remove(order);
                 }
@@ -105,7 +110,7 @@ internal sealed class ProblemTracker
             {
                 ClusterFinding finding =
                     same.First() with { Message = string.Join("; ", same.Select(each => each.Message).Distinct()) };
-                _levels.TryAdd(same.Key, new Level(finding));
+                _levels.TryAdd(same.Key, new Level(finding, nowMs));
                 Level level = _levels[same.Key];
                 level.PresentMs += level.IsPresent ? stepMs : 0;
                 (level.Finding, level.Term, level.IsPresent, level.AbsentMs) = (finding, term, true, 0);
@@ -133,7 +138,20 @@ internal sealed class ProblemTracker
             }
 
             _lowestCount = Math.Min(_lowestCount, count);
-            return change is { } decided ? (decided, worst.Finding) : null;
+
+            // Old dead jobs must not hide that the next night's jobs keep failing.
+            Level? subject = change is not null ? worst
+                : worst.IsPresent && nowMs - _reportedMs >= SlowGrowthMs
+                    ? _levels.Values.LastOrDefault(level => level is { IsPresent: true, IsConfirmed: true } && level != worst
+                        && level.AppearedMs > _reportedMs)
+                    : null;
+            if (subject is null)
+            {
+                return null;
+            }
+
+            _reportedMs = nowMs;
+            return (change ?? AlertChange.Worse, subject.Finding);
         }
 
         private static (FindingSeverity, int) OrderOf(ClusterFinding finding) => (finding.Severity, finding.Rank);
@@ -143,8 +161,10 @@ internal sealed class ProblemTracker
     }
 
     /// <summary>One severity and rank of a problem.</summary>
-    private sealed class Level(ClusterFinding finding)
+    private sealed class Level(ClusterFinding finding, long appearedMs)
     {
+        public long AppearedMs => appearedMs;
+
         public ClusterFinding Finding { get; set; } = finding;
 
         /// <summary>The term in which it was last seen.</summary>

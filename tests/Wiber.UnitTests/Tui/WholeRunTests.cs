@@ -81,6 +81,33 @@ public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, 
         Assert.Contains("\"day/ana\" belongs to a job with another payload", changed.Error, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_job_that_dies_before_its_first_child_is_a_run()
+    {
+        await RunAsync("queue start NAME file --id day");
+        Work("NAME", "exit|1");
+
+        ConsoleRun failed = await RunAsync("jobs wait --run NAME/day");
+
+        Assert.Equal(ExitCode.Failed, failed.ExitCode);
+        Assert.Matches("/day is dead after .*: 1 dead\n.*\n.* dead ", failed.Output);
+        Assert.Equal(ExitCode.Done, (await RunAsync("jobs cancel --run NAME/day")).ExitCode);
+        Assert.Equal("1 cancelled", (await _client.GetRunAsync($"{_name}/day")).Run!.ToString());
+    }
+
+    [Fact]
+    public async Task A_start_warns_of_an_id_that_belongs_to_a_deleted_queue()
+    {
+        await RunAsync("queue start NAME-rows a --id old");
+        Assert.DoesNotContain("will not run", (await RunAsync("queue start NAME-rows a --id old")).Error, StringComparison.Ordinal);
+        await _client.DeleteGroupAsync($"{_name}-rows");
+        await _client.CreateQueueAsync($"{_name}-rows");
+
+        ConsoleRun repeated = await RunAsync("queue start NAME-rows a --id old");
+
+        Assert.Contains("which the queue will not run", repeated.Error, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("jobs retry --state dead")]
     [InlineData("jobs wait")]

@@ -32,9 +32,18 @@ internal sealed class RunJobsEndpoint(MessageBroker broker, NodeLimits limits, C
         await gate.PassAsync(context, ReadGate.Linearizable);
         limits.RequireAnswerRoom(caller);
         var runs = new RunReader(broker, clocks, caller);
-        StoredRun run = runs.Find(name) ?? throw RunReader.Unknown(
+        StoredRun? found = runs.Find(name);
+        if (found is null && FindJob(runs, caller, name) is { Run: null } only)
+        {
+            await WriteAsync(
+                context, new JobPage { Jobs = only.Status == (status ?? only.Status) ? [only] : [], Run = RunSummary.OfChildless(only) });
+            return;
+        }
+
+        // The job can have started its first child between the two reads.
+        StoredRun run = found ?? runs.Find(name) ?? throw RunReader.Unknown(
             $"run \"{name}\" does not exist, or is no longer kept; specify a schedule that has started a job in a queue, "
-            + "SCHEDULE@TIME, or QUEUE/ID of a job that is a parent");
+            + "SCHEDULE@TIME, or QUEUE/ID of a job");
 
         var jobs = new List<QueueJob>();
         var readers = new Dictionary<string, JobReader>();
@@ -55,10 +64,7 @@ internal sealed class RunJobsEndpoint(MessageBroker broker, NodeLimits limits, C
             }
         }
 
-        await context.Response.WriteAsJsonAsync(
-            new JobPage { Jobs = jobs, Next = next, Run = runs.Describe(run) },
-            WiberJsonContext.Default.JobPage,
-            cancellationToken: context.RequestAborted);
+        await WriteAsync(context, new JobPage { Jobs = jobs, Next = next, Run = runs.Describe(run) });
 
         QueueJob Describe(RunMember member, bool hasQueue)
         {
@@ -77,6 +83,21 @@ internal sealed class RunJobsEndpoint(MessageBroker broker, NodeLimits limits, C
                     State = (member.Outcome == RunOutcome.Done ? JobStatus.Done : JobStatus.Cancelled).ToName(),
                 };
         }
+    }
+
+    private static Task WriteAsync(HttpContext context, JobPage page) =>
+        context.Response.WriteAsJsonAsync(page, WiberJsonContext.Default.JobPage, cancellationToken: context.RequestAborted);
+
+    private QueueJob? FindJob(RunReader runs, Caller caller, string name)
+    {
+        if (name.Split('/', 2) is not [var queue, var id] || runs.FindJob(queue, id) is not var (job, _)
+            || broker.FindTopicName(job.Partition.Topic) is not { } topic)
+        {
+            return null;
+        }
+
+        var reader = new JobReader(broker, clocks, progress, caller, queue);
+        return reader.Find(topic, job) is { Status: not JobStatus.Unknown } known ? reader.Describe(topic, known) : null;
     }
 
     private IEnumerable<(Cursor At, RunMember Member, JobStatus? Status)> List(RunReader reader, StoredRun run, JobStatus? status, Cursor first)

@@ -114,7 +114,7 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
     };
 
     /// <summary>The current position of a declared queue's job, and its own id, which the copy of a dead letter has in a header.</summary>
-    private (JobId Job, string Id)? FindJob(string queue, string id)
+    public (JobId Job, string Id)? FindJob(string queue, string id)
     {
         if (broker.Groups.FindPolicy(queue)?.Topic is not { } topic || !caller.May(ClientAction.ReadTopic, topic)
             || !caller.May(ClientAction.DescribeGroup, queue))

@@ -78,6 +78,23 @@ public sealed class ProblemTrackerTests
     }
 
     [Fact]
+    public void Old_dead_jobs_do_not_hide_jobs_that_keep_failing()
+    {
+        Assert.Equal("New jobs/q", Watch(20 * Hour, Dead(1)));
+        Assert.Equal("Worse jobs/q", Watch(20 * Hour, Dead(1), Jobs(WorkProblem.FailingJobs, 3)));
+    }
+
+    [Fact]
+    public void An_election_does_not_end_the_problem_of_a_failing_worker()
+    {
+        ClusterFinding worker = Jobs(WorkProblem.FailingWorker, 5);
+        Assert.Equal("New worker/q", Watch(62, worker));
+        _cluster = _cluster with { Term = 2 };
+        Assert.Equal("", Watch(300) + Watch(2, worker));
+        Assert.Equal("Ended worker/q", Watch(30));
+    }
+
+    [Fact]
     public void The_problem_of_a_silent_node_stays_open()
     {
         Assert.Equal("New certificate/n2", Watch(62, ClusterFinding.Warning("Certificate", "n2", "expires", null)));

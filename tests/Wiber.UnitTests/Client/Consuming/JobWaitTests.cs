@@ -81,6 +81,32 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
     }
 
     [Fact]
+    public async Task Jobs_that_have_ended_keep_their_outputs_if_the_queue_is_deleted_during_the_wait()
+    {
+        JobRange[] jobs = await StartAsync(6);
+        await using (await WorkAsync(job => job.WriteOutput(new string('x', 400_000))))
+        {
+            await _client.WaitForJobsAsync(_queue, jobs, null, _deadline.Token);
+        }
+
+        bool isDeleted = false;
+        await using FakeApiNode proxy = await FakeApiNode.StartAsync((context, body) =>
+        {
+            context.Request.Path = isDeleted ? context.Request.Path.Value!.Replace($"groups/{_queue}", "groups/gone") : context.Request.Path;
+            return FakeApiNode.ForwardAsync(context, body, node.Http);
+        });
+        using var reader = new WiberClient([proxy.Uri], LongTimeouts.Client);
+        var lengths = new List<int?>();
+        await foreach ((_, JobOutput? output) in reader.ReceiveJobsAsync(_queue, jobs, _deadline.Token))
+        {
+            lengths.Add(output?.Payload.Length);
+            isDeleted = true;
+        }
+
+        Assert.Equal(Enumerable.Repeat<int?>(400_001, 6), lengths);
+    }
+
+    [Fact]
     public async Task A_job_that_is_retried_does_not_hold_back_later_ones()
     {
         JobRange[] jobs = await StartAsync(3);
