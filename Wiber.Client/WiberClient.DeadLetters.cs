@@ -42,7 +42,9 @@ public sealed partial class WiberClient
         }
     }
 
-    /// <summary>The warning about sending back the letter of a cancelled job, or null. Call it before the letter is sent back.</summary>
+    /// <summary>
+    /// The warning about sending back the letter of a cancelled job, or null. Call it before the letter is sent back.
+    /// </summary>
     internal async Task<string?> FindSendBackWarningAsync(DeadLetter letter, CancellationToken cancellationToken)
     {
         try

@@ -95,8 +95,8 @@ public sealed record ScheduleRun
     public string? Queue { get; init; }
 
     /// <summary>
-    /// Gets the <see cref="QueueJob.State"/> in that queue while the job is unfinished, and then the outcome of its whole run. It is null
-    /// if there is no queue.
+    /// Gets the <see cref="QueueJob.State"/> in that queue while the job is unfinished, and then the outcome of its whole run. It
+    /// is null if there is no queue.
     /// </summary>
     public string? State { get; init; }
 

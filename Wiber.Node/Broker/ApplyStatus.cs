@@ -160,6 +160,8 @@ internal enum ApplyStatus
 /// <param name="Duplicate">The message was there before and was not stored again.</param>
 internal readonly record struct MessageOutcome(int Partition, long Offset, bool Duplicate)
 {
-    /// <summary>Whether a repeated child's payload differs byte for byte. Its run knows that even after its message is removed.</summary>
+    /// <summary>
+    /// Whether a repeated child's payload differs byte for byte. Its run knows that even after its message is removed.
+    /// </summary>
     public bool HasOtherBytes { get; init; }
 }

@@ -23,7 +23,9 @@ internal enum BatchKind
 
 internal static class BatchKinds
 {
-    /// <summary>The expected offset of <see cref="BatchKind.Children"/>. The other kinds have the complement of a log index.</summary>
+    /// <summary>
+    /// The expected offset of <see cref="BatchKind.Children"/>. The other kinds have the complement of a log index.
+    /// </summary>
     public const long ChildrenMark = long.MinValue;
 
     public static BatchKind Of(in MessageBatchReader batch) => batch.ExpectedOffset switch

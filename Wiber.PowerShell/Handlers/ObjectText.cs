@@ -18,11 +18,13 @@ internal static class ObjectText
     public static string Of(object? written) => Describe(written, depth: 0);
 
     /// <summary>
-    /// Lists the properties of a .NET object whose text is only its type name. Getters can block, or return secrets, so this is only
-    /// for kept output, which has the properties anyway.
+    /// Lists the properties of a .NET object whose text is only its type name. Getters can block, or return secrets, so this is
+    /// only for kept output, which has the properties anyway.
     /// </summary>
     public static string Expand(object written, string text) =>
-        text == PSObject.AsPSObject(written).BaseObject.GetType().ToString() ? Describe(written, depth: 0, callsGetters: true) : text;
+        text == PSObject.AsPSObject(written).BaseObject.GetType().ToString()
+            ? Describe(written, depth: 0, callsGetters: true)
+            : text;
 
     private static string Describe(object? written, int depth, bool callsGetters = false)
     {

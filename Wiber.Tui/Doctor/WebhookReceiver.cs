@@ -17,7 +17,8 @@ internal sealed class WebhookReceiver(Uri url) : IDisposable
     public async Task SendAsync(Alert alert, CancellationToken cancellationToken)
     {
         // Chat services would turn "<!channel>" in a job's error into a mention, and "<URL|text>" into a link.
-        AlertDocument document = AlertDocument.Of(alert) with { Text = alert.Text.Replace("<", "&lt;", StringComparison.Ordinal) };
+        AlertDocument document =
+            AlertDocument.Of(alert) with { Text = alert.Text.Replace("<", "&lt;", StringComparison.Ordinal) };
         using var request = new HttpRequestMessage(HttpMethod.Post, url)
         {
             Content = new StringContent(JsonLine.Of(document), Encoding.UTF8, "application/json"),

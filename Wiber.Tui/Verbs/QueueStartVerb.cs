@@ -146,7 +146,9 @@ internal static class QueueStartVerb
         }
     }
 
-    /// <summary>Returns a duplicate that is not a job of the queue, such as a message from before its creation; or null.</summary>
+    /// <summary>
+    /// Returns a duplicate that is not a job of the queue, such as a message from before its creation; or null.
+    /// </summary>
     private static async Task<QueueJob?> FindIgnoredAsync(
         WiberClient client, string queue, IReadOnlyList<PublishAnswer> results, CancellationToken cancellationToken)
     {

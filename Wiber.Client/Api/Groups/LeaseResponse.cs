@@ -45,7 +45,9 @@ public sealed record LeaseResponse
     /// <summary>Gets the acknowledged or started jobs that are unfinished and that the member does not hold.</summary>
     public required IReadOnlyList<JobRange> Refused { get; init; }
 
-    /// <summary>For each of <see cref="Messages"/>, the run that it waited for as it was when the wait ended; null if none waited.</summary>
+    /// <summary>
+    /// For each of <see cref="Messages"/>, the run that it waited for as it was when the wait ended; null if none waited.
+    /// </summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal IReadOnlyList<RunSummary?>? Runs { get; set; }

@@ -91,7 +91,9 @@ public sealed class QueueJob
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? WaitsFor { get; init; }
 
-    /// <summary>Gets the run that begins with this job, or null if it is neither a parent nor was started by a schedule.</summary>
+    /// <summary>
+    /// Gets the run that begins with this job, or null if it is neither a parent nor was started by a schedule.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public RunSummary? Run { get; init; }
 

@@ -2,18 +2,23 @@ using System.Text.Json.Serialization;
 
 namespace Wiber.Client.Api.Groups;
 
-/// <summary>Describes a run: a job, the jobs that name it as their parent, and theirs. The counts include that first job.</summary>
+/// <summary>
+/// Describes a run: a job, the jobs that name it as their parent, and theirs. The counts include that first job.
+/// </summary>
 public sealed class RunSummary
 {
-    /// <summary>Gets the run's ID: <c>SCHEDULE@TIME</c> if a schedule started it, or else <c>QUEUE/ID</c> of its first job.</summary>
+    /// <summary>
+    /// Gets the run's ID: <c>SCHEDULE@TIME</c> if a schedule started it, or else <c>QUEUE/ID</c> of its first job.
+    /// </summary>
     public required string Id { get; init; }
 
     /// <summary>
-    /// Gets the outcome: <c>running</c> while a job is unfinished, or else <c>dead</c> if a job is, <c>cancelled</c> if a job was, and
-    /// otherwise <c>done</c>.
+    /// Gets the outcome: <c>running</c> while a job is unfinished, or else <c>dead</c> if a job is, <c>cancelled</c> if a job
+    /// was, and otherwise <c>done</c>.
     /// </summary>
     public string State =>
-        (Unfinished > 0 ? JobStatus.Running : Dead > 0 ? JobStatus.Dead : Cancelled > 0 ? JobStatus.Cancelled : JobStatus.Done).ToName();
+        (Unfinished > 0 ? JobStatus.Running : Dead > 0 ? JobStatus.Dead : Cancelled > 0 ? JobStatus.Cancelled : JobStatus.Done)
+            .ToName();
 
     /// <summary>Gets the number of jobs that have not ended.</summary>
     public long Unfinished { get; init; }

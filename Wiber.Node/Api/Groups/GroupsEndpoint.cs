@@ -31,7 +31,8 @@ namespace Wiber.Node.Api.Groups;
 /// that counts for some partitions only is a 200 that lists the others, and those in which it was behind what is committed.
 /// </remarks>
 internal sealed class GroupsEndpoint(
-    MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate, DelayedMessages delayed, JobSteering steering)
+    MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate, DelayedMessages delayed,
+    JobSteering steering)
 {
     public async Task HandleListAsync(HttpContext context)
     {

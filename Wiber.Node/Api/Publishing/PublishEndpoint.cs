@@ -39,7 +39,8 @@ internal sealed class PublishEndpoint(
     }
 
     /// <summary>Publishes to the topic of a declared queue. It waits for a quorum, because a job's handle is its offset.</summary>
-    public Task StartJobsAsync(HttpContext context, string topic, JobParent? parent) => PublishAsync(context, topic, holdsJobs: true, parent);
+    public Task StartJobsAsync(HttpContext context, string topic, JobParent? parent) =>
+        PublishAsync(context, topic, holdsJobs: true, parent);
 
     private async Task PublishAsync(HttpContext context, string name, bool holdsJobs, JobParent? parent = null)
     {
@@ -208,7 +209,8 @@ internal static class PublishAnswer
             ApplyOutcome outcome = outcomes[place.Part];
             MessageOutcome message = outcome[place.Position];
 
-            // A parent that runs again repeats its children, with or without an id, and its run reports those that were cancelled.
+            // A parent that runs again repeats its children, with or without an id, and its run reports those that were
+            // cancelled.
             bool isRepeatedChild = message.Duplicate && RunLink.IsIn(outcome.OpenBatch());
             string id = (isRepeatedChild ? originals.FindId(outcome, message) : null) ?? ids[place.Part][place.Position];
             WriteFields(json, outcome, message, id, originals.FindTime(outcome, message));
@@ -220,9 +222,11 @@ internal static class PublishAnswer
                 json.WriteBoolean("cancelled"u8, true);
             }
 
-            // Without the right to read, the result would confirm a guess of another sender's payload. A child has no other sender.
+            // Without the right to read, the result would confirm a guess of another sender's payload. A child has no other
+            // sender.
             if (isRepeatedChild
-                ? originals.PayloadDiffers(place.Part, place.Position) || (message.HasOtherBytes && originals.FindId(outcome, message) is null)
+                ? originals.PayloadDiffers(place.Part, place.Position)
+                    || (message.HasOtherBytes && originals.FindId(outcome, message) is null)
                 : originals.PayloadDiffers(place.Part, place.Position)
                     && Caller.Of(response.HttpContext.Request).May(ClientAction.ReadTopic, destination ?? outcome.Topic))
             {

@@ -133,13 +133,15 @@ internal static class PublishProblems
         ApplyStatus.UnknownParent => new Problem(
             StatusCodes.Status404NotFound,
             ProblemCode.UnknownJob,
-            $"the queue of {RunLink.Read(outcome.OpenBatch()).Parent} does not know that job, or a queue was deleted, so nothing was started"),
+            $"the queue of {RunLink.Read(outcome.OpenBatch()).Parent} does not know that job, or a queue was deleted, "
+            + "so nothing was started"),
         ApplyStatus.RunTooLarge => RunConflict(
             outcome, $"the run would exceed its limit of {JobBounds.Default.JobsPerRun} jobs; give each job more work"),
         ApplyStatus.RunTooDeep => RunConflict(
             outcome, $"a job would have more than {JobBounds.Default.RunDepth} ancestors; name one of those as the parent"),
         ApplyStatus.TooManyHeld => RunConflict(
-            outcome, $"more than {JobBounds.Default.RowsPerEntry} jobs would wait for the run; let one job wait, and start the others in it"),
+            outcome,
+            $"more than {JobBounds.Default.RowsPerEntry} jobs would wait for the run; let one job wait, and start the others in it"),
         ApplyStatus.ParentCancelled => RunConflict(outcome, "that job was cancelled"),
         ApplyStatus.IdOutsideRun => RunConflict(
             outcome, "an id belongs to a job that this parent did not start; give the parent or the child a new id"),

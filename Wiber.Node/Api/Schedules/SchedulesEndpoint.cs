@@ -122,7 +122,8 @@ internal sealed class SchedulesEndpoint(
         string? overlaps = broker.Schedules.Find(schedule.Name) is { Definition.SkipsIfUnfinished: true } current
             ? Array.Find(broker.Groups.ListUnfinishedRuns(current), id => id.Length > 0 && id != $"{schedule.Name}@{runId}")
             : null;
-        await PublishAnswer.WriteAsync(context.Response, broker, outcomes, [new MessagePart(0, 0)], AnswerShape.Single, overlaps: overlaps);
+        await PublishAnswer.WriteAsync(
+            context.Response, broker, outcomes, [new MessagePart(0, 0)], AnswerShape.Single, overlaps: overlaps);
     }
 
     private string ChooseOwner(Caller caller, StoredSchedule? old) =>

@@ -20,16 +20,20 @@ internal sealed class SkipWatch(MessageBroker broker) : IJob
 
     public string Name => "skip_watch";
 
-    /// <summary>By schedule, the occurrences that it has skipped in a row. Those before this node started count as one. For any thread.</summary>
+    /// <summary>
+    /// By schedule, the occurrences that it has skipped in a row. Those before this node started count as one. For any thread.
+    /// </summary>
     public IReadOnlyDictionary<string, long> Skipping => _skipping;
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         Dictionary<string, Streak> streaks = [];
         Dictionary<string, long> skipping = [];
-        foreach (StoredSchedule schedule in broker.Schedules.ToArray().Where(each => each is { IsActive: true, Definition.SkipsIfUnfinished: true }))
+        foreach (StoredSchedule schedule in broker.Schedules.ToArray()
+            .Where(each => each is { IsActive: true, Definition.SkipsIfUnfinished: true }))
         {
-            Streak streak = _streaks.GetValueOrDefault(schedule.Name) ?? new(schedule.SkippedCount - (HasJustSkipped(schedule) ? 1 : 0), nowMs);
+            Streak streak = _streaks.GetValueOrDefault(schedule.Name)
+                ?? new(schedule.SkippedCount - (HasJustSkipped(schedule) ? 1 : 0), nowMs);
             long skips = schedule.SkippedCount - streak.SkippedBefore;
             string? run = skips > 0 ? broker.Groups.ListUnfinishedRuns(schedule).FirstOrDefault() : null;
             bool continues = run is not null && run == (streak.Run ?? run);
@@ -44,7 +48,9 @@ internal sealed class SkipWatch(MessageBroker broker) : IJob
         return [];
     }
 
-    /// <summary>Whether an occurrence has passed since the last run. After a restart, a nightly schedule skips again only the next night.</summary>
+    /// <summary>
+    /// Whether an occurrence has passed since the last run. After a restart, a nightly schedule skips again only the next night.
+    /// </summary>
     private static bool HasJustSkipped(StoredSchedule schedule) =>
         schedule.SkippedCount > 0 && CronCalendar.Find(schedule.Definition)?.FindNext(schedule.LastUs) < schedule.NextUs;
 

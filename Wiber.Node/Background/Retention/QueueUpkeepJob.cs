@@ -35,7 +35,8 @@ internal sealed class QueueUpkeepJob(RetentionParts parts) : IJob
         }
 
         var runs = new MaintainRuns(Math.Max(0, parts.Ages.FindExpired(AgeMsMin).Us));
-        for (int left = EntriesPerQueueMax; left > 0 && parts.IsLeader && broker.Groups.ReadRuns(each => each.Table.HasUpkeep(runs.NowUs)); left--)
+        for (int left = EntriesPerQueueMax; left > 0 && parts.IsLeader
+            && broker.Groups.ReadRuns(each => each.Table.HasUpkeep(runs.NowUs)); left--)
         {
             var batch = ProposalBatch.Of(runs);
             yield return batch;

@@ -123,7 +123,10 @@ internal sealed record ResetOffsets(string Group, IReadOnlyList<PartitionOffset>
     public static ResetOffsets Read(ref FieldReader reader)
     {
         string group = reader.ReadText();
-        return new ResetOffsets(group, ReadOffsets(ref reader)) { By = reader.RemainingBytes > sizeof(ushort) ? reader.ReadText() : "" };
+        return new ResetOffsets(group, ReadOffsets(ref reader))
+        {
+            By = reader.RemainingBytes > sizeof(ushort) ? reader.ReadText() : "",
+        };
     }
 
     private protected override void WriteRest(ref FieldWriter writer)

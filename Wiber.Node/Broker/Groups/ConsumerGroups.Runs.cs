@@ -27,11 +27,14 @@ internal sealed partial class ConsumerGroups
     public void AddChildren(ChildPlan plan, RecentRun? scheduled, LogEntry entry, GroupChanges changes) =>
         ChangeRuns(entry, changes, runs => runs.AddChildren(plan, scheduled));
 
-    /// <summary>Starts the run of a schedule's message. Any reader can create a queue, so it counts only if none is declared.</summary>
+    /// <summary>
+    /// Starts the run of a schedule's message. Any reader can create a queue, so it counts only if none is declared.
+    /// </summary>
     public void AddScheduled(RecentRun run, LogEntry entry, GroupChanges changes)
     {
         ConsumerGroup[] all = SortQueues(run.Job);
-        ConsumerGroup[] declared = Array.FindAll(all, each => each.Queue!.Policy?.Topic == _topics.FindName(run.Job.Partition.Topic));
+        ConsumerGroup[] declared =
+            Array.FindAll(all, each => each.Queue!.Policy?.Topic == _topics.FindName(run.Job.Partition.Topic));
         if (all.Length > 0)
         {
             ChangeRuns(entry, changes, runs => runs.AddScheduled(run, declared.Length > 0 ? declared : all));
@@ -64,8 +67,8 @@ internal sealed partial class ConsumerGroups
         ChangeRuns(entry, changes, runs => runs.Maintain(nowUs, isRecent));
 
     /// <summary>
-    /// The ids of a schedule's unfinished runs: the oldest ones, and the recent ones that began without a queue. One that was published
-    /// before cluster version 7 has an empty id.
+    /// The ids of a schedule's unfinished runs: the oldest ones, and the recent ones that began without a queue. One that was
+    /// published before cluster version 7 has an empty id.
     /// </summary>
     public string[] ListUnfinishedRuns(StoredSchedule schedule) => Read(_ => ListOpen(schedule).Take(2).Select(run => run.Id)
         .Union(schedule.RecentRuns.Where(run => IsUnfinished(run.Job)).Select(run => run.Id))

@@ -6,8 +6,8 @@ using Wiber.Node.Broker.Queues.State;
 namespace Wiber.Node.Broker.Groups;
 
 /// <summary>
-/// Applies what an entry does to runs. A member's outcome is read from its queue after each change of its job, so no transition needs to
-/// know of runs, and the two cannot disagree.
+/// Applies what an entry does to runs. A member's outcome is read from its queue after each change of its job, so no transition
+/// needs to know of runs, and the two cannot disagree.
 /// </summary>
 internal sealed class RunApplier(GroupStep step)
 {
@@ -37,7 +37,8 @@ internal sealed class RunApplier(GroupStep step)
             Add(run, queue, plan.Added.Values.Select(each => each.Id), isHeld: plan.Link.Waits);
             if (plan.Link.Waits)
             {
-                Change(queue, jobs => jobs.NoteStored([.. plan.Added.Values.Select(each => new JobArrival(each.Id, each.Child.Held))]));
+                Change(queue, jobs =>
+                    jobs.NoteStored([.. plan.Added.Values.Select(each => new JobArrival(each.Id, each.Child.Held))]));
             }
         }
     }
@@ -59,7 +60,8 @@ internal sealed class RunApplier(GroupStep step)
         foreach (ConsumerGroup queue in queues)
         {
             StoredRun run = Runs.ListPrefixed(principal).FirstOrDefault(each => each.Queue == queue.Name)
-                ?? Runs.Create(parent: null, RunKind.Prefixed, recent.Id, queue.Name, jobs[0], step.TimestampUs, principal.Number);
+                ?? Runs.Create(
+                    parent: null, RunKind.Prefixed, recent.Id, queue.Name, jobs[0], step.TimestampUs, principal.Number);
             Add(run, queue, jobs);
         }
     }
@@ -67,10 +69,12 @@ internal sealed class RunApplier(GroupStep step)
     /// <summary>Ends the backoff of some unfinished jobs, if nothing else keeps them from ending.</summary>
     public void EndBackoffs(IEnumerable<(ConsumerGroup Queue, FoundJob Job)> unfinished)
     {
-        (ConsumerGroup Queue, FoundJob Job)[] jobs = [.. unfinished.Where(each => each.Job.State is not { IsHeld: true }).Take(Budget)];
+        (ConsumerGroup Queue, FoundJob Job)[] jobs =
+            [.. unfinished.Where(each => each.Job.State is not { IsHeld: true }).Take(Budget)];
         if (Array.TrueForAll(jobs, each => each.Job.State?.Phase is JobPhase.Retrying or JobPhase.Blocked))
         {
-            foreach (var queue in jobs.Where(each => each.Job.Status == JobStatus.Retrying).GroupBy(each => each.Queue, each => each.Job.Id))
+            foreach (var queue in jobs.Where(each => each.Job.Status == JobStatus.Retrying)
+                .GroupBy(each => each.Queue, each => each.Job.Id))
             {
                 Change(queue.Key, transitions => transitions.MakeDue(queue));
             }
@@ -100,7 +104,9 @@ internal sealed class RunApplier(GroupStep step)
         Runs.Resume(Budget);
     }
 
-    /// <summary>Updates the members whose jobs have changed, and returns whether that ended a wait. Call it last in each entry.</summary>
+    /// <summary>
+    /// Updates the members whose jobs have changed, and returns whether that ended a wait. Call it last in each entry.
+    /// </summary>
     public bool Complete()
     {
         foreach (RunMember member in Runs.TakeTouched(Budget))
@@ -117,8 +123,8 @@ internal sealed class RunApplier(GroupStep step)
     private bool Exists(JobId job) => step.Topics.CountRetained(job.Partition, job.Offset, job.Offset + 1) > 0;
 
     /// <summary>
-    /// Returns the run that begins with the parent, and creates it for the first child. A schedule's message has no run yet if it was
-    /// published before its queue existed, or before cluster version 8.
+    /// Returns the run that begins with the parent, and creates it for the first child. A schedule's message has no run yet if it
+    /// was published before its queue existed, or before cluster version 8.
     /// </summary>
     private StoredRun OpenRun(ChildPlan plan, RecentRun? scheduled)
     {
@@ -130,7 +136,8 @@ internal sealed class RunApplier(GroupStep step)
         }
 
         long startedUs = parent.State is { Holder: not null } leased ? leased.TimeUs : step.TimestampUs;
-        StoredRun run = member is null && scheduled is { } recent && recent.Job == parent.Id && _finder.FindScheduled(recent) is null
+        StoredRun run = member is null && scheduled is { } recent && recent.Job == parent.Id
+            && _finder.FindScheduled(recent) is null
             ? Runs.Create(parent: null, RunKind.Scheduled, recent.Id, plan.Link.Queue, recent.Job, recent.TimestampUs)
             : Runs.Create(outer, RunKind.Job, plan.Link.Parent, plan.Link.Queue, parent.Id, startedUs);
         Runs.Put(member, (member ?? CreateMember(run, step.Table.Find(plan.Link.Queue)!, parent.Id)) with
@@ -179,7 +186,8 @@ internal sealed class RunApplier(GroupStep step)
     private void Release(StoredRun run)
     {
         RunMember[] held = [.. Runs.ListHeld(run)];
-        Array.ForEach(held, member => Runs.Put(member, member with { IsHeld = false, Awaited = run.Counts with { Unfinished = 0 } }));
+        Array.ForEach(
+            held, member => Runs.Put(member, member with { IsHeld = false, Awaited = run.Counts with { Unfinished = 0 } }));
         foreach (var queue in held.GroupBy(_finder.FindQueue, member => member.Job).Where(each => each.Key is not null))
         {
             Change(queue.Key!, jobs => jobs.MakeDue(queue));

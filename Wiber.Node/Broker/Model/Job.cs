@@ -129,7 +129,8 @@ internal enum JobPhase : byte
     Cancelling = 7,
 
     /// <summary>
-    /// It was started with a delay, or waits for a run. Its time is calendar time, and it joins the line of its key when it is due.
+    /// It was started with a delay, or waits for a run. Its time is calendar time, and it joins the line of its key when it is
+    /// due.
     /// </summary>
     Delayed = 8,
 

@@ -22,7 +22,8 @@ internal sealed record RunMember(long Root, long Run, string Queue, long Owner, 
     public static RunMember Decode(byte[] value)
     {
         var reader = new FieldReader(value);
-        return new RunMember(reader.ReadInt64(), reader.ReadInt64(), reader.ReadText(), reader.ReadInt64(), JobId.Read(ref reader))
+        return new RunMember(
+            reader.ReadInt64(), reader.ReadInt64(), reader.ReadText(), reader.ReadInt64(), JobId.Read(ref reader))
         {
             Outcome = (RunOutcome)reader.ReadByte(),
             IsFirst = reader.ReadFlag(),
@@ -45,7 +46,9 @@ internal sealed record RunMember(long Root, long Run, string Queue, long Owner, 
     });
 }
 
-/// <summary>How a job counts in its run, in the order in which a run is listed. The numbers are stored: never change one.</summary>
+/// <summary>
+/// How a job counts in its run, in the order in which a run is listed. The numbers are stored: never change one.
+/// </summary>
 internal enum RunOutcome : byte
 {
     Dead = 0,

@@ -1,6 +1,8 @@
 namespace Wiber.Node.Broker.Model;
 
-/// <summary>A job, the jobs that name it as their parent, and theirs. The run of a child is nested in that of its parent.</summary>
+/// <summary>
+/// A job, the jobs that name it as their parent, and theirs. The run of a child is nested in that of its parent.
+/// </summary>
 /// <param name="Root">The number of the outermost run that contains it.</param>
 /// <param name="Number">Never reused.</param>
 /// <param name="Kind">How it began.</param>
@@ -15,7 +17,9 @@ internal sealed record StoredRun(long Root, long Number, RunKind Kind, string Id
     /// <summary>Of all its members, at any depth.</summary>
     public RunCounts Counts { get; init; }
 
-    /// <summary>The unfinished members that wait for this run, or descend from one that does. The wait ends when no other is left.</summary>
+    /// <summary>
+    /// The unfinished members that wait for this run, or descend from one that does. The wait ends when no other is left.
+    /// </summary>
     public long HeldCount { get; init; }
 
     /// <summary>Whether its first job waits for <see cref="Parent"/>.</summary>
@@ -42,7 +46,8 @@ internal sealed record StoredRun(long Root, long Number, RunKind Kind, string Id
     {
         var reader = new FieldReader(value);
         return new StoredRun(
-            reader.ReadInt64(), reader.ReadInt64(), (RunKind)reader.ReadByte(), reader.ReadText(), reader.ReadText(), JobId.Read(ref reader))
+            reader.ReadInt64(), reader.ReadInt64(), (RunKind)reader.ReadByte(), reader.ReadText(), reader.ReadText(),
+            JobId.Read(ref reader))
         {
             Parent = reader.ReadInt64(),
             Counts = RunCounts.Read(ref reader),
@@ -86,8 +91,8 @@ internal enum RunKind : byte
     Scheduled = 1,
 
     /// <summary>
-    /// The jobs of one queue whose ids start with that of a schedule's run. Any producer can choose such an id, so they are counted
-    /// separately, and nothing waits for them.
+    /// The jobs of one queue whose ids start with that of a schedule's run. Any producer can choose such an id, so they are
+    /// counted separately, and nothing waits for them.
     /// </summary>
     Prefixed = 2,
 }
@@ -97,7 +102,8 @@ internal readonly record struct RunCounts(long Unfinished, long Done, long Dead,
 {
     public long Total => Unfinished + Done + Dead + Cancelled;
 
-    public static RunCounts Read(ref FieldReader reader) => new(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64());
+    public static RunCounts Read(ref FieldReader reader) =>
+        new(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64());
 
     public RunCounts Add(RunOutcome outcome, int count) => outcome switch
     {

@@ -6,7 +6,9 @@ using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Queues;
 
-/// <summary>Decides which jobs of a batch with a <see cref="RunLink"/> are new, and whether their run has space. It changes nothing.</summary>
+/// <summary>
+/// Decides which jobs of a batch with a <see cref="RunLink"/> are new, and whether their run has space. It changes nothing.
+/// </summary>
 internal sealed class ChildPlan
 {
     private readonly RunTable _runs;
@@ -18,7 +20,8 @@ internal sealed class ChildPlan
     /// <param name="first">The position of the batch's first new message.</param>
     /// <param name="children">The messages.</param>
     /// <param name="at">The batch's entry; for a retry, that of the original.</param>
-    public ChildPlan(GroupTable groups, ITopicPartitions topics, RunLink link, JobId first, IReadOnlyList<Child> children, LogIndex at)
+    public ChildPlan(
+        GroupTable groups, ITopicPartitions topics, RunLink link, JobId first, IReadOnlyList<Child> children, LogIndex at)
     {
         (_runs, _at, Link) = (groups.Runs, at, link);
         string topic = topics.FindName(first.Partition.Topic)!;
@@ -37,7 +40,8 @@ internal sealed class ChildPlan
         var position = new JobId(new TopicPartition(parentTopic.Topic, link.Partition), link.Offset);
         Parent = new JobFinder(group, queue).Find(position);
         Member = new RunFinder(groups).FindMember(link.Queue, Parent.Id);
-        if (Member is null && (Parent.Status == JobStatus.Unknown || !(position.Offset < topics.FindBounds(position.Partition)?.EndOffset)))
+        if (Member is null
+            && (Parent.Status == JobStatus.Unknown || !(position.Offset < topics.FindBounds(position.Partition)?.EndOffset)))
         {
             Rejection = ApplyStatus.UnknownParent;
             return;
@@ -96,12 +100,14 @@ internal sealed class ChildPlan
     }
 
     /// <summary>
-    /// Counts the children without an id again for each attempt of the parent. A request has one entry for each partition, so only the
-    /// children without a key, and those with a key in one partition, keep their order whatever the size of the requests.
+    /// Counts the children without an id again for each attempt of the parent. A request has one entry for each partition, so
+    /// only the children without a key, and those with a key in one partition, keep their order whatever the size of the
+    /// requests.
     /// </summary>
     private KeyHash TakePosition(StoredRun? run, TopicPartition partition, Child child)
     {
-        long lane = (JobRows.ScopeOf(child.Held.Key == 0 ? partition with { Partition = -1 } : partition) << 1) | (Link.Waits ? 1L : 0);
+        long lane =
+            (JobRows.ScopeOf(child.Held.Key == 0 ? partition with { Partition = -1 } : partition) << 1) | (Link.Waits ? 1L : 0);
         if (!Siblings.TryGetValue(lane, out SiblingCount count))
         {
             SiblingCount last = (run is null ? null : _runs.FindSiblings(run, lane, _at)) ?? default;

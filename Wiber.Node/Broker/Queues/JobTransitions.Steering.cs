@@ -38,7 +38,9 @@ internal sealed partial class JobTransitions
     }
 
     private JobNote SignIfSkipped(JobNote note, JobPhase phase) =>
-        phase == JobPhase.Skipped && SkippedBy.Length > 0 ? note with { ChangedBy = SkippedBy, ChangedUs = Step.TimestampUs } : note;
+        phase == JobPhase.Skipped && SkippedBy.Length > 0
+            ? note with { ChangedBy = SkippedBy, ChangedUs = Step.TimestampUs }
+            : note;
 
     private bool TryCancel(JobId id, Func<JobNote, JobNote> sign)
     {

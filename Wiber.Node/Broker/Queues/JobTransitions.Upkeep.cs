@@ -36,8 +36,8 @@ internal sealed partial class JobTransitions
     }
 
     /// <summary>
-    /// Ends the backoff of retrying jobs, or the wait of jobs for a run. Those then run like any delayed job that is due, because one
-    /// entry can number only a limited number of jobs.
+    /// Ends the backoff of retrying jobs, or the wait of jobs for a run. Those then run like any delayed job that is due, because
+    /// one entry can number only a limited number of jobs.
     /// </summary>
     public void MakeDue(IEnumerable<JobId> jobs)
     {

@@ -24,9 +24,12 @@ internal sealed class RunFinder(GroupTable groups)
 
     /// <summary>The queue of a member, or null if it was deleted.</summary>
     public ConsumerGroup? FindQueue(RunMember member) =>
-        groups.Find(member.Queue) is { } group && group.Queue?.FindRows(member.Job.Partition.Topic)?.Owner == member.Owner ? group : null;
+        groups.Find(member.Queue) is { } group && group.Queue?.FindRows(member.Job.Partition.Topic)?.Owner == member.Owner
+            ? group
+            : null;
 
-    public FoundJob? FindJob(RunMember member) => FindQueue(member) is { } group ? new JobFinder(group, group.Queue!).Find(member.Job) : null;
+    public FoundJob? FindJob(RunMember member) =>
+        FindQueue(member) is { } group ? new JobFinder(group, group.Queue!).Find(member.Job) : null;
 
     public StoredRun? FindScheduled(RecentRun recent) =>
         Table.Find(recent.Id).FirstOrDefault(run => run.Kind == RunKind.Scheduled && run.First == recent.Job);
@@ -34,7 +37,8 @@ internal sealed class RunFinder(GroupTable groups)
     /// <summary>The queues in which a run has unfinished members. It reads one member of each.</summary>
     public IEnumerable<string> ListAwaitedQueues(StoredRun run)
     {
-        for (long owner = 0; Table.ListMembers(run, RunOutcome.Unfinished, owner).FirstOrDefault() is { } member; owner = member.Owner + 1)
+        for (long owner = 0; Table.ListMembers(run, RunOutcome.Unfinished, owner).FirstOrDefault() is { } member;
+            owner = member.Owner + 1)
         {
             yield return member.Queue;
         }

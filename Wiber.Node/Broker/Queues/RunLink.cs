@@ -4,8 +4,8 @@ namespace Wiber.Node.Broker.Queues;
 
 /// <summary>The parent that all jobs of a batch name.</summary>
 /// <remarks>
-/// Any producer can set a header, and mirrors and dead letters copy it. So the link counts only in a conditional batch with an expected
-/// offset that cannot come from a client. The witness has the parent's position.
+/// Any producer can set a header, and mirrors and dead letters copy it. So the link counts only in a conditional batch with an
+/// expected offset that cannot come from a client. The witness has the parent's position.
 /// </remarks>
 /// <param name="Parent">The parent, as <c>QUEUE/ID</c>.</param>
 /// <param name="Partition">Its partition.</param>
@@ -33,7 +33,8 @@ internal sealed record RunLink(string Parent, int Partition, long Offset, bool W
         MessageHeader header = batch.Current.Headers.ToArray().Last(each => each.Name is ParentHeader or AfterHeader);
         ulong position = batch.Witness!.Value;
         return new RunLink(
-            header.FindText()!, (int)(position >> OffsetBits), (long)(position & ((1UL << OffsetBits) - 1)), header.Name == AfterHeader);
+            header.FindText()!, (int)(position >> OffsetBits), (long)(position & ((1UL << OffsetBits) - 1)),
+            header.Name == AfterHeader);
     }
 
     public byte[] AddTo(ReadOnlySpan<byte> batch) =>

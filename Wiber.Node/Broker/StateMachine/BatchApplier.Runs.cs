@@ -4,7 +4,6 @@ using Wiber.Client.Messages;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Queues;
-using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.StateMachine;
@@ -12,7 +11,9 @@ namespace Wiber.Node.Broker.StateMachine;
 // Batches whose jobs join a run.
 internal sealed partial class BatchApplier
 {
-    /// <summary>A child whose id the topic knows, but its parent does not, would be dropped without counting in the run.</summary>
+    /// <summary>
+    /// A child whose id the topic knows, but its parent does not, would be dropped without counting in the run.
+    /// </summary>
     private ChildPlan PlanChildren(ApplyStep step, MessageBatchReader batch, LogIndex at)
     {
         var link = RunLink.Read(batch);
@@ -31,7 +32,8 @@ internal sealed partial class BatchApplier
         ChildPlan plan = state.Groups.PlanChildren(link, first, children, at);
         while (plan.Rejection is null && batch.MoveNext())
         {
-            if (!plan.Outcomes[batch.Position].Duplicate && !batch.Current.Id.IsEmpty && TryFindId(step.Topic.Number, batch.Current.Id, out _))
+            if (!plan.Outcomes[batch.Position].Duplicate && !batch.Current.Id.IsEmpty
+                && TryFindId(step.Topic.Number, batch.Current.Id, out _))
             {
                 plan.Rejection = ApplyStatus.IdOutsideRun;
             }
@@ -74,7 +76,8 @@ internal sealed partial class BatchApplier
         }
 
         var partition = new TopicPartition(step.Topic.Number, step.Partition.Partition);
-        foreach (IGrouping<string, JobId> jobs in found?.GroupBy(each => each.Run, each => new JobId(partition, each.Offset)) ?? [])
+        foreach (IGrouping<string, JobId> jobs in
+            found?.GroupBy(each => each.Run, each => new JobId(partition, each.Offset)) ?? [])
         {
             if (state.Schedules.FindRecent(jobs.Key) is { } recent)
             {

@@ -376,7 +376,8 @@ internal sealed partial class BatchApplier(AppliedState state)
 
         var messages = new MessageOutcome[count];
         long nextStored = original.BaseOffset;
-        MessageOutcome[] children = skipped is not null && RunLink.IsIn(batch) ? PlanChildren(step, batch, original.Index).Outcomes : [];
+        MessageOutcome[] children =
+            skipped is not null && RunLink.IsIn(batch) ? PlanChildren(step, batch, original.Index).Outcomes : [];
         while (batch.MoveNext())
         {
             if (skipped is null || !skipped.Contains(batch.Position))

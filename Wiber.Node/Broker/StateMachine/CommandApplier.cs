@@ -128,7 +128,8 @@ internal sealed class CommandApplier(AppliedState state)
 
     private ApplyOutcome Apply(LogEntry entry, MaintainRuns command)
     {
-        state.Groups.MaintainRuns(command.NowUs, run => state.Schedules.FindRecent(run.Id)?.Job == run.First, entry, state.Changes.Groups);
+        state.Groups.MaintainRuns(
+            command.NowUs, run => state.Schedules.FindRecent(run.Id)?.Job == run.First, entry, state.Changes.Groups);
         return ApplyOutcome.Advanced(entry);
     }
 

@@ -15,8 +15,9 @@ using QueueJob = Wiber.Client.Api.Groups.QueueJob;
 namespace Wiber.Simulation.Clients;
 
 /// <summary>
-/// Starts delayed jobs, and checks that none is woken early. It starts children, repeats them, and starts jobs that wait for their run.
-/// It also stops the workers and resets the queue. It abandons some resets that are incomplete, so the workers meet every state in between.
+/// Starts delayed jobs, and checks that none is woken early. It starts children, repeats them, and starts jobs that wait for
+/// their run. It also stops the workers and resets the queue. It abandons some resets that are incomplete, so the workers meet
+/// every state in between.
 /// </summary>
 internal sealed class JobClient(World world, int client, IReadOnlyList<SimulatedNode> nodes, LogModel model)
 {
@@ -83,7 +84,8 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
         }
 
         (_reset, _stopsUntilUs) = (null, world.Chance(25) ? NowUs + StopUsMax : 0);
-        return model.Queue.ListParents() is [_, ..] parents && world.Chance(600) ? CreateChild(parents[world.Random.Next(parents.Length)])
+        return model.Queue.ListParents() is [_, ..] parents && world.Chance(600)
+            ? CreateChild(parents[world.Random.Next(parents.Length)])
             : model.Topics.Find(world.Oracle.Topics[0]) is { } topic ? CreateDelayedJob(topic)
             : null;
     }
@@ -106,8 +108,10 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
         {
             bool waits = world.Chance(400);
             var link = new RunLink(
-                $"{QueueModel.Name}/{parent.Offset}", parent.Partition.Partition, parent.Offset, waits && world.Mutant != Mutant.JobIgnoresItsRun);
-            _lastChild = link.AddTo(Encode(model.Topics.Find(parent.Partition.Topic)!, waits ? QueueModel.WaitMark : "", link.Header));
+                $"{QueueModel.Name}/{parent.Offset}", parent.Partition.Partition, parent.Offset,
+                waits && world.Mutant != Mutant.JobIgnoresItsRun);
+            _lastChild =
+                link.AddTo(Encode(model.Topics.Find(parent.Partition.Topic)!, waits ? QueueModel.WaitMark : "", link.Header));
         }
 
         return Proposal.Of(EntryKind.Messages, _lastChild);

@@ -7,8 +7,8 @@ using Wiber.Testing;
 namespace Wiber.Trials.Workers;
 
 /// <summary>
-/// Compares a run with one that is ten times as large, in turns on one node: the time per job to start and to run it, and the time to
-/// read the outcome. The same number of jobs without a parent shows what membership costs.
+/// Compares a run with one that is ten times as large, in turns on one node: the time per job to start and to run it, and the
+/// time to read the outcome. The same number of jobs without a parent shows what membership costs.
 /// </summary>
 internal static class RunCostTrial
 {
@@ -40,7 +40,8 @@ internal static class RunCostTrial
             rounds.ConvertAll(each => each.ReadUs).Median()));
         foreach (((int count, bool hasParent), Cost cost) in cases.Zip(medians))
         {
-            Console.WriteLine($"{count,9:N0} jobs {(hasParent ? "in a run" : "without a parent"),-16}  start {cost.StartUs,5:F1} us per job, "
+            Console.WriteLine(
+                $"{count,9:N0} jobs {(hasParent ? "in a run" : "without a parent"),-16}  start {cost.StartUs,5:F1} us per job, "
                 + $"run {cost.RunUs,5:F1} us per job, read the outcome {cost.ReadUs,5:F0} us");
         }
 
@@ -92,7 +93,8 @@ internal static class RunCostTrial
             request = request with
             {
                 After = lease.Lease,
-                Acknowledged = [new JobRange { Topic = Rows, Partition = 0, Offset = first.Offset, Count = lease.Messages.Count }],
+                Acknowledged =
+                    [new JobRange { Topic = Rows, Partition = 0, Offset = first.Offset, Count = lease.Messages.Count }],
             };
         }
     }

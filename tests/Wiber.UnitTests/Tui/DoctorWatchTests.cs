@@ -5,7 +5,6 @@ using System.Threading.Channels;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Diagnostics;
 using Wiber.Client.Diagnostics.Alerts;

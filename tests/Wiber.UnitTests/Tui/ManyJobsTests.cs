@@ -75,7 +75,8 @@ public sealed class ManyJobsTests(SingleNode node) : IClassFixture<SingleNode>, 
 
         await _client.ResetGroupAsync(_queue, new GroupReset { Topic = _queue, To = "latest" });
 
-        Assert.True(await _client.WaitForJobsAsync(_queue, jobs) is [{ State: "cancelled", ChangedBy: not null, ChangedAt: not null }]);
+        Assert.True(
+            await _client.WaitForJobsAsync(_queue, jobs) is [{ State: "cancelled", ChangedBy: not null, ChangedAt: not null }]);
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using Wiber.Client;
-using Wiber.Testing;
 using Wiber.Tui.CommandLine;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
@@ -99,7 +98,8 @@ public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, 
     public async Task A_start_warns_of_an_id_that_belongs_to_a_deleted_queue()
     {
         await RunAsync("queue start NAME-rows a --id old");
-        Assert.DoesNotContain("will not run", (await RunAsync("queue start NAME-rows a --id old")).Error, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "will not run", (await RunAsync("queue start NAME-rows a --id old")).Error, StringComparison.Ordinal);
         await _client.DeleteGroupAsync($"{_name}-rows");
         await _client.CreateQueueAsync($"{_name}-rows");
 

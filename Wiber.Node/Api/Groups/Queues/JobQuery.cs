@@ -29,9 +29,12 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
     public bool HasPeriod => Run is not null || (SinceUs ?? UntilUs) is not null;
 
     public static JobStatus? ParseStatus(HttpRequest request) =>
-        Query.Text(request, "state") is null ? null : JobStatusNames.Parse(Query.Choice(request, "state", JobStatusNames.All.AsSpan(..^1)));
+        Query.Text(request, "state") is null
+            ? null
+            : JobStatusNames.Parse(Query.Choice(request, "state", JobStatusNames.All.AsSpan(..^1)));
 
-    public static int ParseLimit(HttpRequest request) => (int)(Query.Number(request, "limit", 1, WiberClient.JobsPerRequest) ?? LimitDefault);
+    public static int ParseLimit(HttpRequest request) =>
+        (int)(Query.Number(request, "limit", 1, WiberClient.JobsPerRequest) ?? LimitDefault);
 
     /// <exception cref="ProblemException">A parameter is not valid.</exception>
     public static JobQuery Parse(HttpRequest request, ScheduleTable schedules, ClockSynchronizer clocks, RunReader runs)
@@ -40,7 +43,8 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
         long? ReadTime(string name) => Query.Time(request, name) is { } us ? us - (clocks.FindDate(new Timestamp(us)).Us - us) : null;
 
         var query = new JobQuery(
-            ParseStatus(request), Query.Utf8(request, "key", int.MaxValue), Query.Utf8(request, "id", MessageBatchLimits.IdBytesMax))
+            ParseStatus(request), Query.Utf8(request, "key", int.MaxValue),
+            Query.Utf8(request, "id", MessageBatchLimits.IdBytesMax))
         {
             SinceUs = ReadTime("since"),
             UntilUs = ReadTime("until"),

@@ -58,7 +58,8 @@ internal sealed class LeasesEndpoint(
         }
 
         RunSummary?[]? runs = new RunReader(broker, clocks, Caller.Of(context.Request)).DescribeAwaited(
-            group, result.Messages.Select(message => new JobId(new(result.Topic!.Value.Number, message.Partition), message.Offset)));
+            group,
+            result.Messages.Select(message => new JobId(new(result.Topic!.Value.Number, message.Partition), message.Offset)));
         if (result.Messages.Count > 1 && EncodedListAnswer.Accepts(context.Request, "partial") && AreConsecutive(result.Messages))
         {
             // The worker reads the other messages while it requests its next lease.
@@ -104,7 +105,7 @@ internal sealed class LeasesEndpoint(
         if (runs is not null)
         {
             json.WritePropertyName("runs"u8);
-            JsonSerializer.Serialize(json, runs, WiberJsonContext.Default.IReadOnlyListRunSummary!);
+            JsonSerializer.Serialize(json, runs!, WiberJsonContext.Default.IReadOnlyListRunSummary);
         }
 
         json.WritePropertyName("failed"u8);

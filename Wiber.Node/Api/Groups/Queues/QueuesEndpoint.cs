@@ -20,8 +20,8 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// its topic. All run on the leader. Workers and jobs use the routes of groups.
 /// </summary>
 internal sealed class QueuesEndpoint(
-    MessageBroker broker, Leadership leadership, QueueStepRunner steps, ReadGate gate, TopicChanges topics, PublishEndpoint publish,
-    ClockSynchronizer clocks)
+    MessageBroker broker, Leadership leadership, QueueStepRunner steps, ReadGate gate, TopicChanges topics,
+    PublishEndpoint publish, ClockSynchronizer clocks)
 {
     public async Task HandleDescribeAsync(HttpContext context) => await WriteAsync(context, await FindAsync(context));
 
@@ -86,7 +86,8 @@ internal sealed class QueuesEndpoint(
 
         if (parent is not null && after is not null)
         {
-            throw new ProblemException(GroupProblems.Invalid("parent and after cannot be used together; after also names the parent"));
+            throw new ProblemException(
+                GroupProblems.Invalid("parent and after cannot be used together; after also names the parent"));
         }
 
         // A new leader may not have applied the parent yet.

@@ -14,8 +14,11 @@ using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Groups.Queues;
 
-/// <summary><c>GET /v1/jobs</c> lists the jobs of a run in all queues, in the order of <see cref="RunOutcome"/>. It is linearizable.</summary>
-internal sealed class RunJobsEndpoint(MessageBroker broker, NodeLimits limits, ClockSynchronizer clocks, ProgressTable progress, ReadGate gate)
+/// <summary>
+/// <c>GET /v1/jobs</c> lists the jobs of a run in all queues, in the order of <see cref="RunOutcome"/>. It is linearizable.
+/// </summary>
+internal sealed class RunJobsEndpoint(
+    MessageBroker broker, NodeLimits limits, ClockSynchronizer clocks, ProgressTable progress, ReadGate gate)
 {
     /// <summary>Bounds the work of a page whose filter or rights exclude most members.</summary>
     private const int CandidatesMax = 10_000;
@@ -36,7 +39,8 @@ internal sealed class RunJobsEndpoint(MessageBroker broker, NodeLimits limits, C
         if (found is null && FindJob(runs, caller, name) is { Run: null } only)
         {
             await WriteAsync(
-                context, new JobPage { Jobs = only.Status == (status ?? only.Status) ? [only] : [], Run = RunSummary.OfChildless(only) });
+                context,
+                new JobPage { Jobs = only.Status == (status ?? only.Status) ? [only] : [], Run = RunSummary.OfChildless(only) });
             return;
         }
 
@@ -57,7 +61,8 @@ internal sealed class RunJobsEndpoint(MessageBroker broker, NodeLimits limits, C
             }
 
             // The job's own state is cheaper to read than its description, but can have changed by then.
-            if (runs.MayRead(member.Queue, member.Job) && (status is null || known is null or JobStatus.Unknown || known == status)
+            if (runs.MayRead(member.Queue, member.Job)
+                && (status is null || known is null or JobStatus.Unknown || known == status)
                 && Describe(member, hasQueue: known is not null) is var job && job.Status == (status ?? job.Status))
             {
                 jobs.Add(job);
@@ -100,7 +105,8 @@ internal sealed class RunJobsEndpoint(MessageBroker broker, NodeLimits limits, C
         return reader.Find(topic, job) is { Status: not JobStatus.Unknown } known ? reader.Describe(topic, known) : null;
     }
 
-    private IEnumerable<(Cursor At, RunMember Member, JobStatus? Status)> List(RunReader reader, StoredRun run, JobStatus? status, Cursor first)
+    private IEnumerable<(Cursor At, RunMember Member, JobStatus? Status)> List(
+        RunReader reader, StoredRun run, JobStatus? status, Cursor first)
     {
         StoredRun[] parts = broker.Groups.ReadRuns(runs => reader.ListParts(runs, run));
         RunOutcome? wanted = status is null ? null : RunFinder.OutcomeOf(status, RunOutcome.Cancelled);
@@ -138,7 +144,8 @@ internal sealed class RunJobsEndpoint(MessageBroker broker, NodeLimits limits, C
         /// <exception cref="ProblemException">The text is not a cursor.</exception>
         public static Cursor Parse(string? text)
         {
-            static long ToNumber(string part) => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out long value) ? value : -1;
+            static long ToNumber(string part) =>
+                long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out long value) ? value : -1;
 
             return text is null ? default
                 : Array.ConvertAll(text.Split(':'), ToNumber) is [>= 0 and <= (long)RunOutcome.Done, >= 0, >= 0, >= 0] numbers
@@ -146,6 +153,7 @@ internal sealed class RunJobsEndpoint(MessageBroker broker, NodeLimits limits, C
                 : throw JobLister.NotCursor(text);
         }
 
-        public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{(int)Outcome}:{Run}:{Owner}:{Position}");
+        public override string ToString() =>
+            string.Create(CultureInfo.InvariantCulture, $"{(int)Outcome}:{Run}:{Owner}:{Position}");
     }
 }

@@ -16,9 +16,12 @@ namespace Wiber.Node.Api.Groups.Queues;
 /// <summary>Finds and describes the runs that a caller may see: those whose first job it may read.</summary>
 internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, Caller caller)
 {
-    public static ProblemException Unknown(string detail) => new(new Problem(StatusCodes.Status404NotFound, ProblemCode.UnknownJob, detail));
+    public static ProblemException Unknown(string detail) =>
+        new(new Problem(StatusCodes.Status404NotFound, ProblemCode.UnknownJob, detail));
 
-    /// <summary>Finds a run by <c>QUEUE/ID</c> of its first job, by <c>SCHEDULE@TIME</c>, or by a schedule's name for its latest.</summary>
+    /// <summary>
+    /// Finds a run by <c>QUEUE/ID</c> of its first job, by <c>SCHEDULE@TIME</c>, or by a schedule's name for its latest.
+    /// </summary>
     public StoredRun? Find(string name)
     {
         if (name.Split('/', 2) is [var queue, var id] && FindJob(queue, id) is var (job, _))
@@ -32,7 +35,9 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
             : runs.Table.Find(name).Cast<StoredRun?>()).FirstOrDefault(run => run is not null && MayRead(run)));
     }
 
-    /// <summary>Resolves <c>QUEUE/ID</c>. A child can keep its parent's run from ending, so the caller needs the rights of a worker.</summary>
+    /// <summary>
+    /// Resolves <c>QUEUE/ID</c>. A child can keep its parent's run from ending, so the caller needs the rights of a worker.
+    /// </summary>
     /// <exception cref="ProblemException">There is no such job, or the caller may not use it.</exception>
     public JobParent FindParent(string name, bool waits)
     {
@@ -77,7 +82,8 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
                 ? Summarize(run, [run with { Counts = counts }])
                 : null;
 
-        RunSummary?[] found = broker.Groups.HasRuns ? broker.Groups.ReadRuns(runs => jobs.Select(job => Describe(runs, job)).ToArray()) : [];
+        RunSummary?[] found =
+            broker.Groups.HasRuns ? broker.Groups.ReadRuns(runs => jobs.Select(job => Describe(runs, job)).ToArray()) : [];
         return Array.Exists(found, run => run is not null) ? found : null;
     }
 
@@ -85,7 +91,9 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
     public bool Contains(string run, string queue, JobId job) => broker.Groups.ReadRuns(
         runs => runs.FindMember(queue, job) is { } member && runs.Table.ListRunsOf(member).Any(each => each.Id == run));
 
-    /// <summary>A run, and its jobs with an id prefix in the queues that the caller may read, so that no other team can add one.</summary>
+    /// <summary>
+    /// A run, and its jobs with an id prefix in the queues that the caller may read, so that no other team can add one.
+    /// </summary>
     public StoredRun[] ListParts(RunFinder runs, StoredRun run) =>
         [run, .. runs.Table.ListPrefixed(run).Where(part => MayRead(part.Queue, part.First))];
 
@@ -113,7 +121,9 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
             : null,
     };
 
-    /// <summary>The current position of a declared queue's job, and its own id, which the copy of a dead letter has in a header.</summary>
+    /// <summary>
+    /// The current position of a declared queue's job, and its own id, which the copy of a dead letter has in a header.
+    /// </summary>
     public (JobId Job, string Id)? FindJob(string queue, string id)
     {
         if (broker.Groups.FindPolicy(queue)?.Topic is not { } topic || !caller.May(ClientAction.ReadTopic, topic)
@@ -122,7 +132,13 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
             return null;
         }
 
-        var read = new TopicRead { Topic = topic, Filter = new MessageFilter { Id = Encoding.UTF8.GetBytes(id) }, MessagesMax = 1, BytesMax = 1 };
+        var read = new TopicRead
+        {
+            Topic = topic,
+            Filter = new MessageFilter { Id = Encoding.UTF8.GetBytes(id) },
+            MessagesMax = 1,
+            BytesMax = 1,
+        };
         TopicReadResult result = broker.Read(read, TopicCursor.Start);
         if (result.Messages is not [var stored])
         {

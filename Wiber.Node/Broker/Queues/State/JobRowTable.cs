@@ -3,9 +3,9 @@ using Wiber.Node.Broker.StateStore;
 namespace Wiber.Node.Broker.Queues.State;
 
 /// <summary>
-/// The ordered table of all queues' <see cref="JobRows"/>, and of the <see cref="RunTable"/>. It is in the state store, and only the
-/// changes since the last written checkpoint are in memory. An entry that is added and removed between two checkpoints never reaches
-/// the store. Not thread-safe.
+/// The ordered table of all queues' <see cref="JobRows"/>, and of the <see cref="RunTable"/>. It is in the state store, and only
+/// the changes since the last written checkpoint are in memory. An entry that is added and removed between two checkpoints never
+/// reaches the store. Not thread-safe.
 /// </summary>
 /// <param name="seekStored">See <see cref="IBrokerStore.SeekJobRow"/>.</param>
 internal sealed class JobRowTable(Func<JobRowKey, JobRowEntry?> seekStored)

@@ -1,8 +1,8 @@
 namespace Wiber.Node.Broker.Queues.State;
 
 /// <summary>
-/// The lists of the <see cref="RunTable"/>, each with the scope, order and tie of its keys. Those up to <see cref="Stale"/> have owner 0.
-/// The others are owned by their root, so that removing it drops them at once. The numbers are stored: never change one.
+/// The lists of the <see cref="RunTable"/>, each with the scope, order and tie of its keys. Those up to <see cref="Stale"/> have
+/// owner 0. The others are owned by their root, so that removing it drops them at once. The numbers are stored: never change one.
 /// </summary>
 internal enum RunIndex
 {

@@ -7,7 +7,9 @@ namespace Wiber.Node.Broker.Queues.State;
 // What a parent has started. A topic forgets an id with its message, but a parent can run again after that.
 internal sealed partial class RunTable
 {
-    /// <summary>The message of a child and the checksum of its payload, or null if the run's first job has not started it.</summary>
+    /// <summary>
+    /// The message of a child and the checksum of its payload, or null if the run's first job has not started it.
+    /// </summary>
     public (JobId Id, uint Checksum)? FindChild(StoredRun run, KeyHash identity)
     {
         if (_table.Find(KeyOf(run, identity)) is not { } value)
@@ -39,7 +41,8 @@ internal sealed partial class RunTable
         Set(KeyOf(run, lane, count.At), Encode((long)count.Lease.Value, count.Base, count.First, count.Next));
 
     private static JobRowKey KeyOf(StoredRun run, KeyHash identity) =>
-        KeyOf(run.Root, RunIndex.Children, run.Number, unchecked((long)identity.In(identity.Topic).High), unchecked((long)identity.Low));
+        KeyOf(run.Root, RunIndex.Children, run.Number, unchecked((long)identity.In(identity.Topic).High),
+            unchecked((long)identity.Low));
 
     private static JobRowKey KeyOf(StoredRun run, long lane, LogIndex at) =>
         KeyOf(run.Root, RunIndex.Siblings, run.Number, lane, ~(long)at.Value);

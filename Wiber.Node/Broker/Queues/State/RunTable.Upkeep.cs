@@ -75,14 +75,16 @@ internal sealed partial class RunTable
         .TakeWhile(entry => entry.Key.Order <= nowUs).Select(entry => Find(entry.Key.Tie, entry.Key.Tie)!);
 
     /// <summary>Keeps a root until it is twice as old, so that the checks of a run are few.</summary>
-    public void Keep(StoredRun root, long nowUs) => Put(root with { CheckUs = nowUs + Math.Max(KeptUsMin, nowUs - root.EndedUs) });
+    public void Keep(StoredRun root, long nowUs) =>
+        Put(root with { CheckUs = nowUs + Math.Max(KeptUsMin, nowUs - root.EndedUs) });
 
     /// <summary>Removes a root, or as many of its members as the budget allows, and returns what is left of that.</summary>
     public int Remove(StoredRun root, int budget)
     {
         foreach (RunOutcome outcome in (RunOutcome[])[RunOutcome.Done, RunOutcome.Cancelled])
         {
-            foreach ((JobRowKey key, _) in _table.List(KeyOf(root.Root, RunIndex.ByOutcome + (int)outcome, root.Number, long.MinValue)))
+            foreach ((JobRowKey key, _) in _table.List(
+                KeyOf(root.Root, RunIndex.ByOutcome + (int)outcome, root.Number, long.MinValue)))
             {
                 if (budget-- <= 0)
                 {
@@ -119,7 +121,8 @@ internal sealed partial class RunTable
 
     private JobRowEntry? SeekMember(long owner, long position) => _table.Seek(KeyOf(RunIndex.Members, owner, position));
 
-    private void Postpone(JobStretch stretch) => Set(KeyOf(RunIndex.Stale, 0, ++_lastNumber), Encode(stretch.Owner, stretch.From, stretch.To));
+    private void Postpone(JobStretch stretch) =>
+        Set(KeyOf(RunIndex.Stale, 0, ++_lastNumber), Encode(stretch.Owner, stretch.From, stretch.To));
 }
 
 /// <summary>The jobs among the rows of an owner, from one packed position up to, but not including, another.</summary>

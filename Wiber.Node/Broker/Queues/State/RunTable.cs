@@ -5,8 +5,8 @@ using Wiber.Node.Broker.StateStore;
 namespace Wiber.Node.Broker.Queues.State;
 
 /// <summary>
-/// The runs and their members, with their counts and indexes in step. All are in the <see cref="JobRowTable"/>; memory holds only the
-/// runs that the current entry has changed. Not thread-safe.
+/// The runs and their members, with their counts and indexes in step. All are in the <see cref="JobRowTable"/>; memory holds only
+/// the runs that the current entry has changed. Not thread-safe.
 /// </summary>
 internal sealed partial class RunTable
 {
@@ -47,8 +47,9 @@ internal sealed partial class RunTable
         : null;
 
     /// <summary>The runs with an id, newest first.</summary>
-    public IEnumerable<StoredRun> Find(string id) => (Count == 0 ? [] : _table.List(KeyOf(RunIndex.ById, HashOf(id), long.MinValue)))
-        .Select(entry => Find(entry.Key.Tie, -entry.Key.Order)!).Where(run => run.Id == id && IsLive(run.Root));
+    public IEnumerable<StoredRun> Find(string id) =>
+        (Count == 0 ? [] : _table.List(KeyOf(RunIndex.ById, HashOf(id), long.MinValue)))
+            .Select(entry => Find(entry.Key.Tie, -entry.Key.Order)!).Where(run => run.Id == id && IsLive(run.Root));
 
     public RunMember? FindMember(long owner, JobId job) =>
         Count > 0 && FindAnyMember(owner, JobRows.Pack(job)) is { } member && IsLive(member.Root) ? member : null;
@@ -67,13 +68,17 @@ internal sealed partial class RunTable
     /// <summary>The run in which a member was started, or null for the first job of a root.</summary>
     public StoredRun? FindParent(RunMember member) => ListRunsOf(member).ElementAtOrDefault(member.IsFirst ? 1 : 0);
 
-    /// <summary>The members of a run with an outcome, from a queue and position on. The table may change during the enumeration.</summary>
+    /// <summary>
+    /// The members of a run with an outcome, from a queue and position on. The table may change during the enumeration.
+    /// </summary>
     public IEnumerable<RunMember> ListMembers(StoredRun run, RunOutcome outcome, long owner = 0, long position = 0) =>
         IsLive(run.Root)
-            ? ListMembers(KeyOf(run.Root, RunIndex.ByOutcome + (int)outcome, run.Number, owner == 0 ? long.MinValue : owner, position))
+            ? ListMembers(
+                KeyOf(run.Root, RunIndex.ByOutcome + (int)outcome, run.Number, owner == 0 ? long.MinValue : owner, position))
             : [];
 
-    public IEnumerable<RunMember> ListHeld(StoredRun run) => ListMembers(KeyOf(run.Root, RunIndex.Held, run.Number, long.MinValue));
+    public IEnumerable<RunMember> ListHeld(StoredRun run) =>
+        ListMembers(KeyOf(run.Root, RunIndex.Held, run.Number, long.MinValue));
 
     /// <summary>The unfinished runs of a schedule, oldest first.</summary>
     public IEnumerable<StoredRun> ListOpen(string schedule, int topic) => ListRoots(RunIndex.Open, HashOf(schedule, topic));
@@ -82,7 +87,8 @@ internal sealed partial class RunTable
         principal.Kind == RunKind.Scheduled ? ListRoots(RunIndex.Prefixed, principal.Number) : [];
 
     /// <summary>Creates a root, or a run inside another. It has no members yet.</summary>
-    public StoredRun Create(StoredRun? parent, RunKind kind, string id, string queue, JobId first, long startedUs, long principal = 0)
+    public StoredRun Create(
+        StoredRun? parent, RunKind kind, string id, string queue, JobId first, long startedUs, long principal = 0)
     {
         long number = ++_lastNumber;
         Count += parent is null ? 1 : 0;
@@ -189,15 +195,18 @@ internal sealed partial class RunTable
 
     private IEnumerable<StoredRun> ListRoots(RunIndex index, long scope) => Count == 0
         ? []
-        : _table.List(KeyOf(index, scope, long.MinValue)).Select(entry => Find(entry.Key.Order, entry.Key.Order)!).Where(run => !run.IsRemoved);
+        : _table.List(KeyOf(index, scope, long.MinValue)).Select(entry => Find(entry.Key.Order, entry.Key.Order)!)
+            .Where(run => !run.IsRemoved);
 
     private void Put(StoredRun run) =>
-        _changed[run.Number] = (_changed.TryGetValue(run.Number, out var changed) ? changed.Before : Find(run.Root, run.Number), run);
+        _changed[run.Number] =
+            (_changed.TryGetValue(run.Number, out var changed) ? changed.Before : Find(run.Root, run.Number), run);
 
     /// <summary>Adds a member to the counts and lists of every run that contains it, or removes it from them.</summary>
     private void Tally(RunMember member, int sign)
     {
-        JobRowKey KeyIn(RunIndex index, StoredRun run) => KeyOf(run.Root, index, run.Number, member.Owner, JobRows.Pack(member.Job));
+        JobRowKey KeyIn(RunIndex index, StoredRun run) =>
+            KeyOf(run.Root, index, run.Number, member.Owner, JobRows.Pack(member.Job));
 
         if (member.IsHeld)
         {
@@ -245,5 +254,6 @@ internal sealed partial class RunTable
     }
 
     private void Note(JobRowKey key, byte[]? value) =>
-        _checksum = DigestHash.Of(_checksum, key.Owner, key.Index, key.Scope, key.Order, key.Tie, value is null ? 0 : 1).AddBytes(value).Value;
+        _checksum = DigestHash.Of(_checksum, key.Owner, key.Index, key.Scope, key.Order, key.Tie, value is null ? 0 : 1)
+            .AddBytes(value).Value;
 }

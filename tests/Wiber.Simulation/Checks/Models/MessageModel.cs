@@ -66,7 +66,8 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
 
         if (RunLink.IsIn(batch))
         {
-            return queue.CheckChild(topic, batch) ?? new Expectation(ApplyStatus.Stored, topic, StoreNew(entry.Index, topic, batch));
+            return queue.CheckChild(topic, batch)
+                ?? new Expectation(ApplyStatus.Stored, topic, StoreNew(entry.Index, topic, batch));
         }
 
         if (batch.ExpectedOffset >= -1 && !partition.Keys.IsIndexed)

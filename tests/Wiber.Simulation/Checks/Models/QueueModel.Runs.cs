@@ -8,8 +8,8 @@ using JobStatus = Wiber.Client.Api.Groups.JobStatus;
 
 namespace Wiber.Simulation.Checks.Models;
 
-// Runs: their counts follow their jobs after every entry, a child is stored once, and a job that waits for a run becomes due in the
-// entry that ends the last other job.
+// Runs: their counts follow their jobs after every entry, a child is stored once, and a job that waits for a run becomes due in
+// the entry that ends the last other job.
 internal sealed partial class QueueModel
 {
     /// <summary>Ends the id of a job that must wait for a run, so that the model need not trust the log.</summary>
@@ -25,7 +25,9 @@ internal sealed partial class QueueModel
     /// <summary>The number of jobs whose wait for a run has ended.</summary>
     public int ReleasedCount { get; private set; }
 
-    /// <summary>Some jobs of the declared queue: members that are not too deep, running jobs, and the oldest waiting one.</summary>
+    /// <summary>
+    /// Some jobs of the declared queue: members that are not too deep, running jobs, and the oldest waiting one.
+    /// </summary>
     public JobId[] ListParents() =>
     [
         .. _runMembers.Where(member => member.Depth < DepthMax).TakeLast(4).Select(member => member.Current)
@@ -48,7 +50,8 @@ internal sealed partial class QueueModel
         batch.MoveNext();
         return _parent.Children.GetValueOrDefault(Encoding.UTF8.GetString(batch.Current.Id))?.Job.Id is { } known
             ? new Expectation(ApplyStatus.Stored, topic, [(known.Partition.Partition, known.Offset)])
-            : Find(position).Status is JobStatus.Cancelling or JobStatus.Cancelled ? new Expectation(ApplyStatus.ParentCancelled, topic)
+            : Find(position).Status is JobStatus.Cancelling or JobStatus.Cancelled
+                ? new Expectation(ApplyStatus.ParentCancelled, topic)
             : null;
     }
 
@@ -78,7 +81,9 @@ internal sealed partial class QueueModel
         {
             RunCounts expected = parent.Counts;
             RunCounts? actual = Groups.ReadRuns(runs =>
-                runs.FindMember(Name, parent.Current.Id) is { } member ? runs.Table.ListRunsOf(member).First().Counts : default(RunCounts?));
+                runs.FindMember(Name, parent.Current.Id) is { } member
+                    ? runs.Table.ListRunsOf(member).First().Counts
+                    : default(RunCounts?));
             Check.That(actual == expected, $"the run of {parent.Job.Id} has {actual} after entry {index}, not {expected}");
 
             Member[] held = [.. parent.Children.Values.Where(

@@ -61,7 +61,8 @@ internal sealed class RunBench(Uri node, string? token) : IDisposable
         JobPage? page = null;
         while (page is not { Next: null })
         {
-            JsonElement json = await GetAsync($"/v1/jobs?run={Uri.EscapeDataString(run)}&limit=2{query}{(page is null ? "" : $"&after={page.Next}")}");
+            JsonElement json = await GetAsync(
+                $"/v1/jobs?run={Uri.EscapeDataString(run)}&limit=2{query}{(page is null ? "" : $"&after={page.Next}")}");
             if (json.TryGetProperty("code", out JsonElement code))
             {
                 return code.GetString()!;
@@ -80,13 +81,15 @@ internal sealed class RunBench(Uri node, string? token) : IDisposable
         if (!_workers.ContainsKey(queue))
         {
             GroupAssignment joined =
-                await Client.JoinGroupAsync(queue, "w", new GroupJoin { Topics = [queue], Queue = true, SessionTimeoutMs = 300_000 });
+                await Client.JoinGroupAsync(
+                    queue, "w", new GroupJoin { Topics = [queue], Queue = true, SessionTimeoutMs = 300_000 });
             _workers[queue] = new LeaseRequest { JoinedAt = joined.JoinedAt, After = 0 };
         }
 
         LeaseResponse lease = null!;
         await TestCluster.WaitUntilAsync(
-            async () => (lease = await Client.LeaseAsync(queue, "w", _workers[queue] with { Max = 1 })).Messages.Count > 0, $"a job of {queue}");
+            async () => (lease = await Client.LeaseAsync(queue, "w", _workers[queue] with { Max = 1 })).Messages.Count > 0,
+                $"a job of {queue}");
         _workers[queue] = _workers[queue] with { After = lease.Lease };
         return lease;
     }

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
 using Wiber.UnitTests.Api.Security;
@@ -31,7 +30,8 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
         QueueJob waiting = Assert.Single((await _admin.Client.GetJobsAsync(summary)).Jobs);
         Assert.Equal(("postponed", $"{split}/night", null), (waiting.State, waiting.WaitsFor, waiting.NextRetry));
         Assert.Equal(waiting.WaitsFor, (await _admin.Client.RetryJobsAsync(summary, [waiting.ToRange()]))[0].WaitsFor);
-        Assert.Equal("running: ben dead, sum postponed, page waiting, night done, ana done", await _admin.ListAsync($"{split}/night"));
+        Assert.Equal(
+            "running: ben dead, sum postponed, page waiting, night done, ana done", await _admin.ListAsync($"{split}/night"));
         Assert.Equal("running: page waiting, ana done", await _admin.ListAsync($"{rows}/night/ana"));
 
         await _admin.RunNextAsync(rows);
@@ -42,7 +42,9 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
 
         await _admin.Client.RetryJobsAsync(rows, [new JobRange { Topic = rows, Partition = 0, Offset = 1 }]);
         await _admin.RunNextAsync(rows);
-        Assert.True(Assert.Single((await _admin.Client.GetJobsAsync(split, id: "night")).Jobs).Run is { State: "done", Done: 5, EndedAt: not null });
+        Assert.True(
+            Assert.Single((await _admin.Client.GetJobsAsync(split, id: "night")).Jobs).Run
+                is { State: "done", Done: 5, EndedAt: not null });
     }
 
     [Fact]
@@ -64,7 +66,8 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
         Assert.Equal(
             ["0 duplicate", "1 duplicate payloadDiffers", "2 duplicate", "3"],
             again.EnumerateArray().Select(result => string.Join(' ', result.EnumerateObject()
-                .Where(field => field.Value.ValueKind == JsonValueKind.True).Select(field => field.Name).Prepend($"{result.GetProperty("offset")}"))));
+                .Where(field => field.Value.ValueKind == JsonValueKind.True).Select(field => field.Name)
+                .Prepend($"{result.GetProperty("offset")}"))));
         Assert.Equal(one[0].GetProperty("id").GetString(), again[0].GetProperty("id").GetString());
         Assert.Equal(4, (await _admin.Client.FindJobsAsync(rows, new JobFilter { Run = $"{split}/{id}" })).Jobs.Count);
     }
@@ -108,7 +111,8 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
         await _admin.Client.CreateQueueAsync(split);
         await _admin.StartAsync(split, "", "new");
 
-        Assert.Equal("unknown_job", (await _admin.StartAsync(rows, $"parent={split}/old", "ben")).GetProperty("code").GetString());
+        Assert.Equal(
+            "unknown_job", (await _admin.StartAsync(rows, $"parent={split}/old", "ben")).GetProperty("code").GetString());
     }
 
     [Fact]
@@ -209,11 +213,13 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
 
         JsonElement joined = await other.StartAsync(theirs, $"parent={ours}/{run}", "x");
         await other.PostAsync(
-            $"/v1/queues/{theirs}/jobs", $$$"""{"payload":"x","id":"{{{run}}}/x","headers":{"wiber-job-parent":"{{{ours}}}/{{{run}}}"}}""");
+            $"/v1/queues/{theirs}/jobs",
+            $$$"""{"payload":"x","id":"{{{run}}}/x","headers":{"wiber-job-parent":"{{{ours}}}/{{{run}}}"}}""");
         await shop.RunNextAsync(ours);
 
         Assert.Equal("forbidden", joined.GetProperty("code").GetString());
-        Assert.All(await Task.WhenAll(other.ListAsync(run), other.ListAsync($"{ours}/{run}")), code => Assert.Equal("unknown_job", code));
+        Assert.All(
+            await Task.WhenAll(other.ListAsync(run), other.ListAsync($"{ours}/{run}")), code => Assert.Equal("unknown_job", code));
         Assert.Equal("done: go done", await shop.ListAsync(run));
         Assert.False((await shop.PostAsync($"/v1/schedules/{ours}/run", "")).TryGetProperty("overlaps", out _));
     }
@@ -237,7 +243,8 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
         await _admin.Client.CancelJobsAsync(rows, [new JobRange { Topic = rows, Partition = 0, Offset = 1 }]);
         Assert.Equal("cancelled", await FindOutcomeAsync());
 
-        async Task<string?> FindOutcomeAsync() => (await _admin.Client.GetSchedulesAsync()).Single(each => each.Name == split).RecentRuns[^1].State;
+        async Task<string?> FindOutcomeAsync() =>
+            (await _admin.Client.GetSchedulesAsync()).Single(each => each.Name == split).RecentRuns[^1].State;
 
         async Task<string?> RunNowAsync()
         {
@@ -263,7 +270,8 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
             await _admin.RunNextAsync(split);
         }
 
-        await _admin.Client.CreateScheduleAsync(split, "* * * * * *", split, "go", new() { SkipIfUnfinished = true, Replace = true });
+        await _admin.Client.CreateScheduleAsync(
+            split, "* * * * * *", split, "go", new() { SkipIfUnfinished = true, Replace = true });
         LeaseResponse retry = await _admin.LeaseAsync(rows);
 
         Assert.Empty((await _admin.Client.GetJobsAsync(split)).Jobs);

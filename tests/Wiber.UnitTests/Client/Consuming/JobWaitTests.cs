@@ -92,7 +92,8 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
         bool isDeleted = false;
         await using FakeApiNode proxy = await FakeApiNode.StartAsync((context, body) =>
         {
-            context.Request.Path = isDeleted ? context.Request.Path.Value!.Replace($"groups/{_queue}", "groups/gone") : context.Request.Path;
+            context.Request.Path =
+                isDeleted ? context.Request.Path.Value!.Replace($"groups/{_queue}", "groups/gone") : context.Request.Path;
             return FakeApiNode.ForwardAsync(context, body, node.Http);
         });
         using var reader = new WiberClient([proxy.Uri], LongTimeouts.Client);

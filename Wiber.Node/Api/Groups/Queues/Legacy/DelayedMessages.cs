@@ -16,8 +16,8 @@ using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 namespace Wiber.Node.Api.Groups.Queues.Legacy;
 
 /// <summary>
-/// Counts, reads, moves and deletes the messages that wait in <see cref="PlannedDelivery.WaitingTopic"/> for a declared queue's topic. They come
-/// from earlier releases, and from a publish to the topic instead of the queue.
+/// Counts, reads, moves and deletes the messages that wait in <see cref="PlannedDelivery.WaitingTopic"/> for a declared queue's
+/// topic. They come from earlier releases, and from a publish to the topic instead of the queue.
 /// </summary>
 internal sealed class DelayedMessages(
     MessageBroker broker, DelayedDelivery delays, LogProposer proposer, Publisher publisher, Leadership leadership)
@@ -65,14 +65,16 @@ internal sealed class DelayedMessages(
     }
 
     /// <summary>
-    /// Stores a pending message in its topic as a delayed job. Returns false if the topic rejects it, or another message has its id.
+    /// Stores a pending message in its topic as a delayed job. Returns false if the topic rejects it, or another message has its
+    /// id.
     /// </summary>
     public async Task<bool> TryStoreAsJobAsync(StoredMessage pending, string id, TopicDescription topic, HttpRequest request)
     {
         MessageHeader[] headers = pending.Open().Headers.ToArray();
         PlannedDelivery planned = PlannedDelivery.Find(headers, out int senderHeaders)!;
         RoutedBatch batch = publisher.Begin(topic, planned.Partition, identity: null, holdsJobs: true);
-        if (!batch.TryAddDelayed(StoredContent.With(pending.Open(), id, headers.AsSpan(0, senderHeaders)), id, planned.Time, out _))
+        if (!batch.TryAddDelayed(
+            StoredContent.With(pending.Open(), id, headers.AsSpan(0, senderHeaders)), id, planned.Time, out _))
         {
             return false;
         }

@@ -30,7 +30,8 @@ internal sealed class ModelFamilies(ModelWorld world)
         }
 
         ModelMember parent = Find(job) ?? new ModelMember(job, $"member {++_count}", parent: null);
-        var link = new RunLink($"{ModelWorld.Queue}/{parent.Name}", job.Position.Partition.Partition, job.Position.Offset, world.Chance(30));
+        var link = new RunLink(
+            $"{ModelWorld.Queue}/{parent.Name}", job.Position.Partition.Partition, job.Position.Offset, world.Chance(30));
         int partition = world.Random.Next(world.Broker.FindConfig(ModelWorld.Topic)!.Partitions);
         string? key = world.Chance(30) ? $"key {world.Random.Next(3)}" : null;
         int lane = (2 * (key is null ? -1 : partition)) + (link.Waits ? 1 : 0);
@@ -100,7 +101,8 @@ internal sealed class ModelFamilies(ModelWorld world)
             member.IsHeld &= member.Outcome == RunOutcome.Unfinished;
         }
 
-        foreach (ModelMember parent in Members.Where(each => each.HeldCount > 0 && each.HeldCount == each.Counts.Unfinished).ToArray())
+        foreach (ModelMember parent in
+            Members.Where(each => each.HeldCount > 0 && each.HeldCount == each.Counts.Unfinished).ToArray())
         {
             foreach (ModelMember child in parent.Children.Values.Where(each => each.IsHeld))
             {
@@ -144,7 +146,8 @@ internal sealed class ModelFamilies(ModelWorld world)
     /// <summary>A job that went with its queue is cancelled, unless it was done.</summary>
     private RunOutcome OutcomeOf(ModelMember member) => member.Job.Current switch
     {
-        var job when Model.Jobs.GetValueOrDefault(job.Position) != job => job.State == JobStatus.Done ? RunOutcome.Done : RunOutcome.Cancelled,
+        var job when Model.Jobs.GetValueOrDefault(job.Position) != job =>
+            job.State == JobStatus.Done ? RunOutcome.Done : RunOutcome.Cancelled,
         var job when job.IsUnfinished || Model.IsUncounted(job) => RunOutcome.Unfinished,
         { State: JobStatus.Done } => RunOutcome.Done,
         { State: JobStatus.Dead } => RunOutcome.Dead,
@@ -157,10 +160,12 @@ internal sealed class ModelFamilies(ModelWorld world)
         {
             StoredRun run = Assert.Single(runs.Table.Find($"{ModelWorld.Queue}/{parent.Name}"));
             return (run.Counts, run.EndedUs > 0, Enum.GetValues<RunOutcome>()
-                .SelectMany(outcome => runs.Table.ListMembers(run, outcome), (outcome, each) => $"{outcome} {ModelJob.Describe(each.Job)}")
+                .SelectMany(
+                    outcome => runs.Table.ListMembers(run, outcome), (outcome, each) => $"{outcome} {ModelJob.Describe(each.Job)}")
                 .Order().ToArray());
         });
-        Assert.Equal(parent.Run.Select(each => $"{each.Outcome} {ModelJob.Describe(each.Job.Current.Position)}").Order(), members);
+        Assert.Equal(
+            parent.Run.Select(each => $"{each.Outcome} {ModelJob.Describe(each.Job.Current.Position)}").Order(), members);
         Assert.Equal((parent.Counts, parent.Counts.Unfinished == 0), (counts, hasEnded));
     }
 

@@ -58,7 +58,9 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
     /// <summary>Whether it was retried by hand, and so runs even without attempts left.</summary>
     public bool MustRun { get; set; }
 
-    /// <summary>Who cancelled or retried it and when, or null if it need not show that. A reset has several entries, and so times.</summary>
+    /// <summary>
+    /// Who cancelled or retried it and when, or null if it need not show that. A reset has several entries, and so times.
+    /// </summary>
     public (string By, long? AtUs)? Change { get; set; }
 
     /// <summary>When it ended, or null if it has not or did so before cluster version 8.</summary>

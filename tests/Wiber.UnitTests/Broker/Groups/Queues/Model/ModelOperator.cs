@@ -140,7 +140,8 @@ internal sealed class ModelOperator(ModelWorld world)
         offsets = isLatest ? offsets : [DrawOffset(world.Pick(offsets))];
         long[] scanned = [.. offsets.Select(each => world.FindScanOffset(each.Partition))];
         world.Note($"reset to {(isLatest ? "latest" : $"{offsets[0].Partition.Partition}/{offsets[0].Offset}")}, scanned to {scanned[0]}");
-        var command = new ResetOffsets(ModelWorld.Queue, offsets) { SkipsJobs = isLatest, By = $"operator {world.History.Count}" };
+        var command =
+            new ResetOffsets(ModelWorld.Queue, offsets) { SkipsJobs = isLatest, By = $"operator {world.History.Count}" };
         for (int entries = 1; world.Node.Apply(command).Group!.Status != GroupStatus.Reset; entries++)
         {
             Assert.True(entries < 1_000, "the reset does not end");
