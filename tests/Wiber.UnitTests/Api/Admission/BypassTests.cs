@@ -29,7 +29,7 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
 
     [Fact]
     public void Only_these_classes_act_without_a_token() => Assert.Equal(
-        ["GroupCoordinator", "MemberChanges", "PeerTokensEndpoint", "ProducerIds", "RestoreLogin"],
+        ["DelayedMessages", "GroupCoordinator", "MemberChanges", "PeerTokensEndpoint", "ProducerIds", "RestoreLogin"],
         FindCallersInApi(method => method.DeclaringType.Name == nameof(Caller) && method.Name == $"get_{nameof(Caller.Cluster)}"));
 
     [Fact]

@@ -29,14 +29,14 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
     private static readonly string[] Lists =
         ["GET /v1/topics", "GET /v1/groups", "GET /v1/transactions", "GET /v1/schedules", "GET /v1/quotas", "GET /metrics", "GET /status"];
 
-    /// <summary>Routes about the nodes, and those whose topics are in the body, which have tests of their own.</summary>
+    /// <summary>Routes about the nodes, and those whose topics are in the body or the query, which have tests of their own.</summary>
     private static readonly string[] OfAnyTeam =
     [
         "GET /healthz", "GET /readyz", "GET /openapi.json", "GET /v1/nodes", "GET /v1/status", "GET /v1/time",
         "GET /v1/time/stats", "GET /v1/peer-messages", "GET /v1/isolation", "GET /v1/ordering", "GET /heartbeat", "GET /time",
         "GET /clock", "GET /time/stats", "GET /ordering/status", "POST /time/correct", "POST /request_vote",
         "POST /append_entries", "POST /v1/topics", "POST /v1/batches", "GET /v1/publish", "GET /v1/certificate",
-        "GET /v1/token", "DELETE /v1/transactions/{number}", "POST /v1/wait",
+        "GET /v1/token", "DELETE /v1/transactions/{number}", "POST /v1/wait", "GET /v1/jobs",
         "PUT /v1/schedules/{schedule}", "DELETE /v1/schedules/{schedule}", "POST /v1/schedules/{schedule}/pause",
         "POST /v1/schedules/{schedule}/resume", "POST /v1/schedules/{schedule}/run",
     ];
