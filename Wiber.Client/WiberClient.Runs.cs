@@ -16,7 +16,7 @@ public sealed partial class WiberClient
     /// without IDs concurrently.
     /// </summary>
     /// <param name="queue">The declared queue of the children.</param>
-    /// <param name="parent">The parent as <c>QUEUE/ID</c>, such as <see cref="Message.JobName"/>.</param>
+    /// <param name="parent">The parent as <c>QUEUE/ID</c>, or <see cref="Message.JobName"/>.</param>
     /// <param name="jobs">The children.</param>
     /// <param name="cancellationToken">The token to cancel the operation. Some jobs might still be stored.</param>
     /// <exception cref="WiberApiException">
@@ -32,7 +32,7 @@ public sealed partial class WiberClient
     /// receives the counts in <see cref="Message.Run"/>.
     /// </summary>
     /// <param name="queue">The declared queue of the child.</param>
-    /// <param name="parent">The parent as <c>QUEUE/ID</c>, such as <see cref="Message.JobName"/>.</param>
+    /// <param name="parent">The parent as <c>QUEUE/ID</c>, or <see cref="Message.JobName"/>.</param>
     /// <param name="job">The child. It must not have a delay.</param>
     /// <param name="cancellationToken">The token to cancel the operation. The job might still be stored.</param>
     /// <exception cref="WiberApiException">

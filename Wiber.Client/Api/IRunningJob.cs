@@ -5,6 +5,9 @@ internal interface IRunningJob
 {
     public string Queue { get; }
 
+    /// <summary>The number of the lease that has delivered the job.</summary>
+    public long Lease { get; }
+
     /// <inheritdoc cref="Message.Run"/>
     public Groups.RunSummary? Run { get; }
 

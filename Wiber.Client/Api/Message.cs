@@ -236,10 +236,11 @@ public sealed record Message
     public int Attempt { get; internal set; }
 
     /// <summary>
-    /// Gets <c>QUEUE/ID</c>, which names this job as the parent of others, or null if no queue delivered the message.
+    /// Gets <c>QUEUE:LEASE/ID</c>, which names this job as the parent of others until this attempt ends, or null if no queue
+    /// delivered the message.
     /// </summary>
     [JsonIgnore]
-    public string? JobName => Job is { } job ? ParentJob.NameOf(job.Queue, Id) : null;
+    public string? JobName => Job is { } job ? ParentJob.NameOf($"{job.Queue}:{job.Lease}", Id) : null;
 
     /// <summary>
     /// Gets the run that this job waited for, as it was when the wait ended and without the waiting jobs, or null.

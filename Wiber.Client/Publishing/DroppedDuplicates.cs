@@ -31,7 +31,8 @@ internal sealed class DroppedDuplicates
             ? $"1 job is not started, because its ID \"{_firstDifferentId}\" belongs to a job with another payload"
             : $"{DifferentCount} jobs are not started, because their IDs, such as \"{_firstDifferentId}\", belong to jobs with "
                 + "other payloads")
-        + ": two items have the same ID, or the input changed between two attempts; correct the input, and start a new run";
+        + ": two items have the same ID, or the input changed between two attempts; "
+        + "correct the input, cancel this run, and start a new one";
 
     /// <summary>The error about messages that repeat cancelled jobs, or null.</summary>
     public string? Problem => _count switch

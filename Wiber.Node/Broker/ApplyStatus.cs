@@ -152,6 +152,9 @@ internal enum ApplyStatus
 
     /// <summary>A cancelled job starts no children, even if its worker has not stopped it yet.</summary>
     ParentCancelled = 105,
+
+    /// <summary>The attempt that sends the children no longer holds their parent.</summary>
+    ParentAttemptEnded = 106,
 }
 
 /// <summary>Where a message is.</summary>

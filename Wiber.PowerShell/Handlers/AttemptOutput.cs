@@ -100,7 +100,7 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
     {
         if (Interlocked.Exchange(ref _children, null) is { } children)
         {
-            Write(OutputKind.Host, $"started jobs: {string.Join(", ", children.Select(each => $"{each.Value} in {each.Key}"))}");
+            Write(OutputKind.Host, $"child jobs: {string.Join(", ", children.Select(each => $"{each.Value} in {each.Key}"))}");
         }
 
         _views?.Close();

@@ -48,7 +48,7 @@ internal static class ObjectText
             return value.BaseObject.GetType().ToString();
         }
 
-        string Pair(string name, object? item) => $"{name}={Truncate(Describe(item, depth + 1))}";
+        string Pair(string name, object? item) => $"{name}={Truncate(Describe(item, depth + 1)).ReplaceLineEndings(" ")}";
 
         string List(ICollection items) =>
             $"{{{string.Join(", ", items.Cast<object?>().Take(NestedItemsMax).Select(item => Describe(item, depth + 1)))}"

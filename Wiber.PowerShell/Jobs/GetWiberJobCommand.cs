@@ -82,6 +82,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
+    [RunTransformation]
     public string? Run { get; set; }
 
     /// <summary>
@@ -124,6 +125,16 @@ public sealed class GetWiberJobCommand : ClusterCommand
     internal override void ProcessInput()
     {
         ClusterConnection connection = ConnectToLeader();
+        WriteMatches(connection);
+        if (_count == 0 && Run is not null
+            && Await(new RunJobs(connection.Client, ToFilter(null)).FindMissingAsync) is { } missing)
+        {
+            WarnOnce(nameof(Run), missing.Detail);
+        }
+    }
+
+    private void WriteMatches(ClusterConnection connection)
+    {
         if (Queue is null && Run is not null)
         {
             foreach (WiberJobState? state in State?.Distinct().Cast<WiberJobState?>() ?? [null])

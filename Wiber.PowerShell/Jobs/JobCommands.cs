@@ -100,7 +100,7 @@ public sealed class RestartWiberJobCommand : RunCommand
 public sealed class WaitWiberJobCommand : RunCommand
 {
     private static readonly Failure RunFailed = new(
-        "RunFailed", ErrorCategory.InvalidResult, "Restart-WiberJob -Run retries the dead jobs of a run.");
+        "RunFailed", ErrorCategory.InvalidResult, "If jobs are dead, fix the cause and retry them with Restart-WiberJob -Run.");
 
     /// <summary>Specifies the queue. A piped job supplies its own.</summary>
     [Parameter(Mandatory = true, Position = 0, ParameterSetName = ByPosition, ValueFromPipelineByPropertyName = true)]

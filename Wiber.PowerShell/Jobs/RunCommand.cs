@@ -17,6 +17,7 @@ public abstract class RunCommand : JobCommand
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
+    [RunTransformation]
     public string? Run { get; set; }
 
     /// <summary>
@@ -54,8 +55,8 @@ public abstract class RunCommand : JobCommand
         }
 
         long count = 0;
-        foreach (IReadOnlyList<QueueJob> jobs in
-            Enumerate(token => list(new RunJobs(connection.Client, new JobFilter { Run = Run }), token)))
+        var run = new RunJobs(connection.Client, new JobFilter { Run = Run });
+        foreach (IReadOnlyList<QueueJob> jobs in Enumerate(token => list(run, token)))
         {
             Progress($"{Operation} jobs", $"{count} so far");
             Apply(connection, CreateControl(connection, jobs[0].Queue), [.. jobs.Select(job => job.ToRange())]);
@@ -64,6 +65,11 @@ public abstract class RunCommand : JobCommand
 
         if (count == 0)
         {
+            if (Await(run.FindMissingAsync) is { } missing)
+            {
+                throw missing;
+            }
+
             WriteWarning($"Run {Run} has no job to {Operation!.ToLowerInvariant()}.");
         }
     }

@@ -203,6 +203,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
     {
         var given = PSObject.AsPSObject(parent);
         return given.BaseObject as string
+            ?? (given.BaseObject as WiberGroupMessage)?.Stored.JobName
             ?? (IsA<WiberJob>() ? NameWith(nameof(WiberJob.Queue))
             : IsA<WiberGroupMessage>() ? NameWith(nameof(WiberGroupMessage.Group))
             : throw CommandException.InvalidArgument(

@@ -87,6 +87,11 @@ internal static class JobChangeVerbs
 
         if (matchCount == 0)
         {
+            if (queue is null && await selection.FindMissingRunAsync(client, context) is { } missing)
+            {
+                throw missing;
+            }
+
             context.Error.WriteLine($"wiber: {selection.Describe(context.Arguments, queue)} has no matching job");
         }
         else if (printer.IsTruncated)

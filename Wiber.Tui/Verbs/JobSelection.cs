@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.CommandLine;
@@ -115,6 +116,12 @@ internal sealed class JobSelection
         RequireMatch(arguments, queue, ended.Count > 0);
         return ended;
     }
+
+    /// <summary>For a selection without jobs, returns the error that says that its run does not exist; or null.</summary>
+    public async Task<WiberApiException?> FindMissingRunAsync(WiberClient client, CommandContext context) =>
+        ReadFilter(context.Arguments) is { Run: not null } filter
+            ? await new RunJobs(client, filter).FindMissingAsync(context.CancellationToken)
+            : null;
 
     public bool IsEmpty(ParseResult arguments) =>
         arguments.GetValue(_positions) is not [_, ..] && ReadFilter(arguments) == default;

@@ -103,6 +103,11 @@ internal static class JobsVerb
             context.Error.WriteLine($"wiber: {JobsText.Describe(summary)}");
         }
 
+        if (printer.Count == 0 && await selection.FindMissingRunAsync(client, context) is { } missing)
+        {
+            context.Error.WriteLine($"warning: {missing.Detail}");
+        }
+
         if (max is null && printer.Count == limit)
         {
             context.Error.WriteLine($"wiber: these are the first {limit} jobs; use --max to list more");
@@ -226,6 +231,11 @@ internal static class JobsVerb
             {
                 ended = await selection.WaitAsync(
                     new JobControl(client, queue, progress.Show) { Warn = progress.Warn }, context, queue, timeout);
+            }
+
+            if (ended.Count == 0 && await selection.FindMissingRunAsync(client, context) is { } missing)
+            {
+                throw missing;
             }
 
             QueueJob[] unsuccessful = [.. ended.Where(job => job.Status != JobStatus.Done)];

@@ -40,7 +40,7 @@ internal static class QueueStartVerb
         var parent = new Option<string?>("--parent")
         {
             Description =
-                "Start the jobs in the run of this job, given as QUEUE/ID. A worker's program has it in WIBER_MESSAGE_JOB.",
+                "Start the jobs in the run of this job, given as QUEUE/ID. In a worker's program, pass WIBER_MESSAGE_JOB.",
             HelpName = "JOB",
         };
         var after = new Option<string?>("--after")
@@ -64,7 +64,7 @@ internal static class QueueStartVerb
             else if ((result.GetResult(parent) ?? result.GetResult(after))?.Tokens is [var job]
                 && ParentJob.Split(job.Value) is null)
             {
-                result.AddError($"a parent must be QUEUE/ID, such as the value of WIBER_MESSAGE_JOB, not \"{job.Value}\"");
+                result.AddError($"a parent must be QUEUE/ID or the value of WIBER_MESSAGE_JOB, not \"{job.Value}\"");
             }
         });
         runner.Bind(verb, context =>

@@ -28,7 +28,7 @@ public sealed class JobStarter
     /// <typeparam name="T">The job type.</typeparam>
     /// <param name="queue">The queue of the children.</param>
     /// <param name="parent">
-    /// The parent as <c>QUEUE/ID</c>, such as the <see cref="Message.JobName"/> of a handler's message.
+    /// The parent as <c>QUEUE/ID</c>, or the <see cref="Message.JobName"/> of a handler's message.
     /// </param>
     /// <param name="jobs">The payloads.</param>
     /// <param name="key">Returns the key of a child, or null for no keys.</param>
@@ -55,7 +55,7 @@ public sealed class JobStarter
     /// <typeparam name="T">The job type.</typeparam>
     /// <param name="queue">The queue name.</param>
     /// <param name="parent">
-    /// The parent as <c>QUEUE/ID</c>, such as the <see cref="Message.JobName"/> of a handler's message.
+    /// The parent as <c>QUEUE/ID</c>, or the <see cref="Message.JobName"/> of a handler's message.
     /// </param>
     /// <param name="job">The payload.</param>
     /// <param name="cancellationToken">The token to cancel the operation. The job might still be stored.</param>

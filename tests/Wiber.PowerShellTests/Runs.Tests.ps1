@@ -32,7 +32,7 @@ Describe 'A run' {
         $job = Start-WiberJob $split
 
         "$($job | Wait-WiberJob -WholeRun)" | Should -Be '501 done'
-        "$($job | Receive-WiberJob 6>&1)" | Should -Be "started jobs: 500 in $rows"
+        "$($job | Receive-WiberJob 6>&1)" | Should -Be "child jobs: 500 in $rows"
     }
 
     It 'fails its parent if two rows have one ID, after it has started the others' {
@@ -59,6 +59,23 @@ Describe 'A run' {
 
         { Wait-WiberJob -Run "$split/day" } | Should -Throw '*is cancelled: 5 cancelled*' -ErrorId 'RunFailed,*'
         $summary | Should -Not -Exist
+    }
+
+    It 'rejects the children of an attempt that has ended' {
+        $kept = [Collections.Concurrent.ConcurrentQueue[object]]::new()
+        $null = Register-WiberHandler $split { ($using:kept).Enqueue($_) }
+        $null = Start-WiberJob $split | Wait-WiberJob
+
+        { Start-WiberJob $rows -After $kept.ToArray()[0] } | Should -Throw '*this attempt at it has ended*'
+    }
+
+    It 'is selected by its object, and reports a name that does not exist' {
+        $null = Register-WiberHandler $split { }
+        $run = Start-WiberJob $split -Id day | Wait-WiberJob -WholeRun
+
+        (Get-WiberJob -Run $run).Id | Should -Be day
+        { Get-WiberJob -Run 'nightly@typo' -WarningAction Stop 3>$null } | Should -Throw '*does not exist*'
+        { Stop-WiberJob -Run 'nightly@typo' } | Should -Throw -ErrorId 'UnknownJob,*'
     }
 
     It 'rejects a parent that is not a job' {

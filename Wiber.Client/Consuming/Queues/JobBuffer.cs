@@ -249,6 +249,8 @@ internal sealed class JobBuffer(int slots, TimeProvider time)
 /// <param name="IsSuspect">Whether the job is suspected of crashing workers, so that its start must be reported.</param>
 internal sealed record LeasedJob(Message Message, QueueSession Session, int TopicNumber, int Attempt, bool IsSuspect)
 {
+    public long Lease { get; init; }
+
     /// <inheritdoc cref="Api.Message.Run"/>
     public RunSummary? Run { get; init; }
 

@@ -141,6 +141,7 @@ internal sealed class LeaseReceiver(WiberClient client, QueueSession session, Jo
     private LeasedJob ToJob(LeaseResponse lease, Message message, int index) =>
         new(RemoveDueTime(DeadLetter.RestoreId(message)), session, lease.TopicNumber!.Value, lease.Attempts[index], lease.Alone)
         {
+            Lease = lease.Lease,
             Run = lease.Runs?.ElementAtOrDefault(index),
         };
 

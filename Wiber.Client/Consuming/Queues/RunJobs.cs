@@ -20,6 +20,34 @@ internal sealed class RunJobs(WiberClient client, JobFilter filter)
     public static bool NeedsSearch(WiberApiException error, string run) =>
         error.Code is "unknown_path" or WiberErrorCodes.UnknownJob && ParentJob.Split(run) is null;
 
+    /// <summary>For a selection without jobs, returns the error that says that its run does not exist; or null.</summary>
+    public async Task<WiberApiException?> FindMissingAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await client.GetRunAsync(filter.Run!, null, null, limit: 1, cancellationToken).ConfigureAwait(false);
+            return null;
+        }
+        catch (WiberApiException error) when (error.Code == "unknown_path")
+        {
+            // An older node does not know runs.
+            return null;
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownJob)
+        {
+            await foreach (IReadOnlyList<QueueJob> jobs in
+                SearchAsync(new JobFilter { Run = filter.Run }, max: 1, cancellationToken).ConfigureAwait(false))
+            {
+                if (jobs.Count > 0)
+                {
+                    return null;
+                }
+            }
+
+            return error;
+        }
+    }
+
     /// <summary>Lists the jobs, with the failures first unless the queues have to be searched.</summary>
     public IAsyncEnumerable<IReadOnlyList<QueueJob>> ListAsync(long max, CancellationToken cancellationToken) =>
         ListAsync(filter.State, max, cancellationToken);
@@ -46,10 +74,12 @@ internal sealed class RunJobs(WiberClient client, JobFilter filter)
     /// <summary>
     /// Lists the jobs to cancel. Those that wait for the run come first, because the other cancellations would start them.
     /// </summary>
+    /// <exception cref="WiberApiException">The run has further jobs that the caller may not read.</exception>
     public async IAsyncEnumerable<IReadOnlyList<QueueJob>> ListToCancelAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         string postponed = JobStatus.Postponed.ToName();
+        long listed = 0;
 
         // The second pass finds the children that a parent has started during the first.
         for (int pass = 0; pass < 2; pass++)
@@ -59,6 +89,7 @@ internal sealed class RunJobs(WiberClient client, JobFilter filter)
                 await foreach (IReadOnlyList<QueueJob> page in
                     ListAsync(isWaiting ? postponed : filter.State, long.MaxValue, cancellationToken).ConfigureAwait(false))
                 {
+                    listed += pass == 1 && !isWaiting ? page.Count(job => job.CanCancel) : 0;
                     foreach (QueueJob[] jobs in SplitByQueue(page.Where(
                         job => isWaiting ? job.WaitsFor is not null : job.CanCancel && job.Status != JobStatus.Cancelling)))
                     {
@@ -72,12 +103,35 @@ internal sealed class RunJobs(WiberClient client, JobFilter filter)
                 }
             }
         }
+
+        if (filter.State is null && Summary?.Unfinished + Summary?.Dead - listed is > 0 and var left)
+        {
+            throw new WiberApiException(
+                WiberErrorCodes.Forbidden,
+                403,
+                $"{left} of the jobs of run {Summary!.Id} are not cancelled, because this token may not read their queue");
+        }
     }
 
     private static IEnumerable<QueueJob[]> SplitByQueue(IEnumerable<QueueJob> jobs) =>
         jobs.GroupBy(job => (job.Queue, Waits: job.WaitsFor is not null))
             .OrderByDescending(group => group.Key.Waits)
             .Select(group => group.ToArray());
+
+    private async IAsyncEnumerable<IReadOnlyList<QueueJob>> SearchAsync(
+        JobFilter wanted, long max, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        foreach (GroupSummary queue in await client.GetGroupsAsync(cancellationToken).ConfigureAwait(false))
+        {
+            await foreach (IReadOnlyList<QueueJob> jobs in
+                client.ListJobsAsync(queue.Group, wanted, queue.Kind == "queue" ? max : 0, cancellationToken)
+                    .ConfigureAwait(false))
+            {
+                max -= jobs.Count;
+                yield return jobs;
+            }
+        }
+    }
 
     private async IAsyncEnumerable<IReadOnlyList<QueueJob>> ListAsync(
         string? state, long max, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -107,15 +161,10 @@ internal sealed class RunJobs(WiberClient client, JobFilter filter)
             yield break;
         }
 
-        foreach (GroupSummary queue in await client.GetGroupsAsync(cancellationToken).ConfigureAwait(false))
+        await foreach (IReadOnlyList<QueueJob> jobs in
+            SearchAsync(filter with { State = state }, max, cancellationToken).ConfigureAwait(false))
         {
-            await foreach (IReadOnlyList<QueueJob> jobs in client
-                .ListJobsAsync(queue.Group, filter with { State = state }, queue.Kind == "queue" ? max : 0, cancellationToken)
-                .ConfigureAwait(false))
-            {
-                max -= jobs.Count;
-                yield return jobs;
-            }
+            yield return jobs;
         }
 
         async Task<JobPage> ReadAsync(string? after)

@@ -94,6 +94,10 @@ internal sealed class RunWatch(WiberClient client, Action<ProgressReport> progre
                 catch (WiberApiException error) when (error.IsTransient)
                 {
                     // The jobs outlast the outage too.
+                    if (_warnings.Add(error.Code))
+                    {
+                        Warn?.Invoke($"the cluster is unavailable, and the wait continues: {error.Detail}");
+                    }
                 }
             }
         }

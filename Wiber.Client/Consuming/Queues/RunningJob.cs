@@ -22,6 +22,8 @@ internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
 
     public string Queue => job.Session.Queue;
 
+    public long Lease => job.Lease;
+
     public RunSummary? Run => job.Run;
 
     public long StartedAt { get; } = job.Session.Time.GetTimestamp();

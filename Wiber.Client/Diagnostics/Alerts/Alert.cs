@@ -12,12 +12,12 @@ internal sealed record Alert(AlertChange Change, ClusterFinding Finding, string 
     /// <summary>One line for a person.</summary>
     public string Text => TerminalText.Escape(Change switch
     {
-        AlertChange.New => $"Problem in {Cluster}: {Summary}{Remedy}",
-        AlertChange.Worse => $"Worse in {Cluster}: {Summary}{Remedy}",
-        _ => $"Ended in {Cluster}: {Summary}",
+        AlertChange.New => $"Problem in {Cluster}: {Subject}: {Finding.Message}{Remedy}",
+        AlertChange.Worse => $"Worse in {Cluster}: {Subject}: {Finding.Message}{Remedy}",
+        _ => $"Problem ended in {Cluster}: {Subject} (was: {Finding.Message})",
     });
 
-    private string Summary => $"{Finding.Check}{(Finding.Target == Cluster ? "" : $" {Finding.Target}")}: {Finding.Message}";
+    private string Subject => Finding.Target == Cluster ? Finding.Check : $"{Finding.Check} {Finding.Target}";
 
     private string Remedy => Finding.Action is null ? "" : $" -> {Finding.Action}";
 }

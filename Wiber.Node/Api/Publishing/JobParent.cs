@@ -22,9 +22,9 @@ internal sealed record JobParent(RunLink Link)
         Headers = (MessageHeader[])
         [
             .. message.Headers.ToArray().Where(header =>
-                header.Name is not (RunLink.ParentHeader or RunLink.AfterHeader or QueueJob.DueHeader
-                    or DeadLetterHeaders.SentBackTo)),
-            Link.Header,
+                header.Name is not (RunLink.ParentHeader or RunLink.AfterHeader or RunLink.LeaseHeader
+                    or QueueJob.DueHeader or DeadLetterHeaders.SentBackTo)),
+            .. Link.Headers,
         ],
     };
 

@@ -143,6 +143,8 @@ internal static class PublishProblems
             outcome,
             $"more than {JobBounds.Default.RowsPerEntry} jobs would wait for the run; let one job wait, and start the others in it"),
         ApplyStatus.ParentCancelled => RunConflict(outcome, "that job was cancelled"),
+        ApplyStatus.ParentAttemptEnded => RunConflict(
+            outcome, "this attempt at it has ended; to add jobs from outside an attempt, specify the parent as QUEUE/ID"),
         ApplyStatus.IdOutsideRun => RunConflict(
             outcome, "an id belongs to a job that this parent did not start; give the parent or the child a new id"),
         ApplyStatus.NotCompacted => NotCompacted(outcome.Topic),

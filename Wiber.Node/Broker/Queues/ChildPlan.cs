@@ -52,7 +52,11 @@ internal sealed class ChildPlan
         Outcomes = [.. children.Select(child => Place(own, first, child))];
         int added = Added.Count * Queues.Length;
         JobBounds bounds = groups.Bounds;
-        Rejection = added == 0 ? null
+
+        // The program of a killed worker can continue, and would take the positions of the next attempt's children.
+        bool isFenced = link.Lease > 0 && !(Parent.State is { Holder: not null } held && held.Lease.Value <= link.Lease);
+        Rejection = isFenced ? ApplyStatus.ParentAttemptEnded
+            : added == 0 ? null
             : Parent.Status is JobStatus.Cancelling or JobStatus.Cancelled ? ApplyStatus.ParentCancelled
             : (runs.LastOrDefault()?.Counts.Total ?? 1) + added > bounds.JobsPerRun ? ApplyStatus.RunTooLarge
             : runs.Length + (own is null ? 1 : 0) > bounds.RunDepth ? ApplyStatus.RunTooDeep

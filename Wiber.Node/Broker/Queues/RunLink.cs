@@ -1,3 +1,4 @@
+using System.Globalization;
 using Wiber.Client.Messages;
 
 namespace Wiber.Node.Broker.Queues;
@@ -15,26 +16,38 @@ internal sealed record RunLink(string Parent, int Partition, long Offset, bool W
 {
     public const string ParentHeader = "wiber-job-parent";
     public const string AfterHeader = "wiber-job-after";
+    public const string LeaseHeader = "wiber-job-parent-lease";
 
     private const int OffsetBits = 48;
+
+    /// <summary>The lease of the parent's attempt that sends the batch, or 0 if the sender is not an attempt.</summary>
+    public ulong Lease { get; init; }
 
     public string Queue => Parent.Split('/', 2)[0];
 
     public string Id => Parent.Split('/', 2)[1];
 
-    /// <summary>Each job of the batch has it.</summary>
-    public MessageHeader Header => new(Waits ? AfterHeader : ParentHeader, Parent);
+    /// <summary>Each job of the batch ends with them.</summary>
+    public MessageHeader[] Headers => Lease == 0
+        ? [ParentName]
+        : [ParentName, new(LeaseHeader, Lease.ToString(CultureInfo.InvariantCulture))];
+
+    private MessageHeader ParentName => new(Waits ? AfterHeader : ParentHeader, Parent);
 
     public static bool IsIn(in MessageBatchReader batch) => BatchKinds.Of(batch) == BatchKind.Children;
 
     public static RunLink Read(MessageBatchReader batch)
     {
         batch.MoveNext();
-        MessageHeader header = batch.Current.Headers.ToArray().Last(each => each.Name is ParentHeader or AfterHeader);
+        MessageHeader[] headers = batch.Current.Headers.ToArray();
+        MessageHeader header = headers.Last(each => each.Name is ParentHeader or AfterHeader);
         ulong position = batch.Witness!.Value;
         return new RunLink(
             header.FindText()!, (int)(position >> OffsetBits), (long)(position & ((1UL << OffsetBits) - 1)),
-            header.Name == AfterHeader);
+            header.Name == AfterHeader)
+        {
+            Lease = headers[^1] is { Name: LeaseHeader } last ? ulong.Parse(last.FindText()!, CultureInfo.InvariantCulture) : 0,
+        };
     }
 
     public byte[] AddTo(ReadOnlySpan<byte> batch) =>

@@ -111,7 +111,7 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
                 $"{QueueModel.Name}/{parent.Offset}", parent.Partition.Partition, parent.Offset,
                 waits && world.Mutant != Mutant.JobIgnoresItsRun);
             _lastChild =
-                link.AddTo(Encode(model.Topics.Find(parent.Partition.Topic)!, waits ? QueueModel.WaitMark : "", link.Header));
+                link.AddTo(Encode(model.Topics.Find(parent.Partition.Topic)!, waits ? QueueModel.WaitMark : "", link.Headers[0]));
         }
 
         return Proposal.Of(EntryKind.Messages, _lastChild);

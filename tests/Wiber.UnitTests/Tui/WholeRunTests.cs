@@ -46,7 +46,7 @@ public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, 
 
         Assert.Equal(ExitCode.Failed, failed.ExitCode);
         Assert.Matches($"^{run} is dead after .*: 2 dead, 2 done\n.*\n.*-rows.* dead ", failed.Output);
-        Assert.Equal($"{_name}/{run}/last 2", File.ReadLines(log).Last());
+        Assert.Matches($@"^{_name}:\d+/{run}/last 2$", File.ReadLines(log).Last());
         Assert.Matches($@"^TIME.*\n.* dead .* 4 +2 +2  {run}\n$", (await RunAsync("schedule history NAME")).Output);
 
         await File.WriteAllTextAsync(fix, "");
@@ -106,6 +106,20 @@ public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, 
         ConsoleRun repeated = await RunAsync("queue start NAME-rows a --id old");
 
         Assert.Contains("which the queue will not run", repeated.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("jobs --run NAME@typo", ExitCode.Done)]
+    [InlineData("jobs NAME --run NAME@typo --state dead", ExitCode.Done)]
+    [InlineData("jobs wait NAME --run NAME@typo", ExitCode.Failed)]
+    [InlineData("jobs retry --run NAME@typo", ExitCode.Failed)]
+    public async Task A_run_that_does_not_exist_is_reported(string line, int exitCode)
+    {
+        ConsoleRun mistyped = await RunAsync(line);
+        await RunAsync("queue start NAME-rows a --id NAME@typo/a");
+
+        Assert.Equal((exitCode, true), (mistyped.ExitCode, mistyped.Error.Contains("does not exist", StringComparison.Ordinal)));
+        Assert.DoesNotContain("does not exist", (await RunAsync(line)).Error, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -95,7 +95,8 @@ internal sealed class RunJobsEndpoint(
 
     private QueueJob? FindJob(RunReader runs, Caller caller, string name)
     {
-        if (name.Split('/', 2) is not [var queue, var id] || runs.FindJob(queue, id) is not var (job, _)
+        if (runs.RemoveLease(name, out _).Split('/', 2) is not [var queue, var id]
+            || runs.FindJob(queue, id) is not var (job, _)
             || broker.FindTopicName(job.Partition.Topic) is not { } topic)
         {
             return null;

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
@@ -24,6 +25,7 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
     /// </summary>
     public StoredRun? Find(string name)
     {
+        name = RemoveLease(name, out _);
         if (name.Split('/', 2) is [var queue, var id] && FindJob(queue, id) is var (job, _))
         {
             return broker.Groups.ReadRuns(
@@ -41,6 +43,7 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
     /// <exception cref="ProblemException">There is no such job, or the caller may not use it.</exception>
     public JobParent FindParent(string name, bool waits)
     {
+        name = RemoveLease(name, out ulong lease);
         if (name.Split('/', 2) is not [[_, ..] queue, [_, ..] id])
         {
             throw new ProblemException(GroupProblems.Invalid($"\"{name}\" does not name a job; specify QUEUE/ID"));
@@ -57,7 +60,18 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
                 && broker.FindTopicName(run.First.Partition.Topic) == topic
                 ? (run.First, id)
                 : throw Unknown($"queue \"{queue}\" has no job with the id \"{id}\", so nothing was started"));
-        return new JobParent(new RunLink($"{queue}/{ownId}", job.Partition.Partition, job.Offset, waits));
+        return new JobParent(new RunLink($"{queue}/{ownId}", job.Partition.Partition, job.Offset, waits) { Lease = lease });
+    }
+
+    /// <summary>Turns <c>QUEUE:LEASE/ID</c>, which names an attempt, into the name of its job.</summary>
+    public string RemoveLease(string name, out ulong lease)
+    {
+        lease = 0;
+        return name.Split('/', 2) is [var first, var id] && first.LastIndexOf(':') is > 0 and var colon
+            && broker.Groups.FindPolicy(first) is null
+            && ulong.TryParse(first.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out lease)
+                ? ParentJob.NameOf(first[..colon], id)
+                : name;
     }
 
     /// <summary>The run of a schedule's message, or null.</summary>

@@ -1,5 +1,7 @@
 using System.Text.Json;
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Security;
 using Wiber.UnitTests.Api.Security;
 
@@ -70,6 +72,24 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
                 .Prepend($"{result.GetProperty("offset")}"))));
         Assert.Equal(one[0].GetProperty("id").GetString(), again[0].GetProperty("id").GetString());
         Assert.Equal(4, (await _admin.Client.FindJobsAsync(rows, new JobFilter { Run = $"{split}/{id}" })).Jobs.Count);
+    }
+
+    [Fact]
+    public async Task An_attempt_that_has_ended_cannot_take_the_position_of_the_next_one()
+    {
+        (string split, string rows, _) = await CreateQueuesAsync();
+        await _admin.StartAsync(split, "", "night");
+        LeaseResponse first = await _admin.LeaseAsync(split);
+        await _admin.EndAsync(first, fails: true);
+        await _admin.Client.RetryJobsAsync(split, [new JobRange { Topic = split, Partition = 0, Offset = 0 }]);
+        JsonElement between = await _admin.StartAsync(rows, $"after={split}:{first.Lease}/night", "1");
+        string current = $"{split}:{(await _admin.LeaseAsync(split)).Lease}/night";
+
+        JsonElement beside = await _admin.StartAsync(rows, $"after={split}:{first.Lease}/night", "1");
+        await _admin.StartAsync(rows, $"after={current}", "1");
+
+        Assert.All([between, beside], each => Assert.Equal("run_conflict", each.GetProperty("code").GetString()));
+        Assert.Equal("running: night running, 1 postponed", await _admin.ListAsync(current));
     }
 
     [Fact]
@@ -222,6 +242,26 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
             await Task.WhenAll(other.ListAsync(run), other.ListAsync($"{ours}/{run}")), code => Assert.Equal("unknown_job", code));
         Assert.Equal("done: go done", await shop.ListAsync(run));
         Assert.False((await shop.PostAsync($"/v1/schedules/{ours}/run", "")).TryGetProperty("overlaps", out _));
+    }
+
+    [Fact]
+    public async Task A_cancellation_reports_the_jobs_that_its_token_cannot_read()
+    {
+        using var team = new RunBench(node.Http.BaseAddress!, await AddTeamAsync("staff"));
+        (string split, string foreign) = (await team.CreateQueueAsync("staff."), await _admin.CreateQueueAsync());
+        await team.StartAsync(split, "", "night");
+        await _admin.StartAsync(foreign, $"parent={split}/night", "ana");
+
+        var error = await Assert.ThrowsAsync<WiberApiException>(async () =>
+        {
+            await foreach (var jobs in new RunJobs(team.Client, new() { Run = $"{split}/night" }).ListToCancelAsync(default))
+            {
+                await team.Client.CancelJobsAsync(split, jobs.Select(job => job.ToRange()));
+            }
+        });
+
+        Assert.Contains("1 of the jobs", error.Detail, StringComparison.Ordinal);
+        Assert.Equal("running: night cancelled, ana waiting", await _admin.ListAsync($"{split}/night"));
     }
 
     [Fact]

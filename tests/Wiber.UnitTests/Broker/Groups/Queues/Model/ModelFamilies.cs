@@ -31,7 +31,11 @@ internal sealed class ModelFamilies(ModelWorld world)
 
         ModelMember parent = Find(job) ?? new ModelMember(job, $"member {++_count}", parent: null);
         var link = new RunLink(
-            $"{ModelWorld.Queue}/{parent.Name}", job.Position.Partition.Partition, job.Position.Offset, world.Chance(30));
+            $"{ModelWorld.Queue}/{parent.Name}", job.Position.Partition.Partition, job.Position.Offset, world.Chance(30))
+        {
+            // An attempt from before every lease, one that is not older than any, or a sender from outside.
+            Lease = world.Chance(10) ? 1UL : world.Chance(20) ? ulong.MaxValue : 0,
+        };
         int partition = world.Random.Next(world.Broker.FindConfig(ModelWorld.Topic)!.Partitions);
         string? key = world.Chance(30) ? $"key {world.Random.Next(3)}" : null;
         int lane = (2 * (key is null ? -1 : partition)) + (link.Waits ? 1 : 0);
@@ -46,7 +50,7 @@ internal sealed class ModelFamilies(ModelWorld world)
 
         ulong sequence = (ulong)world.Node.Log.Count;
         ApplyOutcome outcome = world.Node.Publish(ModelWorld.Topic, partition, link, sequence, messages);
-        Assert.Equal(Expect(parent, identities.Except(parent.Children.Keys).Count(), link.Waits), outcome.Status);
+        Assert.Equal(Expect(parent, identities.Except(parent.Children.Keys).Count(), link), outcome.Status);
         if (!outcome.IsStored)
         {
             return;
@@ -119,12 +123,13 @@ internal sealed class ModelFamilies(ModelWorld world)
         }
     }
 
-    private ApplyStatus Expect(ModelMember parent, int added, bool waits) =>
-        added == 0 ? ApplyStatus.Stored
+    private ApplyStatus Expect(ModelMember parent, int added, RunLink link) =>
+        link.Lease == 1 || (link.Lease > 0 && parent.Job.Current.Worker is null) ? ApplyStatus.ParentAttemptEnded
+        : added == 0 ? ApplyStatus.Stored
         : parent.Job.Current.State is JobStatus.Cancelling or JobStatus.Cancelled ? ApplyStatus.ParentCancelled
         : parent.Root.Counts.Total + added > world.Node.Bounds.JobsPerRun ? ApplyStatus.RunTooLarge
         : parent.Depth >= world.Node.Bounds.RunDepth ? ApplyStatus.RunTooDeep
-        : waits && parent.HeldCount + added > world.Node.Bounds.RowsPerEntry ? ApplyStatus.TooManyHeld
+        : link.Waits && parent.HeldCount + added > world.Node.Bounds.RowsPerEntry ? ApplyStatus.TooManyHeld
         : ApplyStatus.Stored;
 
     private JobId Add(ModelMember parent, string identity, TestMessage message, MessageOutcome stored, bool waits)

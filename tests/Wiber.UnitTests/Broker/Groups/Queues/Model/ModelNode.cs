@@ -62,7 +62,7 @@ internal sealed class ModelNode : IClockSource, IDisposable
     public ApplyOutcome Publish(string topic, int partition, RunLink link, ulong sequence, TestMessage[] messages)
     {
         LogEntry plain = new TestLog().AppendBatch(
-            topic, partition, producerId: 1, sequence, [.. messages.Select(each => each with { Headers = [link.Header] })]);
+            topic, partition, producerId: 1, sequence, [.. messages.Select(each => each with { Headers = [.. link.Headers] })]);
         return Apply(Log.Append(Proposal.Of(EntryKind.Messages, link.AddTo(plain.Body.Span))));
     }
 
