@@ -17,7 +17,10 @@ $pages = @{
     groups          = @{ Setup = { Add-DeadJob orders audit } }
     http            = @{ Blocks = 'DocumentedCurlTests' }
     installation    = @{ Nodes = 3; Fill = @{ ID = 'n1' } }
-    jobs            = @{ Blocks = 'Runs.Tests.ps1' }
+    jobs            = @{
+        Blocks = 'Runs.Tests.ps1'
+        Setup  = { New-WiberQueue split; New-WiberSchedule nightly '0 2 * * *' -Queue split -Payload a; Start-WiberSchedule nightly }
+    }
     observability   = @{ Setup = { Enable-Token } }
     operations      = @{ Blocks = 'Wiber.GuestTests'; Fill = @{ NAME = 'render' }; Setup = { Add-DeadJob videos render } }
     outbox          = @{ Blocks = 'Manual.Tests.ps1' }
@@ -63,7 +66,7 @@ $rules = [ordered]@{
     ': wiber transactions abort '                             = 'needs a Kafka producer with an open transaction'
     ': pwsh -File( workers.ps1)?$'                            = "belongs to the reader's worker"
     ': wiber (run --reply|bundle --host|topics alter NAME)$'  = 'is a fragment'
-    ': wiber (mirror|token|dead)$'                            = 'is a fragment'
+    ': wiber (mirror|token|dead|jobs show)$'                  = 'is a fragment'
     ': \S+ -(Nodes|Queue|First|Parallel 8)$|: Import-Csv \|'  = 'is a fragment'
     ': Invoke-Command -HostName$'                             = 'is a fragment'
 
@@ -73,7 +76,6 @@ $rules = [ordered]@{
     ' --offline '                                             = { Stop-Cluster; Remove-Item *.wiberbackup; Invoke-Step; Start-Cluster }
     ': wiber-node --id'                                       = { Stop-Cluster; Invoke-Step -Until 'n1'; Start-Cluster }
     ': wiber-node --log-format'                               = { Stop-Cluster; Invoke-Step "$code --id n1" -Until '\{"'; Start-Cluster }
-    ': wiber doctor --watch$'                                 = { Invoke-Step -Until 'watching' }
     ': wiber status --watch$'                                 = { Invoke-Step -Until 'leader' }
     ' --salvage --from '                                      = { Stop-Cluster; Remove-Item *.wiberbackup; Invoke-Step; Start-Cluster }
     '^recovery: wiber backup FILE'                            = { Remove-Item *.wiberbackup; Invoke-Step }

@@ -66,6 +66,7 @@ Describe 'A mocked cmdlet' {
             RateTransformationAttribute = '64000', '500kbit', '10mbit', '1gbit'
             NodeUriTransformationAttribute = '127.0.0.1', '127.0.0.1:9101', 'localhost:9101, http://127.0.0.1:9102'
             CredentialAttribute = '([pscredential]::new("ana", [securestring]::new()))'
+            RunTransformationAttribute = 'nightly'
             NoScriptBlockAttribute = @()
             NotBlankAttribute = @()
         }

@@ -30,7 +30,7 @@ internal sealed class OperationMix
 
     /// <summary>
     /// Creates an episode's topic with a message, its group in one of four states, and an open transaction, a transactional
-    /// producer with a schedule, or a token.
+    /// producer with a schedule, or a token and a job.
     /// </summary>
     public IEnumerable<Operation> SetupOf(int episode)
     {
@@ -45,7 +45,7 @@ internal sealed class OperationMix
         {
             0 => ["InitProducerId v4", "AddPartitionsToTxn v3", "listTransactions"],
             1 => ["initTransactions", "createSchedule"],
-            _ => ["createToken", "getCertificate"],
+            _ => ["createToken", "getCertificate", "createQueue", "startJobs"],
         };
         string[] names = ["createTopic", "publish", "fetch", "Metadata v12", "InitProducerId v1", .. group, .. other];
         return names.Select(name => _all.Single(operation => operation.Name == name));

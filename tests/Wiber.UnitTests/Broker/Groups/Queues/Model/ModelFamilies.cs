@@ -99,6 +99,7 @@ internal sealed class ModelFamilies(ModelWorld world)
     public void Follow()
     {
         Maintain(nowUs: 0);
+        var heldBefore = Members.ToDictionary(each => each, each => each.HeldCount);
         foreach (ModelMember member in Members)
         {
             member.Outcome = OutcomeOf(member);
@@ -108,12 +109,15 @@ internal sealed class ModelFamilies(ModelWorld world)
         foreach (ModelMember parent in
             Members.Where(each => each.HeldCount > 0 && each.HeldCount == each.Counts.Unfinished).ToArray())
         {
+            // An operation of several entries can end the wait before it cancels a job that the counts omit while it is unfinished.
+            (RunCounts counts, long omittedMax) = (parent.Counts, Math.Max(0, heldBefore[parent] - parent.HeldCount));
             foreach (ModelMember child in parent.Children.Values.Where(each => each.IsHeld))
             {
                 (child.IsHeld, child.Job.Due) = (false, (JobState.ReleasedUs, JobState.ReleasedUs));
-                Assert.Equal(
-                    parent.Counts with { Unfinished = 0 },
-                    world.Broker.Groups.ReadRuns(runs => runs.FindMember(ModelWorld.Queue, child.Job.Position)!.Awaited));
+                RunCounts awaited =
+                    world.Broker.Groups.ReadRuns(runs => runs.FindMember(ModelWorld.Queue, child.Job.Position)!.Awaited)!.Value;
+                Assert.Equal(counts with { Unfinished = 0, Cancelled = awaited.Cancelled }, awaited);
+                Assert.InRange(awaited.Cancelled, counts.Cancelled - omittedMax, counts.Cancelled);
             }
         }
 
