@@ -52,6 +52,7 @@ internal sealed partial class QueueModel
             ? new Expectation(ApplyStatus.Stored, topic, [(known.Partition.Partition, known.Offset)])
             : Find(position).Status is JobStatus.Cancelling or JobStatus.Cancelled
                 ? new Expectation(ApplyStatus.ParentCancelled, topic)
+            : link.Waits && _parent.HeldCount >= Groups.Bounds.RowsPerEntry ? new Expectation(ApplyStatus.TooManyHeld, topic)
             : null;
     }
 
@@ -86,10 +87,9 @@ internal sealed partial class QueueModel
                     : default(RunCounts?));
             Check.That(actual == expected, $"the run of {parent.Job.Id} has {actual} after entry {index}, not {expected}");
 
-            Member[] held = [.. parent.Children.Values.Where(
-                child => child is { Job.DelayedUntilUs: JobState.HeldUs, Outcome: RunOutcome.Unfinished })];
-            if (held.Sum(child => child.Counts.Unfinished) == expected.Unfinished)
+            if (parent.HeldCount == expected.Unfinished)
             {
+                Member[] held = [.. parent.Held];
                 Array.ForEach(held, child => child.Job.DelayedUntilUs = JobState.ReleasedUs);
                 ReleasedCount += held.Length;
             }
@@ -117,6 +117,11 @@ internal sealed partial class QueueModel
         public int Depth => Parent is null ? 0 : Parent.Depth + 1;
 
         public RunCounts Counts => Run.Aggregate(default(RunCounts), (counts, each) => counts.Add(each.Outcome, 1));
+
+        public IEnumerable<Member> Held =>
+            Children.Values.Where(child => child is { Job.DelayedUntilUs: JobState.HeldUs, Outcome: RunOutcome.Unfinished });
+
+        public long HeldCount => Held.Sum(child => child.Counts.Unfinished);
 
         private IEnumerable<Member> Run => Children.Values.SelectMany(child => child.Run).Prepend(this);
     }

@@ -77,7 +77,9 @@ internal sealed partial class QueueModel
         _balance.Restart();
         foreach (PartitionOffset reset in command.Offsets)
         {
-            (long before, long after) = (_offsets[reset.Partition].NextToScan, Groups.FindOffsets(Name)![reset.Partition].NextToScan);
+            // The queue can have gained the partition since its last entry.
+            long before = _offsets.GetValueOrDefault(reset.Partition).NextToScan;
+            long after = Groups.FindOffsets(Name)![reset.Partition].NextToScan;
             bool skips = reset.Metadata == SkipMark || (_policy is null && reset.Offset > before);
             Check.That(
                 after >= Math.Min(before, reset.Offset),
