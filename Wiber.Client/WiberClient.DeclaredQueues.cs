@@ -8,15 +8,27 @@ namespace Wiber.Client;
 
 public sealed partial class WiberClient
 {
-    /// <summary>Declares a queue on a topic of the same name. Declaring it again changes nothing.</summary>
+    /// <summary>
+    /// Declares a queue on a topic of the same name. Declaring it again changes nothing. If the
+    /// policy differs, the result has a warning, which <see cref="WiberClientOptions.Report"/> also receives.
+    /// </summary>
     /// <param name="queue">The queue name.</param>
     /// <param name="policy">The values that differ from the defaults, or null.</param>
     /// <param name="runExisting">Whether the messages that the topic already has become jobs.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
-    public Task<QueueDescription> CreateQueueAsync(
-        string queue, QueuePolicy? policy = null, bool runExisting = false, CancellationToken cancellationToken = default) =>
-        CallQueueAsync(HttpMethod.Put, queue, runExisting ? "?from=earliest" : "", policy ?? new(), cancellationToken);
+    public async Task<QueueDescription> CreateQueueAsync(
+        string queue, QueuePolicy? policy = null, bool runExisting = false, CancellationToken cancellationToken = default)
+    {
+        QueueDescription declared =
+            await DeclareQueueAsync(queue, policy ?? new(), runExisting, replace: false, cancellationToken).ConfigureAwait(false);
+        if (declared.Warning is { } warning)
+        {
+            Report(warning);
+        }
+
+        return declared;
+    }
 
     /// <summary>Changes the specified values of a queue's policy, also for running workers. A queue without a policy gets one.</summary>
     /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
@@ -46,6 +58,20 @@ public sealed partial class WiberClient
             await PublishJobsAsync(declared, parent: null, jobs, cancellationToken).ConfigureAwait(false);
         return [.. results.Select(result => new JobHandle(this, queue, result))];
     }
+
+    /// <summary>With <paramref name="replace"/>, an existing queue gets the policy, and the defaults for its omitted values.</summary>
+    internal async Task<QueueDescription> DeclareQueueAsync(
+        string queue, QueuePolicy policy, bool runExisting, bool replace, CancellationToken cancellationToken)
+    {
+        string query = $"?from={(runExisting ? "earliest" : "latest")}{(replace ? "&replace=true" : "")}";
+        QueueDescription declared = await CallQueueAsync(HttpMethod.Put, queue, query, policy, cancellationToken).ConfigureAwait(false);
+        return declared.Warning is { } warning ? declared with { Warning = Reword(warning) } : declared;
+    }
+
+    /// <inheritdoc cref="Remedies.For"/>
+    internal string Reword(string text) => Remedies.For(_options, text);
+
+    internal void Report(string line) => _options.Report?.Invoke(line);
 
     /// <summary>
     /// Publishes jobs with quorum acks. Only the queue's route accepts a parent, and stores a delayed job in its topic.
@@ -113,6 +139,12 @@ public sealed partial class WiberClient
         catch (WiberApiException error) when (error.Code == "unknown_path")
         {
             throw NeedsUpgrade(error, "declared queues");
+        }
+        catch (WiberApiException error) when (error.IsOfRequestItself && (policy?.MaxRunning is not null || query.Contains('&')))
+        {
+            await ThrowIfOlderAsync(RunsVersion, "replacing a policy, or one with a running limit", error, cancellationToken)
+                .ConfigureAwait(false);
+            throw;
         }
     }
 }

@@ -256,10 +256,14 @@ public sealed record WiberClientOptions
     public bool WaitsForCluster { get; init; }
 
     /// <summary>
-    /// Gets a callback that receives a human-readable line about leader redirects and retried attempts, or null. It is called
-    /// for the first failure, then at increasing intervals, and on recovery. It can run on any thread.
+    /// Gets a callback that receives a human-readable line about leader redirects, retried attempts and settings that were
+    /// not applied, or null. It is called for the first failure, then at increasing intervals, and on recovery. It can run on any
+    /// thread.
     /// </summary>
     public Action<string>? Report { get; init; }
+
+    /// <summary>Whether errors name the commands of the CLI and the module, instead of the members of this library.</summary>
+    internal bool UsesShellRemedies { get; init; }
 
     /// <summary>
     /// Gets the API token. If null, the client uses WIBER_TOKEN, the file specified by WIBER_TOKEN_FILE, or login.token next to

@@ -116,6 +116,7 @@
         'Disable-WiberSchedule'
         'Enable-WiberSchedule'
         'Get-WiberQueue'
+        'Remove-WiberJob'
         'Remove-WiberQueue'
         'Reset-WiberQueue'
         'Resume-WiberQueue'

@@ -248,6 +248,9 @@ public sealed record Message
     [JsonIgnore]
     public RunSummary? Run => Job?.Run;
 
+    /// <summary>The media type that the sender declared. A Kafka producer has only a header for it.</summary>
+    internal string? DeclaredType => ContentType ?? FindHeader(Kafka.OwnHeaders.ContentType) ?? FindHeader("Content-Type");
+
     /// <summary>The attempt of a queue's worker, or null for any other message.</summary>
     internal IRunningJob? Job => Origin as IRunningJob;
 

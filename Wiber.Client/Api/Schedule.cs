@@ -43,7 +43,7 @@ public sealed class Schedule
     /// <summary>Gets the number of occurrences that <see cref="SkipIfUnfinished"/> has skipped.</summary>
     public long Skipped => Find("skipped")?.GetInt64() ?? 0;
 
-    /// <summary>Gets a warning if <see cref="Cron"/> has another meaning in Quartz or AWS, or null.</summary>
+    /// <summary>Gets a warning if <see cref="Cron"/> has another meaning in Unix cron, Quartz or AWS, or null.</summary>
     public string? Warning => Find("warning")?.GetString();
 
     /// <summary>Gets the time of the last message in UTC, or null if the schedule has not run yet.</summary>

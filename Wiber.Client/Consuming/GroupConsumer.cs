@@ -32,6 +32,7 @@ public sealed class GroupConsumer : IWiberConsumer
     private readonly MembershipKeeper _keeper;
     private readonly IdleMemberWatch _idle;
     private readonly TimeProvider _time;
+    private readonly string _timeLimitRemedy;
     private readonly TimeSpan? _timeLimit;
     private readonly TimeSpan? _shutdownGrace;
     private readonly bool _handlerStartsSpan;
@@ -45,6 +46,7 @@ public sealed class GroupConsumer : IWiberConsumer
         Warning = !joined.Paused ? joined.Warning
             : PauseWatch.Describe(Group, options.Queue) + (joined.Warning is null ? "" : $"; {joined.Warning}");
         _time = client.Time;
+        _timeLimitRemedy = client.Reword(Remedies.ChangeTimeLimit);
         _timeLimit = options.TimeLimit;
         _shutdownGrace = options.ShutdownGrace;
         _handlerStartsSpan = options.HandlerStartsSpan;
@@ -240,7 +242,10 @@ public sealed class GroupConsumer : IWiberConsumer
         Func<Message, CancellationToken, Task> handle, CancellationToken ending, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(handle);
-        var handler = new HandlerInvoker(ClientTelemetry.Instrument(handle, Group, _handlerStartsSpan), _timeLimit, _time);
+        var handler = new HandlerInvoker(ClientTelemetry.Instrument(handle, Group, _handlerStartsSpan), _timeLimit, _time)
+        {
+            PolicyRemedy = _timeLimitRemedy,
+        };
         using LinkedTimeout? abort = _shutdownGrace is null ? null : new LinkedTimeout(_time, cancellationToken);
         using CancellationTokenRegistration grace = ending.Register(() => abort?.Restart(_shutdownGrace!.Value));
         cancellationToken = abort?.Token ?? cancellationToken;

@@ -9,7 +9,8 @@ namespace Wiber.Client.Consuming;
 /// </summary>
 internal sealed class HandlerInvoker(Func<Message, CancellationToken, Task> handle, TimeSpan? ownLimit, TimeProvider time)
 {
-    private const string PolicyRemedy = "; change it with Set-WiberQueue -TimeLimit or wiber queue set --time-limit";
+    /// <summary>How to change the time limit of a queue's policy.</summary>
+    public string PolicyRemedy { get; init; } = Remedies.ChangeTimeLimit;
 
     /// <summary>
     /// Returns null if the handler succeeded, and the error if it failed. If <paramref name="abort"/> interrupted the handler, its
@@ -28,7 +29,8 @@ internal sealed class HandlerInvoker(Func<Message, CancellationToken, Task> hand
         catch (Exception error) when (!abort.IsCancellationRequested && error is not AttemptInterruptedException)
         {
             string reason = limit is { Token.IsCancellationRequested: true }
-                ? $"time limit of {Quantity.Time((long)timeLimit!.Value.TotalMilliseconds)} exceeded{(ownLimit is null ? PolicyRemedy : "")}"
+                ? $"time limit of {Quantity.Time((long)timeLimit!.Value.TotalMilliseconds)} exceeded"
+                    + (ownLimit is null ? $"; {PolicyRemedy}" : "")
                 : MessageFailedException.ReasonOf(error);
             return new AttemptError(reason, error);
         }
@@ -42,6 +44,11 @@ internal sealed record AttemptError(string Reason, Exception? Exception = null)
 
     /// <summary>The call stack or source line, or null.</summary>
     public string? Location => Exception?.Data[DetailKey] as string ?? FindSourceLine();
+
+    /// <summary>The chain of exceptions with their stack traces, or null unless .NET code of the application threw.</summary>
+    public string? Trace => Exception is null or MessageFailedException || Exception.Data.Contains(DetailKey)
+        ? null
+        : Exception.ToString();
 
     /// <summary>Returns the reason, and why the dead-letter topic rejects the message.</summary>
     public string Describe(string? deadLetterError) =>

@@ -264,7 +264,7 @@ internal sealed class MemberRequests(WiberClient client, string group, GroupCons
         GroupAssignment joined = await JoinAsync(cancellationToken).ConfigureAwait(false);
         return joined.Policy is null ? throw Deleted() : joined;
 
-        WiberApiException Deleted() => new("queue_deleted", null, GroupErrors.DescribeDeletion(Group));
+        WiberApiException Deleted() => new("queue_deleted", null, client.Reword(GroupErrors.DescribeDeletion(Group)));
     }
 
     /// <exception cref="WiberApiException">Refused, or no node answered in time.</exception>
@@ -330,7 +330,7 @@ internal static class GroupErrors
     public static bool IsOfEndedSession(WiberApiException error) => IsGivenUp(error) || error.Code == WiberErrorCodes.MemberReplaced;
 
     public static string DescribeDeletion(string queue) =>
-        $"queue \"{queue}\" was deleted; declare it with wiber queue create or New-WiberQueue, and start the worker again";
+        $"queue \"{queue}\" was deleted; {Remedies.DeclareQueue}, and start the worker again";
 
     /// <summary>A node that is behind may not know what the group's assignment knows already.</summary>
     public static bool IsNotThereYet(WiberApiException error) =>

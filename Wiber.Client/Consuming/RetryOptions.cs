@@ -102,5 +102,17 @@ public sealed class MessageFailedException(string reason) : Exception(reason)
 {
     /// <summary>Why a message failed, by what was thrown.</summary>
     internal static string ReasonOf(Exception error) =>
-        error is MessageFailedException ? error.Message : $"{error.GetType().Name}: {error.Message}";
+        error is MessageFailedException ? error.Message : $"{error.GetType().Name}: {error.Message}{DescribeCause(error)}";
+
+    /// <summary>Libraries wrap the cause in an exception whose own message only refers to it.</summary>
+    private static string DescribeCause(Exception error)
+    {
+        Exception cause = error;
+        while (cause.InnerException is { } inner)
+        {
+            cause = inner;
+        }
+
+        return error.Message.Contains(cause.Message, StringComparison.Ordinal) ? "" : $" ---> {cause.GetType().Name}: {cause.Message}";
+    }
 }

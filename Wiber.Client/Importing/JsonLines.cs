@@ -23,6 +23,12 @@ internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = 
 
     public LineKind Kind => LineKind.Json;
 
+    /// <summary>The advice that follows the error about a line that may be a payload instead of a message.</summary>
+    public string PlainRemedy { get; init; } = "";
+
+    /// <summary>Receives a warning if a line that is not a stored message has a field of one, or null.</summary>
+    public Action<string>? OnIgnoredField { get; init; }
+
     public OutgoingMessage? Read(ReadOnlyMemory<byte> line, out string? fault)
     {
         if (line.Span.Trim(" \t\r\n"u8).IsEmpty)
@@ -39,7 +45,7 @@ internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = 
         try
         {
             var fields = new JsonLineFields(line, stackalloc LineValue[JsonLineFields.Count]);
-            OutgoingMessage? message = FindFault(fields) is { } found ? Refuse(found, out fault) : Read(fields, out fault);
+            OutgoingMessage? message = FindFault(fields) is { } found ? Refuse(found + PlainRemedy, out fault) : Read(fields, out fault);
             fault ??= message?.Payload.Length > MessageBatchLimits.PayloadBytesMax
                 ? $"a message whose payload exceeds the limit of {MessageBatchLimits.PayloadBytesMax} bytes"
                 : null;
@@ -111,6 +117,11 @@ internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = 
         }
 
         bool isStored = fields.KindOf(LineField.Offset) != JsonTokenType.None;
+        if (!isStored && (fields.Has(LineField.Topic) || fields.Has(LineField.Ignored)))
+        {
+            OnIgnoredField?.Invoke($"a line's fields such as topic and partition are ignored{PlainRemedy}");
+        }
+
         bool isNull = fields.KindOf(LineField.PayloadIsNull) == JsonTokenType.True;
         bool isBase64 = fields.Has(LineField.Encoding);
         bool isString = fields.KindOf(LineField.Payload) == JsonTokenType.String;
@@ -214,8 +225,18 @@ internal sealed class PayloadLines(OutgoingMessage template, string binaryRemedy
         ? LineKind.Text
         : LineKind.Bytes;
 
+    /// <summary>Receives a warning about a blank line of text, which is then skipped. If it is null, the line is a message.</summary>
+    public Action<string>? OnBlank { get; init; }
+
     public OutgoingMessage? Read(ReadOnlyMemory<byte> line, out string? fault)
     {
+        if (OnBlank is not null && Kind == LineKind.Text && line.Span.Trim(" \t\r"u8).IsEmpty)
+        {
+            OnBlank("blank lines start no job; to start a job without a payload, pass \"\" as the argument");
+            fault = null;
+            return null;
+        }
+
         fault = PayloadCheck.Find(line.Span, template.ContentType, binaryRemedy);
         return fault is null ? template with { Payload = line } : null;
     }

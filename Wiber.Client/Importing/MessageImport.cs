@@ -27,11 +27,17 @@ public sealed class MessageImport(string topic)
     /// <summary>Gets the advice that follows "if it is binary," in the error about invalid text.</summary>
     public string BinaryRemedy { get; init; } = PayloadCheck.BinaryRemedy;
 
+    /// <inheritdoc cref="JsonLines.PlainRemedy"/>
+    internal string PlainRemedy { get; init; } = "";
+
     /// <summary>The declared queue of the topic if the lines are its jobs, or null.</summary>
     internal QueueDescription? Queue { get; init; }
 
     /// <summary>The parent of those jobs, or null.</summary>
     internal ParentJob? Parent { get; init; }
+
+    /// <summary>Receives a warning for each line of jobs that is not used as it is written.</summary>
+    internal Action<string>? Warn { get; init; }
 
     /// <summary>
     /// Creates one message from the content of a file. If the template specifies a text or JSON content type, the content is
@@ -76,7 +82,9 @@ public sealed class MessageImport(string topic)
         Func<IReadOnlyList<PublishAnswer>, Task> acknowledged,
         CancellationToken cancellationToken = default)
     {
-        ILineFormat format = isJson ? new JsonLines(Template, BinaryRemedy) : new PayloadLines(Template, BinaryRemedy);
+        ILineFormat format = isJson
+            ? new JsonLines(Template, BinaryRemedy) { PlainRemedy = PlainRemedy, OnIgnoredField = Queue is null ? null : Warn }
+            : new PayloadLines(Template, BinaryRemedy) { OnBlank = Queue is null ? null : Warn };
         var sender = new LineSender(
             (messages, token) => Queue is null
                 ? client.PublishAsync(topic, messages, Acks, Partition, token)

@@ -33,6 +33,9 @@ internal sealed class Connector(PolicyDriver driver, ConnectionOptions options, 
         // Redirects are followed by the policy, which remembers the leader.
         AllowAutoRedirect = false,
         UseCookies = false,
+
+        // Each heartbeat and poll would start a trace. The client's own spans describe what the application did.
+        ActivityHeadersPropagator = null,
         UseProxy = options.Proxy is not null,
         Proxy = options.Proxy,
         SslOptions = options.Tls,

@@ -94,6 +94,11 @@ internal sealed partial class RequestSender : IDisposable
         }
     }
 
+    private Attempt Reword(Attempt attempt) =>
+        attempt.Error is { Status: >= 400 and < 500 } error && Remedies.For(_options, error.Detail) is var detail && detail != error.Detail
+            ? attempt with { Error = new WiberApiException(error.Code, error.Status, detail) }
+            : attempt;
+
     /// <summary>The client's one retry loop.</summary>
     private async Task<Attempt> RunAsync(
         ApiRequest request, Uri? pinned, Func<Call, CancellationToken, Task<Attempt>> send, CancellationToken cancellationToken)
@@ -107,7 +112,7 @@ internal sealed partial class RequestSender : IDisposable
                 ObjectDisposedException.ThrowIf(_owner._isDisposed, typeof(WiberClient));
                 await DiscoverAsync(call, cancellationToken).ConfigureAwait(false);
                 (Uri node, string? token) = (call.Node, _token.Value);
-                Attempt attempt = first ?? await send(call, cancellationToken).ConfigureAwait(false);
+                Attempt attempt = Reword(first ?? await send(call, cancellationToken).ConfigureAwait(false));
                 isUnconfirmed |= attempt.Outcome == AttemptOutcome.Unknown;
                 if (attempt.Outcome != AttemptOutcome.Answered)
                 {

@@ -49,7 +49,7 @@ public abstract class ClusterCommand : WiberCommand
     /// <summary>Specifies the timeout for each request to the cluster. It overrides -RequestTimeout.</summary>
     [Parameter]
     [DurationTransformation]
-    [ValidateDuration(100, 3_600_000)]
+    [ValidateRequestTimeout]
     [ArgumentCompleter(typeof(WaitCompleter))]
     public object? Timeout { get; set; }
 
@@ -122,6 +122,10 @@ public abstract class ClusterCommand : WiberCommand
         return connection;
     }
 
+    /// <summary>Call it in a cmdlet that declares, starts or runs jobs, where -Timeout looks like their time limit.</summary>
+    internal void WarnOfTimeout() => AdviseOnce(
+        IsSpecified(nameof(Timeout)) ? $"{ValidateRequestTimeoutAttribute.Meaning}, and for requests, -RequestTimeout." : null);
+
     /// <summary>Asks all nodes for their status. Warns where there is more to say of one than that it does not answer.</summary>
     internal ClusterStatus AskStatus(ClusterConnection connection)
     {
@@ -159,7 +163,10 @@ public abstract class ClusterCommand : WiberCommand
     {
         get
         {
-            var options = new WiberClientOptions { Report = Detail, ReportThrottling = Warn, Token = Reveal(Token) };
+            var options = new WiberClientOptions
+            {
+                Report = Detail, ReportThrottling = Warn, Token = Reveal(Token), UsesShellRemedies = true,
+            };
             return Timeout is not null || MyInvocation.BoundParameters.ContainsKey(nameof(RequestTimeout))
                 ? options with { CallTimeout = (TimeSpan)(Timeout ?? RequestTimeout) }
                 : options;

@@ -8,16 +8,16 @@ namespace Wiber.PowerShell.Groups;
 
 /// <summary>Declares a job queue, and returns its policy.</summary>
 /// <remarks>
-/// The queue has a topic of the same name, and the cluster stores its policy. Declaring it again changes nothing; use Set-WiberQueue.
-/// Add workers with Register-WiberHandler, and jobs with Start-WiberJob.
+/// The queue has a topic of the same name, and the cluster stores its policy. Declaring it again changes nothing, unless
+/// you specify -Force. To change single values, use Set-WiberQueue. Add workers with Register-WiberHandler, and jobs with Start-WiberJob.
 /// </remarks>
 /// <example>
 /// <code>New-WiberQueue reports</code>
 /// Declares a queue whose jobs have ten attempts of up to one hour each.
 /// </example>
 /// <example>
-/// <code>New-WiberQueue mails -Attempts 3 -Pause 5s -TimeLimit 2m -Retention 30d</code>
-/// Declares a queue for short jobs, and keeps the done ones for 30 days.
+/// <code>New-WiberQueue mails -Attempts 3 -Pause 5s -TimeLimit 2m -Retention 30d -MaxRunning 4 -Force</code>
+/// Declares or updates a queue for short jobs, as a deploy script does, and keeps the done ones for 30 days.
 /// </example>
 [Cmdlet(VerbsCommon.New, "WiberQueue", SupportsShouldProcess = true)]
 [OutputType(typeof(WiberQueuePolicy))]
@@ -35,12 +35,19 @@ public sealed class NewWiberQueueCommand : QueuePolicyCommand
     [Parameter]
     public SwitchParameter RunExisting { get; set; }
 
+    /// <summary>
+    /// Replaces the policy of an existing queue. Omitted values return to their defaults, except for the retention. Jobs and a pause stay.
+    /// </summary>
+    [Parameter]
+    public SwitchParameter Force { get; set; }
+
     internal override void ProcessInput() => Guard(Queue, () =>
     {
         ClusterConnection connection = Connect();
-        if (ShouldProcess($"queue {Queue}, cluster of {connection.ConfigOrAddresses}", "Create"))
+        if (ShouldProcess($"queue {Queue}, cluster of {connection.ConfigOrAddresses}", Force ? "Create or replace" : "Create"))
         {
-            QueueDescription queue = Apply(token => connection.Client.CreateQueueAsync(Queue, Policy, RunExisting, token));
+            QueuePolicy policy = Policy with { MaxRunning = IsSpecified(nameof(MaxRunning)) ? MaxRunning : null };
+            QueueDescription queue = Apply(token => connection.Client.DeclareQueueAsync(Queue, policy, RunExisting, Force, token));
             WriteObject(new WiberQueuePolicy(queue.Queue, queue.Policy, connection.ConfigOrAddresses));
         }
     });

@@ -51,18 +51,32 @@ public abstract class QueuePolicyCommand : ClusterCommand
     [Parameter]
     public SwitchParameter KeepOutput { get; set; }
 
-    /// <summary>The values that the user specified.</summary>
+    /// <summary>Specifies the maximum number of running jobs across all workers, or 0 for no limit. A new queue has none.</summary>
+    [Parameter]
+    [ValidateRange(0, int.MaxValue)]
+    [NotBlank]
+    public int MaxRunning { get; set; }
+
+    /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
+    [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
+    public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
+
+    /// <summary>The values that the user specified, other than the running limit.</summary>
     private protected QueuePolicy Policy { get; private set; } = new();
 
-    internal override void Begin() => Policy = new()
+    internal override void Begin()
     {
-        Attempts = Attempts,
-        PauseMs = (int?)ToMilliseconds(Pause),
-        PauseMsMax = (int?)ToMilliseconds(LongestPause),
-        TimeLimitMs = ToMilliseconds(TimeLimit),
-        RetentionMs = Retention is null ? null : ToMilliseconds(ReadRetention(Argument.Unwrap(Retention))),
-        KeepOutput = IsSpecified(nameof(KeepOutput)) ? KeepOutput.IsPresent : null,
-    };
+        WarnOfTimeout();
+        Policy = new()
+        {
+            Attempts = Attempts,
+            PauseMs = (int?)ToMilliseconds(Pause),
+            PauseMsMax = (int?)ToMilliseconds(LongestPause),
+            TimeLimitMs = ToMilliseconds(TimeLimit),
+            RetentionMs = Retention is null ? null : ToMilliseconds(ReadRetention(Argument.Unwrap(Retention))),
+            KeepOutput = IsSpecified(nameof(KeepOutput)) ? KeepOutput.IsPresent : null,
+        };
+    }
 
     private protected QueueDescription Apply(Func<CancellationToken, Task<QueueDescription>> request)
     {
@@ -80,6 +94,7 @@ public abstract class QueuePolicyCommand : ClusterCommand
 
     private static TimeSpan ReadRetention(object? value)
     {
+        AgeTransformationAttribute.RequireClearUnit(value);
         bool isNumber = double.TryParse(Convert.ToString(value, CultureInfo.InvariantCulture), CultureInfo.InvariantCulture, out _);
         return DurationTransformationAttribute.TryRead(value, out TimeSpan retention) && (!isNumber || retention == TimeSpan.Zero)
             ? retention

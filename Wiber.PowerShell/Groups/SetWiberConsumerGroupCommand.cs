@@ -37,12 +37,6 @@ public sealed class SetWiberConsumerGroupCommand : QueuePolicyCommand
     [ValidateNotNullOrEmpty]
     public string[] Group { get; set; } = [];
 
-    /// <summary>Specifies the maximum number of running jobs, or 0 for no limit. Default: unchanged.</summary>
-    [Parameter]
-    [ValidateRange(0, int.MaxValue)]
-    [NotBlank]
-    public int MaxRunning { get; set; }
-
     /// <summary>Returns the updated queues.</summary>
     [Parameter]
     [Alias("P", "Pa")] // -Pause would make these abbreviations ambiguous.
@@ -62,7 +56,7 @@ public sealed class SetWiberConsumerGroupCommand : QueuePolicyCommand
     /// <summary>Specifies the timeout for each request to the cluster. It overrides -RequestTimeout.</summary>
     [Parameter]
     [DurationTransformation]
-    [ValidateDuration(100, 3_600_000)]
+    [ValidateRequestTimeout]
     [ArgumentCompleter(typeof(WaitCompleter))]
     [Alias("Ti", "Tim", "Time")] // -TimeLimit would make these abbreviations ambiguous.
     public new object? Timeout { get => base.Timeout; set => base.Timeout = value; }

@@ -31,6 +31,9 @@ public sealed class WiberQueuePolicy
     /// <summary>Whether workers store each job's output.</summary>
     public bool KeepOutput => _policy.KeepOutput is true;
 
+    /// <summary>The maximum number of running jobs across all workers, or 0 for no limit.</summary>
+    public int MaxRunning => _policy.MaxRunning ?? 0;
+
     /// <summary>The cluster, as -Config takes it.</summary>
     public string Config { get; }
 

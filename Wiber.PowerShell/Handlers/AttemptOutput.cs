@@ -83,6 +83,22 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
         }
     }
 
+    /// <summary>Each job's record has the advice, but the handler's log has it once.</summary>
+    public void WriteAdvice()
+    {
+        if (attempt.Advice is not { } advice)
+        {
+            return;
+        }
+
+        _kept?.AddRecord(new OutputRecord(OutputKind.Advice, advice).Serialize());
+        _kept?.AddText($"WARNING: {advice}\n");
+        if (!Array.Exists(warnings.ToArray(), entry => entry.Text == advice))
+        {
+            warnings.Add(attempt.Message, advice, "WARNING: ");
+        }
+    }
+
     /// <returns>False if the text only repeats an information record.</returns>
     public bool WriteHost(string text, bool endsLine)
     {

@@ -217,7 +217,9 @@ internal sealed class HandlerRun : IHandlerRun
 
     private async Task RunScriptAsync(Message message, CancellationToken cancellationToken)
     {
-        object? payload = PayloadReader.Read(message, _settings.AsJson || (_settings.RestoresObjects && PayloadForm.IsJson(message.ContentType)));
+        object? payload = _settings is { RestoresObjects: true, AsJson: false }
+            ? PayloadReader.Restore(message)
+            : PayloadReader.Read(message, _settings.AsJson);
         var given = new WiberGroupMessage(message, payload, _cluster.ToString(), _consumer.Group, _consumer.Member, commit: null);
         try
         {

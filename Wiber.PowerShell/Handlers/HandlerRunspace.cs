@@ -77,7 +77,7 @@ internal sealed class HandlerRunspace : IDisposable
             LastReceived.Note(message, _runspace);
         }
 
-        AddCall(shell, input);
+        attempt.Advice = AddCall(shell, input);
         int transcripts = _host.Transcripts;
         string? reason = Invoke(shell, attempt);
         for (; _host.Transcripts > transcripts; _host.Transcripts--)
@@ -99,7 +99,8 @@ internal sealed class HandlerRunspace : IDisposable
     private void Define(string name, ScriptBlock block) =>
         ((FunctionInfo)_session.InvokeProvider.Item.Set($"function:{name}", block)[0].BaseObject).Options = ScopedItemOptions.ReadOnly;
 
-    private void AddCall(Shell shell, object input)
+    /// <returns>A warning about the arguments, or null.</returns>
+    private string? AddCall(Shell shell, object input)
     {
         if (_source.File is null)
         {
@@ -111,12 +112,12 @@ internal sealed class HandlerRunspace : IDisposable
             {
                 shell.AddArgument(input);
             }
+
+            return null;
         }
-        else
-        {
-            _session.PSVariable.Set(ScriptFile.MessageVariable, input);
-            _source.File.AddCall(shell, _session, ((WiberMessage)input).Payload);
-        }
+
+        _session.PSVariable.Set(ScriptFile.MessageVariable, input);
+        return _source.File.AddCall(shell, _session, ((WiberMessage)input).Payload);
     }
 
     private string? Invoke(Shell shell, ScriptAttempt attempt)
@@ -128,6 +129,7 @@ internal sealed class HandlerRunspace : IDisposable
         }
 
         AttemptOutput output = attempt.Output = new(attempt, _host, _output, _warnings);
+        output.WriteAdvice();
         Forward(shell.Streams.Warning);
         Forward(shell.Streams.Information);
         Forward(shell.Streams.Error);

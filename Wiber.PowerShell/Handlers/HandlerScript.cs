@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Management.Automation;
-using System.Text.Json;
+using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Processes;
 using Wiber.Client.Text;
@@ -20,8 +20,9 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     /// <summary>How many runspaces may be stuck in a .NET call before the handler waits for one of them.</summary>
     private const int AbandonedMax = 16;
 
-    private const string ObjectIsText = "A payload was sent as an object, but the handler has read it as JSON text, which has none of its "
-        + "properties. Add -AsJson to Register-WiberHandler, or call $_.GetText() if you need the text.";
+    private const string ObjectIsText = "The handler has read a JSON payload as text, which has none of its properties. "
+        + "Add -AsJson to Register-WiberHandler, or call $_.GetText() if you need the text. In a declared queue, JSON also arrives as "
+        + "an object if it is sent with the content type application/json.";
 
     /// <summary>How long a stopped script block may take to end. PowerShell cannot interrupt a .NET call.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
@@ -95,8 +96,8 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         }
 
         _idle.Push(runner);
-        if (message is { WasReadAsText: true, MayBeEdited: false, Stored.Payload.ValueKind: JsonValueKind.Object or JsonValueKind.Array }
-            && !attempt.ParsesJson && Interlocked.Exchange(ref _hasWarnedOfText, 1) == 0)
+        if (message is { WasReadAsText: true, MayBeEdited: false } && !attempt.ParsesJson && _hasWarnedOfText == 0
+            && HasProperties(message.Stored) && Interlocked.Exchange(ref _hasWarnedOfText, 1) == 0)
         {
             Warnings.Add(message, ObjectIsText, "WARNING: ");
             TextWarning.Raise();
@@ -134,6 +135,10 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
             await runner.Closed.ConfigureAwait(false);
         }
     }
+
+    /// <summary>Whether a payload is a JSON object or array, even if its sender did not declare that.</summary>
+    private static bool HasProperties(Message message) =>
+        message.GetText().AsSpan().TrimStart() is ['{' or '[', ..] && PayloadForm.Fits("application/json", message.GetBytes());
 
     /// <summary>Returns when the attempt has an outcome, or is stuck after it was stopped.</summary>
     private static async Task RunOrStopAsync(ScriptRunner runner, ScriptAttempt attempt, CancellationToken cancellationToken)

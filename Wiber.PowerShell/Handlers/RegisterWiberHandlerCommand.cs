@@ -91,7 +91,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
     /// <summary>
     /// Specifies a script to run for each message, with PowerShell's default preferences. Its parameters receive the payload's
-    /// properties of the same names; any other payload is its first argument. It fails as in pwsh -File, and if it writes an error.
+    /// properties of the same names; any other payload is its first argument. WhatIf reaches the script, or fails the
+    /// job if the script does not support it. It fails as in pwsh -File, and if it writes an error.
     /// </summary>
     [Parameter(Mandatory = true, ParameterSetName = QueueFile)]
     [Parameter(Mandatory = true, ParameterSetName = GroupFile)]
@@ -261,6 +262,10 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [Parameter]
     public SwitchParameter Wait { get; set; }
 
+    /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
+    [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
+    public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
+
     private bool IsQueue => Group.Length == 0;
 
     private bool IsDeclared => Problem is null && IsQueue && Queue is null;
@@ -268,6 +273,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     private string GroupName => IsQueue ? Queue ?? Topic : Group;
 
     private string Consumers => $"{(IsQueue ? "queue" : "group")} {GroupName}";
+
+    internal override void Begin() => WarnOfTimeout();
 
     internal override void ProcessInput() => Guard(Topic, Problem is null ? Register : RegisterForProblems);
 

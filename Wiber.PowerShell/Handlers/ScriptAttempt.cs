@@ -30,6 +30,9 @@ internal sealed class ScriptAttempt(object? input, CancellationToken cancellatio
     /// <summary>The output for -KeepOutput, or null.</summary>
     public KeptOutput? Kept { get; init; }
 
+    /// <summary>The module's warning about how the script is called, or null.</summary>
+    public string? Advice { get; set; }
+
     /// <summary>Null until the attempt starts.</summary>
     public AttemptOutput? Output { get; set; }
 

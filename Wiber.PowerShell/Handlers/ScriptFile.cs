@@ -1,7 +1,10 @@
 using System.Collections;
 using System.Management.Automation;
+using System.Management.Automation.Language;
 using Wiber.Client.Consuming;
+using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Messages;
 using Shell = System.Management.Automation.PowerShell;
 
 namespace Wiber.PowerShell.Handlers;
@@ -12,6 +15,9 @@ internal sealed class ScriptFile
     /// <summary>The variable that replaces $_, so that the script can be a parent and read the counts of a run.</summary>
     public const string MessageVariable = "WiberMessage";
 
+    private const int ReportedNamesMax = 10;
+    private const int LettersPerTypo = 8;
+
     private readonly string _path;
 
     /// <exception cref="CommandException">The path is not that of a script.</exception>
@@ -19,9 +25,12 @@ internal sealed class ScriptFile
         ? path
         : throw CommandException.InvalidArgument($"-FilePath {path} is not an existing .ps1 file", "Check the path.", path);
 
+    private string Name => Path.GetFileName(_path);
+
     /// <summary>Adds the call of the script to a pipeline.</summary>
-    /// <exception cref="MessageFailedException">The script would run with its defaults instead of the payload.</exception>
-    public void AddCall(Shell shell, SessionState session, object? payload)
+    /// <returns>A warning about arguments that the script does not receive, or null.</returns>
+    /// <exception cref="MessageFailedException">The script would run with its defaults, or for real instead of as a dry run.</exception>
+    public string? AddCall(Shell shell, SessionState session, object? payload)
     {
         shell.AddCommand(_path, useLocalScope: true);
         if (ToTable(payload) is not { } properties)
@@ -31,43 +40,96 @@ internal sealed class ScriptFile
                 shell.AddArgument(payload);
             }
 
-            return;
+            return null;
         }
 
-        ParameterMetadata[] parameters = FindParameters(session);
-        bool isIgnored = properties.Count > 0 && parameters.Length > 0;
-        foreach (ParameterMetadata parameter in parameters)
+        var script = (ExternalScriptInfo?)session.InvokeCommand.GetCommand(_path, CommandTypes.ExternalScript)
+            ?? throw new MessageFailedException($"the script {_path} does not exist");
+
+        // The metadata omits common parameters, so a payload cannot set -ErrorAction.
+        var metadata = new CommandMetadata(script);
+        var unused = new HashSet<string>(properties.Keys.Cast<string>(), StringComparer.OrdinalIgnoreCase);
+        var unbound = new List<string>();
+        foreach (ParameterMetadata parameter in metadata.Parameters.Values)
         {
-            if (parameter.Aliases.Prepend(parameter.Name).FirstOrDefault(properties.Contains) is { } name)
+            if (parameter.Aliases.Prepend(parameter.Name).FirstOrDefault(unused.Remove) is not { } name)
+            {
+                unbound.Add(parameter.Name);
+            }
+            else if (!KeepsDefault(properties[name], parameter, script))
             {
                 shell.AddParameter(parameter.Name, Convert(properties[name], parameter.ParameterType));
-                isIgnored = false;
             }
         }
 
-        if (isIgnored)
+        foreach (string name in ((string[])["WhatIf", "Confirm"]).Where(unused.Remove))
         {
-            throw new MessageFailedException(
-                $"no property of the payload matches a parameter of {Path.GetFileName(_path)}: {string.Join(", ", parameters.Select(each => each.Name))}");
+            AddSafetySwitch(shell, name, properties[name], metadata.SupportsShouldProcess);
         }
+
+        if (unused.Count > 0 && unbound.Count > 0 && unbound.Count == metadata.Parameters.Count)
+        {
+            throw new MessageFailedException($"no property of the payload matches a parameter of {Name}: {string.Join(", ", unbound)}");
+        }
+
+        // A hashtable is a list of arguments. A row has further columns, so only one that resembles a parameter is a mistake.
+        bool IsMistake(string name) =>
+            payload is IDictionary || unbound.Exists(known => Spelling.Resembles(name, known, known.Length / LettersPerTypo));
+
+        return metadata.Parameters.Count == 0 ? null : Describe([.. unused.Where(IsMistake)], unbound);
     }
 
-    private static IDictionary? ToTable(object? value) => value is PSObject custom
+    private static IDictionary? ToTable(object? value) => value is PSObject { BaseObject: PSCustomObject } custom
         ? new Hashtable(custom.Properties.ToDictionary(each => each.Name, each => each.Value), StringComparer.OrdinalIgnoreCase)
         : value as IDictionary;
+
+    private static bool IsBlank(object? value) => value is null || (value is string text && string.IsNullOrWhiteSpace(text));
+
+    /// <summary>PowerShell would convert an empty cell to 0 or false. Only for a string is it a value.</summary>
+    private static bool KeepsDefault(object? value, ParameterMetadata parameter, ExternalScriptInfo script) =>
+        IsBlank(value) && (parameter.ParameterType.GetElementType() ?? parameter.ParameterType) switch
+        {
+            var type when type == typeof(string) => false,
+            var type when type == typeof(object) => value is not null && HasDefault(parameter, script),
+            var type => value is not null || (type == parameter.ParameterType && type.IsValueType && Nullable.GetUnderlyingType(type) is null),
+        };
+
+    private static bool HasDefault(ParameterMetadata parameter, ExternalScriptInfo script) =>
+        (script.ScriptBlock.Ast as ScriptBlockAst)?.ParamBlock?.Parameters
+            .Any(each => each.Name.VariablePath.UserPath == parameter.Name && each.DefaultValue is not null) is true;
 
     /// <summary>PowerShell converts neither a CSV cell to a Boolean nor a JSON object to a hashtable.</summary>
     private static object? Convert(object? value, Type type) => value switch
     {
-        string text when type == typeof(SwitchParameter) || type == typeof(bool) =>
-            bool.TryParse(text, out bool flag) || text.Length == 0 ? flag : value,
-        PSObject when type == typeof(Hashtable) || type == typeof(IDictionary) => ToTable(value),
+        string text when type == typeof(SwitchParameter) || type == typeof(bool) => bool.TryParse(text, out bool flag) ? flag : value,
+        PSObject when type == typeof(Hashtable) || type == typeof(IDictionary) => ToTable(value) ?? value,
+        PSObject when type == typeof(string) => SentText.Find(value) ?? value,
         _ => value,
     };
 
-    /// <summary>The metadata omits common parameters, so a payload cannot set -WhatIf or -ErrorAction.</summary>
-    private ParameterMetadata[] FindParameters(SessionState session) =>
-        session.InvokeCommand.GetCommand(_path, CommandTypes.ExternalScript) is { } script
-            ? [.. new CommandMetadata(script).Parameters.Values]
-            : throw new MessageFailedException($"the script {_path} does not exist");
+    /// <summary>A script must not make changes that its caller wanted to preview or confirm. Any value but false is that request.</summary>
+    private void AddSafetySwitch(Shell shell, string name, object? value, bool isSupported)
+    {
+        if (IsBlank(value))
+        {
+            return;
+        }
+
+        bool isOn = Convert(value, typeof(bool)) is not (false or 0 or "0");
+        if (isSupported)
+        {
+            shell.AddParameter(name, isOn);
+        }
+        else if (isOn)
+        {
+            throw new MessageFailedException(
+                $"the payload has {name}, but {Name} does not support it, so it did not run; add [CmdletBinding(SupportsShouldProcess)]");
+        }
+    }
+
+    private string? Describe(string[] dropped, List<string> unbound) => dropped.Length == 0
+        ? null
+        : $"{Name} runs without these arguments, because they match none of its own parameters: "
+            + string.Join(", ", dropped.Order(StringComparer.Ordinal).Take(ReportedNamesMax).Select(
+                name => Spelling.FindNearest(name, unbound) is { } nearest ? $"{name} (did you mean {nearest}?)" : name));
 }

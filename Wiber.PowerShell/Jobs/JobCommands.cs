@@ -17,6 +17,8 @@ namespace Wiber.PowerShell.Jobs;
 /// A running job is Cancelling until its worker has stopped it. Other queues and groups still receive its message. A dead job is
 /// discarded. A job that is done or expired causes an error. With -Run, the cmdlet cancels the unfinished and dead jobs of a run
 /// in all queues, so that a job that waits for the run does not start.
+///
+/// Remove-WiberJob is an alias. There is no Clear-WiberQueue: to empty a queue, pipe Get-WiberJob to this cmdlet.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberJob render -State Postponed | Stop-WiberJob -WhatIf</code>
@@ -28,6 +30,7 @@ namespace Wiber.PowerShell.Jobs;
 /// </example>
 [Cmdlet(VerbsLifecycle.Stop, "WiberJob", SupportsShouldProcess = true, DefaultParameterSetName = ByPosition)]
 [OutputType(typeof(WiberJob))]
+[Alias("Remove-WiberJob")]
 public sealed class StopWiberJobCommand : RunCommand
 {
     /// <summary>Returns the jobs with their new states.</summary>
@@ -237,6 +240,10 @@ public abstract class JobCommand : ClusterCommand
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     public string? Key { get; set; }
+
+    /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
+    [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
+    public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
 
     internal override bool PoolsConnections => true;
 

@@ -2,6 +2,7 @@ using System.Management.Automation;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Parameters;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Jobs;
 
@@ -14,6 +15,7 @@ internal enum OutputKind
     Verbose = '4',
     Debug = '5',
     Information = '6',
+    Advice = 'A',
     Host = 'H',
     TerminatingError = 'T',
 }
@@ -41,7 +43,7 @@ internal readonly record struct OutputRecord(OutputKind Kind, object? Value)
     }
 
     /// <summary>Writes a parsed record to its stream.</summary>
-    public void Replay(WiberJob job, PSCmdlet cmdlet)
+    public void Replay(WiberJob job, WiberCommand cmdlet)
     {
         switch (Kind)
         {
@@ -53,6 +55,9 @@ internal readonly record struct OutputRecord(OutputKind Kind, object? Value)
                 break;
             case OutputKind.Warning:
                 cmdlet.WriteWarning(Escape(Value));
+                break;
+            case OutputKind.Advice:
+                cmdlet.AdviseOnce(Escape(Value));
                 break;
             case OutputKind.Verbose:
                 cmdlet.WriteVerbose(Escape(Value));

@@ -1,5 +1,6 @@
 using System.Management.Automation;
 using System.Security.Cryptography;
+using System.Text.Json;
 using System.Xml;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
@@ -7,6 +8,7 @@ using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Handlers;
+using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Jobs;
@@ -16,7 +18,8 @@ namespace Wiber.PowerShell.Jobs;
 /// A declared queue keeps output by default. In other queues, the worker must run with -KeepOutput.
 ///
 /// As with Receive-Job, objects are deserialized copies without methods, and warnings, errors
-/// and host messages are written to their streams. The output of a program is returned as lines. A job that is not done, or whose
+/// and host messages are written to their streams. The output of a program is returned as lines, and the result of a
+/// .NET handler as an object. A job that is not done, or whose
 /// output is missing or truncated, causes an error. The output stays available until retention removes it, by default after 7 days.
 ///
 /// For a failed job, the cmdlet writes the output and then the error NoJobOutput. If an error ended the script block, it is in
@@ -124,6 +127,10 @@ public sealed class ReceiveWiberJobCommand : JobCommand
         if (!output.IsText)
         {
             WriteObject(output.Payload.ToArray());
+        }
+        else if (JobResultFormat.Read(output) is var (value, types))
+        {
+            WriteObject(ObjectReader.Read(value, types), enumerateCollection: value.ValueKind == JsonValueKind.Array);
         }
         else if (output.HasObjects)
         {

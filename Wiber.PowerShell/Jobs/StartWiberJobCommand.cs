@@ -7,6 +7,7 @@ using Wiber.Client.Publishing;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
 
@@ -14,8 +15,8 @@ namespace Wiber.PowerShell.Jobs;
 
 /// <summary>Starts a job in a declared queue for each input object, and returns the jobs.</summary>
 /// <remarks>
-/// The whole object is the payload, whatever its properties are called. The handler receives objects and numbers as such, and text as
-/// text. Pipeline input is sent in batches, and a job is returned once it is on disk on a majority of nodes.
+/// The whole object is the payload, whatever its properties are called. The handler receives objects, hashtables, numbers and
+/// dates as such, and text as text. Blank lines and empty rows in the pipeline start no job. Pipeline input is sent in batches, and a job is returned once it is on disk on a majority of nodes.
 ///
 /// Pipe the jobs to Receive-WiberJob -Wait, Wait-WiberJob, Get-WiberJob or Stop-WiberJob. A delayed job is Postponed until
 /// it is due, and Restart-WiberJob runs it early.
@@ -48,6 +49,8 @@ namespace Wiber.PowerShell.Jobs;
 [OutputType(typeof(WiberJob))]
 public sealed class StartWiberJobCommand : ClusterCommand
 {
+    private const int PreviewCharsMax = 60;
+
     private static readonly string[] PartParameters = [nameof(Id), nameof(Key), nameof(Delay), nameof(At)];
 
     /// <summary>How long started jobs are collected, so that one request reads them all.</summary>
@@ -61,6 +64,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
     private SendLane? _lane;
     private long _lastWrite;
     private long _count;
+    private bool _hasJob;
 
     /// <summary>Specifies a queue that New-WiberQueue has declared.</summary>
     [Parameter(Mandatory = true, Position = 0)]
@@ -126,12 +130,17 @@ public sealed class StartWiberJobCommand : ClusterCommand
     [NoScriptBlock]
     public new string? Config { get => base.Config; set => base.Config = value; }
 
+    /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
+    [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
+    public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
+
     internal override bool PoolsConnections => true;
 
     internal override ObjectKind? RelatedKind => ObjectKind.Message;
 
     internal override void Begin()
     {
+        WarnOfTimeout();
         _given = MessageArguments.Of(MyInvocation, PartParameters);
         _template = new MessageTemplate(new PayloadWriter(asJson: false, depth: null, WarnOnce) { IsJob = true }, WarnOnce);
         _parent = ReadParent();
@@ -147,15 +156,16 @@ public sealed class StartWiberJobCommand : ClusterCommand
 
     internal override void ProcessInput() => Guard(InputObject, () =>
     {
-        if (_lane is not { } lane || CreateMessage(lane) is not { } job)
+        var item = new Item(++_count, InputObject);
+        if (_lane is not { } lane || CreateMessage(lane, item) is not { } job)
         {
             return;
         }
 
         bool hasBacklog = lane.NoteQueued() > 0;
-        if (!lane.Batcher.TryAdd(job, InputObject))
+        if (!lane.Batcher.TryAdd(job, item))
         {
-            Finish(lane.Batcher.AddAsync(job, InputObject, StopToken).AsTask());
+            Finish(lane.Batcher.AddAsync(job, item, StopToken).AsTask());
         }
 
         if (Stopwatch.GetElapsedTime(_lastWrite) > WriteInterval)
@@ -221,8 +231,14 @@ public sealed class StartWiberJobCommand : ClusterCommand
         : throw CommandException.InvalidArgument(
             "-After cannot be combined with -Parent, -Delay or -At", "Specify only one of them.");
 
-    private OutgoingMessage? CreateMessage(SendLane lane)
+    private OutgoingMessage? CreateMessage(SendLane lane, Item item)
     {
+        if (MyInvocation.ExpectingInput && Argument.Base(InputObject) is string line && string.IsNullOrWhiteSpace(line))
+        {
+            AdviseOnce("Blank lines start no job. To start a job without a payload, call Start-WiberJob without pipeline input.");
+            return null;
+        }
+
         try
         {
             if (Argument.Base(InputObject) is ScriptBlock)
@@ -236,18 +252,38 @@ public sealed class StartWiberJobCommand : ClusterCommand
                 throw CommandException.InvalidArgument("a job is not a payload; to run it again, use Restart-WiberJob", "Specify the job's input.");
             }
 
-            if (_count++ > 0)
+            if (_hasJob)
             {
                 _given.RequireNoConstantId(InputObject);
             }
 
-            return _template!.CreateJob(InputObject, _given);
+            OutgoingMessage? job = _template!.CreateJob(InputObject, _given);
+            _hasJob |= job is not null;
+            return job;
         }
         catch (CommandException rejection)
         {
             lane.NoteRefusal(rejection);
-            throw;
+            throw Name(item, rejection);
         }
+    }
+
+    /// <summary>PowerShell's default error view does not show the target object.</summary>
+    private Exception Name(Item item, Exception error)
+    {
+        if (!MyInvocation.ExpectingInput)
+        {
+            return error;
+        }
+
+        string text = JobError.TakeStart(ObjectText.Of(item.Input), PreviewCharsMax).ReplaceLineEndings(" ");
+        string prefix = $"input {item.Number}{(text.Length == 0 ? "" : $" ({text})")}: ";
+        return error switch
+        {
+            CommandException own => new CommandException(own.Failure, prefix + own.Message, own.Target, own.InnerException),
+            WiberApiException rejection => new WiberApiException(rejection.Code, rejection.Status, prefix + rejection.Detail, rejection),
+            _ => error,
+        };
     }
 
     private void Finish(Task sending)
@@ -275,7 +311,8 @@ public sealed class StartWiberJobCommand : ClusterCommand
             }
             else
             {
-                Guard(outcome.Input, () => throw SendWiberMessageCommand.Refused(outcome.Error!));
+                var item = (Item)outcome.Input!;
+                Guard(item.Input, () => throw Name(item, SendWiberMessageCommand.Refused(outcome.Error!)));
             }
         }
 
@@ -309,4 +346,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
             throw _lanes!.AddTally(error);
         }
     }
+
+    /// <summary>An object of the pipeline, numbered from 1.</summary>
+    private sealed record Item(long Number, object? Input);
 }

@@ -91,7 +91,8 @@ internal static class MessageEdits
 
     /// <summary>Whether a value is the payload as it was received, with or without -AsJson.</summary>
     public static bool HasSamePayload(object? value, Message stored) =>
-        AreEqual(value, PayloadReader.Read(stored, asJson: false)) || AreEqual(value, PayloadReader.Read(stored, asJson: true));
+        AreEqual(value, PayloadReader.Read(stored, asJson: false)) || AreEqual(value, PayloadReader.Read(stored, asJson: true))
+        || (stored.ContentType is null && AreEqual(value, PayloadReader.Restore(stored)));
 
     /// <summary>Compares everything except the payload and the ID.</summary>
     public static bool HasSameParts(OutgoingMessage copy, Message stored)
@@ -114,11 +115,11 @@ internal static class MessageEdits
     {
         (null or DBNull, _) => received is null,
         ({ } plain, byte[] bytes) => PayloadWriter.FindBytes(plain)?.AsSpan().SequenceEqual(bytes) is true,
-        (PSCustomObject, PSObject other) => AreEqual(Flatten(PSObject.AsPSObject(value)), Flatten(other)),
+        (PSCustomObject, PSObject { BaseObject: PSCustomObject } other) => AreEqual(Flatten(PSObject.AsPSObject(value)), Flatten(other)),
         (IDictionary table, IDictionary other) => AreEqual(table.Keys, other.Keys) && AreEqual(table.Values, other.Values),
         (ICollection list and not IDictionary, ICollection other and not IDictionary) =>
             list.Count == other.Count && list.Cast<object?>().Zip(other.Cast<object?>(), AreEqual).All(isEqual => isEqual),
-        ({ } plain, _) => plain.Equals(received),
+        ({ } plain, _) => plain.Equals(Argument.Base(received)),
     };
 
     private static object?[] Flatten(PSObject value) => [.. value.Properties.SelectMany(each => (object?[])[each.Name, each.Value])];

@@ -208,7 +208,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
     public OutgoingMessage? CreateJob(object? input, MessageArguments arguments)
     {
         MessageRow? row = MessageRow.Of(input);
-        if (row?.IsBlank is true)
+        if (row?.HasOnlyBlankCells is true)
         {
             warnOnce(nameof(row.IsBlank), "Empty table rows start no job.");
             return null;
@@ -339,8 +339,9 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
             return parts with { IsPayloadNull = true };
         }
 
-        (byte[] bytes, string? contentType) = payloads.Write(payload);
+        (byte[] bytes, string? contentType, string? types) = payloads.Write(payload);
         OutgoingMessage message = parts with { Payload = bytes, ContentType = parts.ContentType ?? contentType };
+        message = types is null ? message : message.WithHeaders(new MessageHeader(PayloadTypes.Header, types));
         if (IsMisread(message))
         {
             warnOnce(
@@ -375,53 +376,6 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         catch (JsonException)
         {
             return false;
-        }
-    }
-}
-
-/// <summary>Gives payloads the form in which scripts want them.</summary>
-internal static class PayloadReader
-{
-    /// <summary>Text as a string, JSON as it was written or as objects, anything else as bytes; null if it is null.</summary>
-    /// <param name="message">The message.</param>
-    /// <param name="asJson">Whether JSON is wanted as objects, and text too that is JSON; what is no JSON stays text.</param>
-    public static object? Read(Message message, bool asJson)
-    {
-        if (message.IsPayloadNull)
-        {
-            return null;
-        }
-
-        if (message.Encoding == "base64")
-        {
-            return message.GetBytes();
-        }
-
-        // As a string, false would be true in a condition.
-        if (PayloadForm.IsJson(message.ContentType) && message.Payload.ValueKind is JsonValueKind.True or JsonValueKind.False)
-        {
-            return message.Payload.GetBoolean();
-        }
-
-        return asJson && TryReadJson(message) is { } value ? value : message.GetText();
-    }
-
-    private static object? TryReadJson(Message message)
-    {
-        try
-        {
-            if (PayloadForm.IsJson(message.ContentType))
-            {
-                return ObjectReader.Read(message.Payload);
-            }
-
-            using JsonDocument document = JsonDocument.Parse(message.GetText());
-            return ObjectReader.Read(document.RootElement);
-        }
-        catch (Exception error) when (error is JsonException or InvalidOperationException)
-        {
-            // One message that no objects can be made of must not keep anyone from those behind it.
-            return null;
         }
     }
 }

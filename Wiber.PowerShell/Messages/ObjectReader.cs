@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Management.Automation;
 using System.Numerics;
 using System.Text.Json;
+using Wiber.Client.Messages;
 
 namespace Wiber.PowerShell.Messages;
 
@@ -16,52 +17,89 @@ internal static class ObjectReader
     /// Reads JSON as objects: numbers, strings, arrays, and for what stands in braces custom objects, or tables if it has names
     /// that properties cannot have.
     /// </summary>
-    /// <exception cref="InvalidOperationException">A text in it is no Unicode: half of a pair of surrogates.</exception>
-    public static object? Read(JsonElement json) => json.ValueKind switch
+    /// <param name="json">The value.</param>
+    /// <param name="types">Its <see cref="PayloadTypes"/>. They are ignored where they do not fit the value.</param>
+    /// <exception cref="InvalidOperationException">A string has an unpaired surrogate.</exception>
+    public static object? Read(JsonElement json, JsonElement types = default) => json.ValueKind switch
     {
-        JsonValueKind.Object => ReadObject(json),
-        JsonValueKind.Array => json.EnumerateArray().Select(Read).ToArray(),
-        JsonValueKind.String => json.GetString(),
+        JsonValueKind.Object => ReadObject(json, types),
+        JsonValueKind.Array => ReadArray(json, types),
+        JsonValueKind.String => ReadString(json.GetString()!, types),
         JsonValueKind.Number => ReadNumber(json),
         JsonValueKind.True => true,
         JsonValueKind.False => false,
         _ => null,
     };
 
+    /// <summary>Returns the value of the declared type, or the text if it has none or is not of that type.</summary>
+    public static object ReadString(string text, JsonElement type)
+    {
+        CultureInfo culture = CultureInfo.InvariantCulture;
+        return (type.ValueKind == JsonValueKind.String ? type.GetString() : null) switch
+        {
+            nameof(DateTime) when DateTime.TryParse(text, culture, DateTimeStyles.RoundtripKind, out DateTime time) =>
+                SentText.Attach(time, text),
+            nameof(DateTimeOffset) when DateTimeOffset.TryParse(text, culture, out DateTimeOffset time) => SentText.Attach(time, text),
+            nameof(DateOnly) when DateOnly.TryParse(text, culture, out DateOnly date) => SentText.Attach(date, text),
+            nameof(TimeOnly) when TimeOnly.TryParse(text, culture, out TimeOnly time) => SentText.Attach(time, text),
+            nameof(TimeSpan) when TimeSpan.TryParse(text, culture, out TimeSpan duration) => duration,
+            nameof(Guid) when Guid.TryParse(text, out Guid id) => id,
+            nameof(Version) when Version.TryParse(text, out Version? version) => version,
+            nameof(Uri) when Uri.TryCreate(text, UriKind.RelativeOrAbsolute, out Uri? address) => address,
+            nameof(Double) when double.TryParse(text, culture, out double number) => number,
+            _ => text,
+        };
+    }
+
+    public static bool IsPropertyName(string name) => name.Length > 0 && !ReservedNames.Contains(name, StringComparer.OrdinalIgnoreCase);
+
+    private static object?[] ReadArray(JsonElement json, JsonElement types)
+    {
+        JsonElement[] items = types.ValueKind == JsonValueKind.Array && types.GetArrayLength() > 0 ? [.. types.EnumerateArray()] : [default];
+        return [.. json.EnumerateArray().Select((item, index) => Read(item, items[Math.Min(index, items.Length - 1)]))];
+    }
+
     /// <summary>
     /// Names in PowerShell do not differ by case alone; of several the last one counts, as in ConvertFrom-Json.
     /// </summary>
-    private static object ReadObject(JsonElement json)
+    private static object ReadObject(JsonElement json, JsonElement types)
     {
-        if (json.EnumerateObject().Any(property => IsNoPropertyName(property.Name)))
+        Dictionary<string, JsonElement>? declared = types.ValueKind != JsonValueKind.Object
+            ? null
+            : types.EnumerateObject().DistinctBy(each => each.Name).ToDictionary(each => each.Name, each => each.Value);
+        IEnumerable<(string Name, object? Value)> members = json.EnumerateObject()
+            .Select(each => (each.Name, Read(each.Value, declared?.GetValueOrDefault(each.Name) ?? default)));
+        if (declared?.GetValueOrDefault("") is { ValueKind: JsonValueKind.String } own && own.ValueEquals(PayloadTypes.Hashtable))
         {
-            return ReadTable(json);
+            return new WiberHashtable(members);
+        }
+
+        if (!json.EnumerateObject().All(property => IsPropertyName(property.Name)))
+        {
+            return ReadTable(members);
         }
 
         var read = new PSObject();
-        foreach (JsonProperty property in json.EnumerateObject())
+        foreach ((string name, object? value) in members)
         {
-            read.Properties.Remove(property.Name);
-            read.Properties.Add(new PSNoteProperty(property.Name, Read(property.Value)));
+            read.Properties.Remove(name);
+            read.Properties.Add(new PSNoteProperty(name, value));
         }
 
         return read;
     }
 
     /// <summary>What a custom object cannot hold, a table can: <c>$_.Payload['']</c>.</summary>
-    private static OrderedDictionary ReadTable(JsonElement json)
+    private static OrderedDictionary ReadTable(IEnumerable<(string Name, object? Value)> members)
     {
         var read = new OrderedDictionary(StringComparer.OrdinalIgnoreCase);
-        foreach (JsonProperty property in json.EnumerateObject())
+        foreach ((string name, object? value) in members)
         {
-            read[property.Name] = Read(property.Value);
+            read[name] = value;
         }
 
         return read;
     }
-
-    private static bool IsNoPropertyName(string name) =>
-        name.Length == 0 || ReservedNames.Contains(name, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>The first type that holds the number as it stands there: a decimal takes 1e-30 for 0.</summary>
     private static object ReadNumber(JsonElement json) =>

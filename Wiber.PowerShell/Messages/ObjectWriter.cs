@@ -32,25 +32,32 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
     /// <summary>Where something was first written as text because it lies too deep, such as a.b[0].c; null if nothing was.</summary>
     public string? FirstCut { get; private set; }
 
+    /// <summary>Whether the methods that write a value return its <see cref="PayloadTypes"/>.</summary>
+    public bool DescribesTypes { get; init; }
+
     /// <summary>Writes an object. More than a message can hold is not written to its end.</summary>
-    public byte[] Write(object? value)
+    public (byte[] Json, string? Types) Write(object? value)
     {
         using var buffer = new MemoryStream();
+        string? types;
         using (var writer = new Utf8JsonWriter(buffer, Compact))
         {
-            Write(writer, value, dataDepth);
+            types = Write(writer, value, dataDepth);
         }
 
-        return buffer.ToArray();
+        return (buffer.ToArray(), types);
     }
 
-    private void Write(Utf8JsonWriter writer, object? value, int depth)
+    private string? Write(Utf8JsonWriter writer, object? value, int depth)
     {
         object? plain = value is PSObject wrapped && wrapped.BaseObject is not PSCustomObject ? wrapped.BaseObject : value;
         OpaqueValues.RequireNoSecret(plain);
         if (TryWriteScalar(writer, OpaqueValues.FindXml(plain) ?? plain))
         {
-            return;
+            // A number is a string only if it is not finite.
+            return !DescribesTypes || plain is null || (plain is double number && double.IsFinite(number))
+                ? null
+                : PayloadTypes.OfString(plain.GetType());
         }
 
         bool isData = plain is PSObject or IEnumerable;
@@ -61,48 +68,36 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
         {
             FirstCut ??= string.Concat(_path.Reverse()).TrimStart('.');
             writer.WriteStringValue(WholeText.Require(LanguagePrimitives.ConvertTo<string>(value), "text"));
-            return;
+            return null;
         }
 
         _around.Push(plain!);
-        switch (plain)
+        string? types = plain switch
         {
-            case IDictionary table:
-                WriteMembers(writer, ReadTable(table), left - 1);
-                break;
-            case DataSet set:
-                WriteMembers(writer, set.Tables.Cast<DataTable>().Select(each => (each.TableName, (object?)each)), left - 1);
-                break;
-            case DataTable table:
-                WriteItems(writer, table.Rows.Cast<DataRow>().Where(row => row.RowState != DataRowState.Deleted), left - 1);
-                break;
-            case DataRow row:
-                WriteMembers(writer, ReadColumns(row.Table, index => row[index]), left - 1);
-                break;
-            case DataRowView row:
-                WriteMembers(writer, ReadColumns(row.Row.Table, index => row[index]), left - 1);
-                break;
-            case IDataRecord row and not IEnumerable:
-                WriteMembers(writer, Enumerable.Range(0, row.FieldCount).Select(i => (row.GetName(i), (object?)row[i])), left - 1);
-                break;
-            case IEnumerable many:
-                WriteItems(writer, many, left - 1);
-                break;
-            default:
-                WriteMembers(writer, ReadProperties(PSObject.AsPSObject(value)), left - 1);
-                break;
-        }
-
+            IDictionary table => WriteMembers(writer, ReadTable(table), left - 1, isHashtable: true),
+            DataSet set => WriteMembers(writer, set.Tables.Cast<DataTable>().Select(each => (each.TableName, (object?)each)), left - 1),
+            DataTable table =>
+                WriteItems(writer, table.Rows.Cast<DataRow>().Where(row => row.RowState != DataRowState.Deleted), left - 1),
+            DataRow row => WriteMembers(writer, ReadColumns(row.Table, index => row[index]), left - 1),
+            DataRowView row => WriteMembers(writer, ReadColumns(row.Row.Table, index => row[index]), left - 1),
+            IDataRecord row and not IEnumerable =>
+                WriteMembers(writer, Enumerable.Range(0, row.FieldCount).Select(i => (row.GetName(i), (object?)row[i])), left - 1),
+            IEnumerable many => WriteItems(writer, many, left - 1),
+            _ => WriteMembers(writer, ReadProperties(PSObject.AsPSObject(value)), left - 1),
+        };
         _around.Pop();
+        return types;
     }
 
-    private void WriteItems(Utf8JsonWriter writer, IEnumerable items, int depth)
+    private string? WriteItems(Utf8JsonWriter writer, IEnumerable items, int depth)
     {
         writer.WriteStartArray();
+        List<string?>? types = DescribesTypes ? [] : null;
         int i = 0;
         foreach (object? each in items)
         {
-            WriteInner(writer, string.Create(CultureInfo.InvariantCulture, $"[{i++}]"), each, depth);
+            string? inner = WriteInner(writer, string.Create(CultureInfo.InvariantCulture, $"[{i++}]"), each, depth);
+            types?.Add(inner);
             if (IsTooLarge(writer))
             {
                 break;
@@ -110,15 +105,19 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
         }
 
         writer.WriteEndArray();
+        return types is null ? null : PayloadTypes.OfItems(types);
     }
 
-    private void WriteMembers(Utf8JsonWriter writer, IEnumerable<(string Name, object? Value)> members, int depth)
+    private string? WriteMembers(
+        Utf8JsonWriter writer, IEnumerable<(string Name, object? Value)> members, int depth, bool isHashtable = false)
     {
+        List<(string, string?)>? types = DescribesTypes ? [] : null;
         writer.WriteStartObject();
         foreach ((string name, object? value) in members)
         {
             writer.WritePropertyName(WholeText.Require(name, "name"));
-            WriteInner(writer, $".{name}", value, depth);
+            string? inner = WriteInner(writer, $".{name}", value, depth);
+            types?.Add((name, inner));
             if (IsTooLarge(writer))
             {
                 break;
@@ -126,13 +125,15 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
         }
 
         writer.WriteEndObject();
+        return types is null ? null : PayloadTypes.OfProperties(types, isHashtable);
     }
 
-    private void WriteInner(Utf8JsonWriter writer, string place, object? value, int depth)
+    private string? WriteInner(Utf8JsonWriter writer, string place, object? value, int depth)
     {
         _path.Push(place);
-        Write(writer, value, depth);
+        string? types = Write(writer, value, depth);
         _path.Pop();
+        return types;
     }
 
     /// <summary>It is refused for its size; to go on would only take time, with some objects without end.</summary>

@@ -45,23 +45,25 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
     /// </summary>
     public bool IsNull(object? value) => !asJson && Argument.Base(value) is DBNull;
 
-    /// <summary>Writes a payload, and says of what media type it is; null for text.</summary>
+    /// <summary>Returns a payload, its media type or null for text, and for a job its <see cref="PayloadTypes"/> or null.</summary>
     /// <exception cref="CommandException">It is nothing, no valid Unicode, or too large for a message.</exception>
-    public (byte[] Payload, string? ContentType) Write(object? value)
+    public (byte[] Payload, string? ContentType, string? Types) Write(object? value)
     {
         object plain = (value is PSObject wrapped && wrapped.BaseObject is not PSCustomObject ? wrapped.BaseObject : value)
             ?? throw CommandException.InvalidArgument(
                 "$null cannot be sent as a message", "Use '' for an empty message, or [DBNull]::Value for a null payload.");
         OpaqueValues.RequireNoSecret(plain);
-        (byte[] Payload, string? ContentType) written;
+        (byte[] Payload, string? ContentType, string? Types) written;
         try
         {
             written = plain switch
             {
-                _ when asJson => (WriteJson(value), JsonType),
-                _ when FindBytes(plain) is { } bytes => (bytes, BytesType),
-                XmlNode xml => (WriteText(xml.OuterXml), XmlType),
-                _ => FindText(value!, plain) is { } text ? (WriteText(text), null) : (WriteJson(value), JsonType),
+                _ when asJson => WriteJson(value),
+                _ when FindBytes(plain) is { } bytes => (bytes, BytesType, null),
+                XmlNode xml => (WriteText(xml.OuterXml), XmlType, null),
+                _ => FindText(value!, plain) is { } text
+                    ? (WriteText(text), null, IsJob && !IsNumber(plain) ? PayloadTypes.OfString(plain.GetType()) : null)
+                    : WriteJson(value),
             };
         }
         catch (EncoderFallbackException error)
@@ -90,13 +92,16 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
         return bytes.Length == items.Length ? bytes : null;
     }
 
-    private byte[] WriteJson(object? value)
+    private (byte[] Payload, string? ContentType, string? Types) WriteJson(object? value)
     {
         // A file's folder, drive and provider are best described by their names.
         bool isFile = IsJob && Argument.Base(value) is FileSystemInfo;
         var writer = new ObjectWriter(
-            depth ?? ObjectWriter.DepthMax, depth ?? (isFile ? 1 : asJson ? ObjectDepthAsJson : ObjectDepthDefault));
-        byte[] json = writer.Write(value);
+            depth ?? ObjectWriter.DepthMax, depth ?? (isFile ? 1 : asJson ? ObjectDepthAsJson : ObjectDepthDefault))
+        {
+            DescribesTypes = IsJob,
+        };
+        (byte[] json, string? types) = writer.Write(value);
         if (writer.FirstCut is { } place && !isFile)
         {
             warnOnce(
@@ -105,7 +110,13 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
                 + $"{(IsJob ? "Use" : "Increase -Depth, or use")} Select-Object to choose the properties to send.");
         }
 
-        return json;
+        if (types is not null && !PayloadTypes.Fits(types))
+        {
+            warnOnce(nameof(PayloadTypes), $"{PayloadTypes.TooLarge}. Split it into several jobs.");
+            types = null;
+        }
+
+        return (json, JsonType, types);
     }
 
     /// <summary>The text of what is a text, or has one of its own; null for what is data, or could only name its type.</summary>

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Management.Automation;
 using Wiber.Client.Api;
 using Wiber.Client.Text;
+using Wiber.PowerShell.Errors;
 
 namespace Wiber.PowerShell.Parameters;
 
@@ -13,6 +14,10 @@ namespace Wiber.PowerShell.Parameters;
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class DurationTransformationAttribute : ArgumentTransformationAttribute
 {
+    /// <summary>A transformation has no access to its cmdlet, but runs on the same thread.</summary>
+    [ThreadStatic]
+    private static string? _ambiguity;
+
     /// <inheritdoc/>
     public override object Transform(EngineIntrinsics engineIntrinsics, object inputData) =>
         Read(Argument.Unwrap(inputData));
@@ -24,6 +29,17 @@ public sealed class DurationTransformationAttribute : ArgumentTransformationAttr
         : throw new ArgumentTransformationMetadataException(
             $"\"{value}\" is not a duration such as 5 (seconds), 500ms, 90s, 30m, 12h or 7d");
 
+    /// <summary>Returns a warning if a duration that was read since the last call has an ambiguous unit.</summary>
+    internal static string? TakeWarning() =>
+        Interlocked.Exchange(ref _ambiguity, null) is { } ambiguity ? $"The duration is used as minutes, but {ambiguity}." : null;
+
+    /// <summary>Reads a duration with a unit as milliseconds.</summary>
+    internal static bool TryParse(string text, out long ms)
+    {
+        _ambiguity ??= Quantity.FindAmbiguity(text);
+        return Quantity.TryParseTime(text, out ms);
+    }
+
     /// <summary>Reads a duration; a number is seconds.</summary>
     internal static bool TryRead(object? value, out TimeSpan duration)
     {
@@ -32,7 +48,7 @@ public sealed class DurationTransformationAttribute : ArgumentTransformationAttr
             case TimeSpan given:
                 duration = given;
                 return true;
-            case string text when Quantity.TryParseTime(text, out long ms):
+            case string text when TryParse(text, out long ms):
                 return TryMilliseconds(ms, out duration);
             case string text when text.Contains(':', StringComparison.Ordinal):
                 return TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out duration);
@@ -58,19 +74,23 @@ public sealed class DurationTransformationAttribute : ArgumentTransformationAttr
 [AttributeUsage(AttributeTargets.Property)]
 internal sealed class AgeTransformationAttribute : ArgumentTransformationAttribute
 {
-    private const double SecondsPerHour = 3_600;
-
     /// <inheritdoc/>
     public override object Transform(EngineIntrinsics engineIntrinsics, object inputData)
     {
-        object? value = Argument.Unwrap(inputData);
+        object? value = RequireClearUnit(Argument.Unwrap(inputData));
         return value is not null && IsAmbiguous(value) ? value : DurationTransformationAttribute.Read(value);
     }
 
-    /// <summary>Whether a value is a number without a unit, and so small that the user may have meant days or hours.</summary>
+    /// <summary>Data is deleted at this age, so a warning about its unit would come too late.</summary>
+    /// <exception cref="CommandException">The unit is ambiguous.</exception>
+    internal static object? RequireClearUnit(object? value) => Quantity.FindAmbiguity(value as string) is { } ambiguity
+        ? throw CommandException.InvalidArgument(ambiguity, "Use m for minutes, or d for days.", value)
+        : value;
+
+    /// <summary>Whether a value is a number without a unit, by which the user may have meant days or milliseconds.</summary>
     internal static bool IsAmbiguous(object? value) =>
         double.TryParse(Convert.ToString(value, CultureInfo.InvariantCulture), NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
-        && number is > 0 and < SecondsPerHour
+        && number > 0
         && DurationTransformationAttribute.TryRead(value, out _);
 }
 
@@ -152,7 +172,7 @@ public sealed class InstantTransformationAttribute : ArgumentTransformationAttri
             case TimeSpan ago:
                 time = now - ago;
                 return true;
-            case string text when Quantity.TryParseTime(text, out long ms):
+            case string text when DurationTransformationAttribute.TryParse(text, out long ms):
                 time = now - TimeSpan.FromMilliseconds(ms);
                 return true;
             case string text:
@@ -236,6 +256,21 @@ public sealed class ValidateDurationAttribute(long msMin, long msMax) : Validate
         {
             throw new ValidationMetadataException(
                 $"the duration must be from {Quantity.Time(MsMin)} to {Quantity.Time(MsMax)}, not {given}");
+        }
+    }
+}
+
+/// <summary>Bounds a -Timeout of requests. A longer one was probably meant for a job.</summary>
+[AttributeUsage(AttributeTargets.Property)]
+internal sealed class ValidateRequestTimeoutAttribute : ValidateArgumentsAttribute
+{
+    public const string Meaning = "-Timeout limits a request to the cluster, not a job. For jobs, use the queue's -TimeLimit";
+
+    protected override void Validate(object arguments, EngineIntrinsics engineIntrinsics)
+    {
+        if (arguments is TimeSpan { TotalMilliseconds: < 100 or > 3_600_000 } given)
+        {
+            throw new ValidationMetadataException($"the duration must be from 100ms to 1h, not {given}. {Meaning}.");
         }
     }
 }

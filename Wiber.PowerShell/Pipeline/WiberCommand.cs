@@ -61,6 +61,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     protected sealed override void BeginProcessing()
     {
         Guard(null, () => Piped = MyInvocation.ExpectingInput ? new PipelineInput(this) : null, isEnd: true);
+        AdviseOnce(DurationTransformationAttribute.TakeWarning());
         Guard(null, Begin, isEnd: true);
     }
 
@@ -69,6 +70,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     {
         Piped?.Bind(RelatedKind);
         ProcessInput();
+        AdviseOnce(DurationTransformationAttribute.TakeWarning());
     });
 
     /// <inheritdoc/>
@@ -160,6 +162,9 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
             write(text);
         }
     }
+
+    /// <summary>Calls <see cref="Advise"/> unless the cmdlet has already written this text.</summary>
+    internal void AdviseOnce(string? text) => Advise(text is not null && (_warned ??= []).Add(text) ? text : null);
 
     internal bool IsSpecified(string parameter) => MyInvocation.BoundParameters.ContainsKey(parameter);
 

@@ -14,6 +14,8 @@ namespace Wiber.PowerShell.Schedules;
 /// The cluster publishes the message exactly once per occurrence, with the ID NAME@TIME. The cmdlet also succeeds if the schedule
 /// exists with the same settings. A piped schedule is copied to the connected cluster, or to that of -Config. It keeps the
 /// settings and message parts that you do not specify. The cmdlet shows the next three runs in the time zone of the schedule.
+///
+/// There is no Set-WiberSchedule. To change a schedule, pipe it to this cmdlet with -Force and the new values.
 /// </remarks>
 /// <example>
 /// <code>New-WiberQueue reports
@@ -110,7 +112,13 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [Parameter]
     public SwitchParameter Force { get; set; }
 
+    /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
+    [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
+    public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
+
     internal override bool IsJob => Queue is not null;
+
+    internal override void Begin() => WarnOfTimeout();
 
     internal override void ProcessInput() => Guard(Name, () =>
     {
@@ -153,7 +161,7 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
         OutgoingMessage key = Key is not null || Piped.IsArgument(nameof(Key)) ? specified : piped;
         OutgoingMessage headers = Headers is not null || Piped.IsArgument(nameof(Headers)) ? specified : piped;
         bool isTypeInferred = piped.ContentType is null or "application/json" or "application/octet-stream";
-        return piped with
+        return (piped with
         {
             Payload = payload.Payload,
             IsPayloadNull = payload.IsPayloadNull,
@@ -162,7 +170,7 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
             KeyBytes = key.KeyBytes,
             Headers = headers.Headers,
             HeaderList = headers.HeaderList,
-        };
+        }).WithTypesOf(payload);
     }
 
     private OutgoingMessage? ReadPipedMessage()

@@ -6,6 +6,7 @@ using Wiber.Client.Configuration;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Messages;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Schedules;
 
@@ -157,6 +158,10 @@ public abstract class ScheduleCommand : ClusterCommand
     [ArgumentCompleter(typeof(ScheduleCompleter))]
     [ValidateNotNullOrEmpty]
     public string[] Name { get; set; } = [];
+
+    /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
+    [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
+    public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
 
     internal void ForEach(string operation, bool passThru, Func<ClusterConnection, string, object?> apply)
     {

@@ -5,6 +5,7 @@ using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Diagnostics;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Parameters;
 using Wiber.PowerShell.Pipeline;
 
@@ -136,6 +137,12 @@ public sealed class GetWiberWorkerCommand : WiberCommand
         }
 
         WriteObject(workers.FindAll(worker => pattern.IsMatch(worker.Name)), enumerateCollection: true);
+        int handlers = HandlerList.Find(Session.Id).Count;
+        if (Name is null && (handlers > 0 || workers.Count == 0))
+        {
+            Say($"Get-WiberWorker lists worker services, of which this machine has {workers.Count}. "
+                + $"Get-WiberHandler lists the handlers of this session ({handlers}), and Get-WiberQueue the workers on all machines.");
+        }
     }
 }
 

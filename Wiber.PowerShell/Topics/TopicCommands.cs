@@ -125,6 +125,7 @@ public abstract class TopicSettingsCommand : ClusterCommand
 
     private long? ReadAgeMs(string name, object? argument)
     {
+        AgeTransformationAttribute.RequireClearUnit(argument ?? FindColumn(name));
         TimeSpan? age = argument is null ? ReadColumn<TimeSpan>(name) : DurationTransformationAttribute.Read(argument);
         if (age is null)
         {
@@ -134,7 +135,7 @@ public abstract class TopicSettingsCommand : ClusterCommand
         long ms = (long)age.Value.TotalMilliseconds;
         if (AgeTransformationAttribute.IsAmbiguous(argument ?? FindColumn(name)) && _warned.Add((name, ms)))
         {
-            WriteWarning($"{name} is {Quantity.Time(ms)}, because a number without a unit means seconds. Add a unit, as in '90s' or '7d'.");
+            Advise($"{name} is {Quantity.Time(ms)}, because a number without a unit means seconds. Add a unit, as in '90s' or '7d'.");
         }
 
         return ms;

@@ -40,6 +40,11 @@ internal sealed class CommandRunner(GlobalOptions options, CommandStreams stream
     {
         try
         {
+            foreach (string warning in AmbiguousOptions.Find(context))
+            {
+                streams.Error.WriteLine($"wiber: warning: {warning}");
+            }
+
             int exitCode = await run(context);
             await streams.Output.FlushAsync(CancellationToken.None);
             return context.KafkaLost.IsCancellationRequested ? throw new CommandException(ExitCode.Failed, KafkaLost) : exitCode;
@@ -187,6 +192,7 @@ internal sealed class CommandContext(
             {
                 Token = Arguments.GetValue(options.TokenFile) is { } path ? ApiToken.ReadFile(path) : null,
                 TokenPath = Arguments.GetValue(options.TokenFile),
+                UsesShellRemedies = true,
                 ReportThrottling = text => Error.WriteLine($"wiber: {text}"),
             };
             return HasTimeout ? client with { CallTimeout = Timeout } : client;

@@ -77,6 +77,18 @@ internal static class QuantityRule
         msMax,
         Quantity.Time);
 
+    /// <summary>A time after which data is deleted. A warning about its unit would come too late.</summary>
+    public static Func<ArgumentResult, long?> Retention(string name, long msMax = long.MaxValue) => result =>
+    {
+        if (Quantity.FindAmbiguity(result.Tokens[0].Value) is not { } ambiguity)
+        {
+            return Time(name, msMax)(result);
+        }
+
+        result.AddError($"{name} {ambiguity}");
+        return null;
+    };
+
     /// <summary>A size in bytes, such as 512K or 10G.</summary>
     public static Func<ArgumentResult, long?> Bytes(string name, long bytesMax = long.MaxValue) => result => Limit(
         result,

@@ -176,6 +176,9 @@ internal sealed class Verb(string name, string description, string notes) : Comm
 
     /// <summary>The heading under which <c>wiber --help</c> lists a top-level command.</summary>
     public string? Section { get; set; }
+
+    /// <summary>Whether the command declares, starts or runs jobs, so that --timeout looks like their time limit.</summary>
+    public bool DefinesJobs { get; set; }
 }
 
 /// <summary>Prints the help of a command, and after it the verb's notes and examples.</summary>

@@ -43,7 +43,7 @@ internal static class MessageEnvironment
         Add("KEY_BASE64", message.KeyBytes is { } key ? Convert.ToBase64String(key.Span) : null);
         Add("SENDER", message.Sender);
         Add("RECIPIENT", message.Recipient);
-        Add("CONTENT_TYPE", message.ContentType);
+        Add("CONTENT_TYPE", message.DeclaredType);
         Add("TIMESTAMP", message.Timestamp is { } time ? TimestampConverter.ToText(time) : null);
         Add("IS_NULL", message.IsPayloadNull ? "true" : null);
         foreach (MessageHeader header in message.GetHeaders().Take(HeadersMax))

@@ -18,13 +18,27 @@ internal sealed class PolicyArguments
     private readonly Option<long?> _longestPause = Time("--longest-pause", daysMax: 1, "The maximum backoff. Initially 2h.");
     private readonly Option<long?> _timeLimit = Time("--time-limit", daysMax: 7, "Fail an attempt after this time, or never with 0. Initially 1h.");
 
-    private readonly Option<long?> _retention =
-        Time("--retention", daysMax: 36_500, "Delete done jobs, their IDs and their output at this age, or never with 0. Initially 7d.");
+    private readonly Option<long?> _retention = new("--retention")
+    {
+        Description = "Delete done jobs, their IDs and their output at this age, or never with 0. Initially 7d.",
+        HelpName = "TIME",
+        CustomParser = QuantityRule.Retention("--retention", 36_500 * TimeSpan.MillisecondsPerDay),
+    };
+
+    private readonly Option<long?> _maxRunning = new("--max-running")
+    {
+        Description = "Run at most N jobs at a time across all workers, or any number with 0. Initially 0.",
+        HelpName = "N",
+        CustomParser = NumberRule.Whole("--max-running", 0, int.MaxValue),
+    };
 
     private readonly Option<bool?> _keepOutput = new("--keep-output") { Description = "Store each job's output: true or false. Initially true." };
 
-    public PolicyArguments(Verb verb) =>
-        Array.ForEach<Option>([_attempts, _pause, _longestPause, _timeLimit, _retention, _keepOutput], verb.Options.Add);
+    public PolicyArguments(Verb verb)
+    {
+        verb.DefinesJobs = true;
+        Array.ForEach<Option>([_attempts, _pause, _longestPause, _timeLimit, _retention, _keepOutput, _maxRunning], verb.Options.Add);
+    }
 
     public QueuePolicy Read(ParseResult arguments) => new()
     {
@@ -34,6 +48,7 @@ internal sealed class PolicyArguments
         TimeLimitMs = arguments.GetValue(_timeLimit),
         RetentionMs = arguments.GetValue(_retention),
         KeepOutput = arguments.GetValue(_keepOutput),
+        MaxRunning = (int?)arguments.GetValue(_maxRunning),
     };
 
     private static Option<long?> Time(string name, int daysMax, string description) => new(name)

@@ -19,6 +19,7 @@ internal static class QueueStartVerb
         var verb = new Verb("start", "Start a job, or one job for each line of standard input.", """
             Prints one position per job, with which wiber jobs shows, cancels or waits for it. With --json, prints the results
             of wiber send. A delayed job is postponed until it is due. If a job already has the ID, it keeps its payload and its time.
+            Blank lines are skipped. For a PowerShell handler to receive JSON as an object, add --content-type application/json.
 
             With --wait, prints the jobs' output instead, in input order except for jobs that are retried. It exits with 1 if a job does
             not succeed, or if its kept output is missing or truncated. Ctrl+C ends only the wait.
@@ -35,6 +36,7 @@ internal static class QueueStartVerb
               wiber queue start summary done --after batches/monday
             """);
         Argument<string> name = QueueVerb.AddName(verb);
+        verb.DefinesJobs = true;
         var send = new SendOptions();
         var wait = new Option<bool>("--wait") { Description = "Wait until the jobs have ended, and print their output." };
         var parent = new Option<string?>("--parent")
@@ -121,9 +123,15 @@ internal static class QueueStartVerb
         CommandContext context, WiberClient client, QueueDescription queue, ParentJob? parent, SendOptions send,
         Func<IReadOnlyList<PublishAnswer>, Task> acknowledged)
     {
+        var warned = new HashSet<string>();
         var import = new MessageImport(queue.Topic)
         {
-            Template = send.Template(context.Arguments), Queue = queue, Parent = parent, BinaryRemedy = "specify --content-type"
+            Template = send.Template(context.Arguments),
+            Queue = queue,
+            Parent = parent,
+            BinaryRemedy = "specify --content-type",
+            PlainRemedy = SendOptions.PlainRemedy,
+            Warn = warning => context.Error.Write(warned.Add(warning) ? $"wiber: warning: {warning}{context.Error.NewLine}" : ""),
         };
         if (await SendVerb.ReadSingleAsync(context, send, import) is { } single)
         {

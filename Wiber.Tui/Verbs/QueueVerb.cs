@@ -39,17 +39,26 @@ internal static class QueueVerb
     {
         var verb = new Verb("create", "Declare a queue, and print its policy.", """
             The jobs are stored in a topic of the same name. If that topic exists, its messages neither run nor are deleted unless you
-            specify --run-existing or --retention. Declaring a queue again changes nothing.
+            specify --run-existing or --retention. Declaring a queue again changes nothing, unless you specify --force.
 
             Examples:
               wiber queue create reports
-              wiber queue create videos --attempts 3 --time-limit 6h
+              wiber queue create videos --attempts 3 --time-limit 6h --max-running 4 --force
             """);
         var policy = new PolicyArguments(verb);
         var runExisting = new Option<bool>("--run-existing") { Description = "Run the messages that the topic already has." };
+        var force = new Option<bool>("--force")
+        {
+            Description = "Replace the policy of an existing queue. Omitted values return to their defaults, except for the retention.",
+        };
         verb.Options.Add(runExisting);
-        return BindPolicy(runner, verb, (context, client, name) => client.CreateQueueAsync(
-            name, policy.Read(context.Arguments), context.Arguments.GetValue(runExisting), context.CancellationToken));
+        verb.Options.Add(force);
+        return BindPolicy(runner, verb, (context, client, name) => client.DeclareQueueAsync(
+            name,
+            policy.Read(context.Arguments),
+            context.Arguments.GetValue(runExisting),
+            context.Arguments.GetValue(force),
+            context.CancellationToken));
     }
 
     private static Verb CreateSet(CommandRunner runner)
@@ -70,7 +79,7 @@ internal static class QueueVerb
     {
         var verb = new Verb("show", "Print the policy of a queue.", """
             With --json: {"queue", "topic", "policy": {"attempts", "pauseMs", "pauseMsMax", "timeLimitMs", "retentionMs", "keepOutput"}}.
-            A paused queue also has "paused": true.
+            A limited queue's policy also has "maxRunning", and a paused queue has "paused": true.
 
             Examples:
               wiber queue show reports
@@ -93,6 +102,7 @@ internal static class QueueVerb
               wiber queue run reports --parallel 4 --stdin -- python3 export.py
             """);
         Argument<string> name = AddName(verb);
+        verb.DefinesJobs = true;
         var program = new ProgramArguments();
         var membership = new ConsumerArguments();
         var retries = new RetryArguments();
@@ -147,6 +157,7 @@ internal static class QueueVerb
             ("unfinished and dead jobs", "never expire"),
             ("done jobs", policy.RetentionMs > 0 ? $"kept for {Time(policy.RetentionMs)}, with their IDs and records" : "no age limit"),
             ("output", policy.KeepOutput == true ? "kept" : "not kept"),
+            .. policy.MaxRunning is { } limit ? [("running jobs", $"at most {limit}")] : Array.Empty<(string, string)>(),
             .. queue.Paused
                 ? [("state", $"paused; resume it with wiber groups resume {ShellQuote.Sh(queue.Queue)}")]
                 : Array.Empty<(string, string)>(),

@@ -99,6 +99,7 @@ internal static class ScheduleVerb
         };
         var paused = new Option<bool>("--paused") { Description = "Create the schedule paused." };
         var force = new Option<bool>("--force") { Description = "Replace a schedule that has the same name and other settings." };
+        verb.DefinesJobs = true;
         var send = new SendOptions();
         Array.ForEach<Argument>([name, cron, topic, text], verb.Arguments.Add);
         Array.ForEach<Option>([isQueue, zone, missed, skip, send.Key, send.ContentType, send.Headers, paused, force], verb.Options.Add);

@@ -11,6 +11,8 @@ namespace Wiber.Tui.Verbs;
 /// <summary>The arguments and options of <c>wiber send</c>, and the message they describe.</summary>
 internal sealed class SendOptions
 {
+    public const string PlainRemedy = "; if each line is itself a payload, replace --ndjson with --content-type application/json";
+
     public Argument<string> Topic { get; } = new("TOPIC")
     {
         Description = "The topic. The first message creates it.",

@@ -80,6 +80,7 @@ internal static class SendVerb
             Template = template,
             Acks = options.ReadAcks(context.Arguments),
             Partition = context.Arguments.GetValue(options.Partition),
+            PlainRemedy = SendOptions.PlainRemedy,
             BinaryRemedy = "specify --content-type",
         };
         OutgoingMessage? single = await ReadSingleAsync(context, options, import);

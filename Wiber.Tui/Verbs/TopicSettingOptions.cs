@@ -14,7 +14,7 @@ internal sealed class TopicSettingOptions
     private readonly Option<long?> _age = Quantity(
         "--retention-age",
         "TIME",
-            "Delete messages older than this, such as 90s, 12h or 7d. 0 means no limit.", QuantityRule.Time("--retention-age"));
+            "Delete messages older than this, such as 90s, 12h or 7d. 0 means no limit.", QuantityRule.Retention("--retention-age"));
 
     private readonly Option<long?> _bytes = Quantity(
         "--retention-bytes",
@@ -50,13 +50,13 @@ internal sealed class TopicSettingOptions
         "--tombstone-retention",
         "TIME",
         "In a compacted topic, keep tombstones for at least this long. Default: 1d.",
-        QuantityRule.Time("--tombstone-retention"));
+        QuantityRule.Retention("--tombstone-retention"));
 
     private readonly Option<long?> _compactionLag = Quantity(
         "--compaction-lag",
         "TIME",
         "In a compacted topic, keep every message for at least this long. Default: 0.",
-        QuantityRule.Time("--compaction-lag"));
+        QuantityRule.Retention("--compaction-lag"));
 
     private readonly Option<string?> _keyHash = new("--key-hash")
     {

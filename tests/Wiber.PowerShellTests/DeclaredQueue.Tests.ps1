@@ -202,8 +202,8 @@ Describe 'A declared queue' {
         }.ToString()
         $null = Register-WiberHandler $queue -FilePath 'job [1].ps1'
         @{ client = '$(exit 1)'; Force = 'False'; WhatIf = $true; ErrorAction = 'Ignore' }, @{ Days = '2'; Force = $true; More = @{ a = 1 } }, '-Force' |
-            Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 |
-            Should -Be '$(exit 1)|7|False||False|Continue', '|2|True|1|False|Continue', '-Force|7|False||False|Continue'
+            Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 3>$null |
+            Should -Be '$(exit 1)|7|False||True|Continue', '|2|True|1|False|Continue', '-Force|7|False||False|Continue'
         { Register-WiberHandler $queue -FilePath missing.ps1 -ErrorAction Stop } | Should -Throw '*not an existing*'
     }
 

@@ -42,10 +42,12 @@ public sealed class JobOutput
     internal bool HasObjects => ContentType is PowerShellType or CompressedPowerShellType;
 
     /// <summary>
-    /// Returns the output for display: PowerShell objects as their worker described them, and binary output in base64.
+    /// Returns the output for display: PowerShell objects as their worker described them, a handler's result as JSON, and
+    /// binary output in base64.
     /// </summary>
     public string GetText() =>
         !IsText ? Convert.ToBase64String(Payload.Span)
+        : JobResultFormat.Read(this) is { } result ? result.Value.GetRawText()
         : HasObjects && Payload.Span.IndexOf((byte)0) is >= 0 and var end ? Encoding.UTF8.GetString(Payload.Span[..end])
         : Encoding.UTF8.GetString(Payload.Span);
 

@@ -34,6 +34,10 @@ public sealed record QueuePolicy
     /// <summary>Gets a value indicating whether workers store each job's output. The default is true.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? KeepOutput { get; init; }
+
+    /// <summary>Gets the maximum number of running jobs across all workers, or 0 for no limit, which is the default.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? MaxRunning { get; init; }
 }
 
 /// <summary>Describes a declared queue.</summary>
@@ -45,7 +49,7 @@ public sealed record QueueDescription
     /// <summary>Gets the topic of its jobs. It has the queue's name, unless the queue read another topic before it got a policy.</summary>
     public required string Topic { get; init; }
 
-    /// <summary>Gets the policy, in which no value is null.</summary>
+    /// <summary>Gets the policy, in which no value is null, except for a running limit that is not set.</summary>
     public required QueuePolicy Policy { get; init; }
 
     /// <summary>Gets a value indicating whether the queue is paused.</summary>

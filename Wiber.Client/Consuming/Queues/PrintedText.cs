@@ -9,6 +9,8 @@ namespace Wiber.Client.Consuming.Queues;
 /// <summary>The text that an attempt has printed: always its end, and with kept output also its start. Thread-safe.</summary>
 internal sealed class PrintedText(bool keepsStart)
 {
+    private const int TraceCharsMax = 64 * 1024;
+
     private readonly LastText _end = new();
     private readonly StringBuilder _start = new();
     private bool _isTruncated;
@@ -31,14 +33,17 @@ internal sealed class PrintedText(bool keepsStart)
     }
 
     /// <summary>Returns as much of the start as a job can store, in UTF-8.</summary>
-    public (ReadOnlyMemory<byte> Payload, bool IsTruncated) Encode()
+    /// <param name="trace">The text of an exception, for which the start leaves space.</param>
+    public (ReadOnlyMemory<byte> Payload, bool IsTruncated) Encode(string trace = "")
     {
+        byte[] end = Encoding.UTF8.GetBytes(PlainText.Of(JobError.TakeStart(trace, TraceCharsMax)));
         lock (_start)
         {
             string text = PlainText.Of(_start.ToString());
-            byte[] bytes = new byte[Math.Min(Encoding.UTF8.GetByteCount(text), JobOutput.BytesMax)];
-            OperationStatus status = Utf8.FromUtf16(text, bytes, out _, out int written);
-            return (bytes.AsMemory(0, written), _isTruncated || status != OperationStatus.Done);
+            byte[] bytes = new byte[Math.Min(Encoding.UTF8.GetByteCount(text), JobOutput.BytesMax - end.Length) + end.Length];
+            OperationStatus status = Utf8.FromUtf16(text, bytes.AsSpan(..^end.Length), out _, out int written);
+            end.CopyTo(bytes, written);
+            return (bytes.AsMemory(0, written + end.Length), _isTruncated || status != OperationStatus.Done);
         }
     }
 }

@@ -312,6 +312,7 @@ internal sealed class QueueWorker(
         running.End();
         error = error with { Reason = PlainText.Of(running.PermanentError ?? error.Reason) };
         string lastError = JobError.Compose(error.Reason, error.Location, running.Tail);
+        running.Trace = error.Trace;
         await RecordFailureAsync(running, cancellationToken).ConfigureAwait(false);
         FailedJob? outcome = null;
         try

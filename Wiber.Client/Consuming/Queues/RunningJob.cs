@@ -44,6 +44,9 @@ internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
 
     public string? PermanentError { get; private set; }
 
+    /// <summary>The exception that ended the attempt, with which its record ends; or null.</summary>
+    public string? Trace { get; set; }
+
     /// <inheritdoc cref="PrintedText.Tail"/>
     public string Tail => _printed?.Tail ?? "";
 
@@ -130,7 +133,9 @@ internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
     {
         TimeSpan elapsed = job.Session.Time.GetElapsedTime(StartedAt);
         (ReadOnlyMemory<byte> payload, bool isTruncated) =
-            _output is { } set ? (set.Content.Payload, set.IsTruncated) : _printed?.Encode() ?? default;
+            _output is { } set ? (set.Content.Payload, set.IsTruncated)
+            : Trace is null ? _printed?.Encode() ?? default
+            : (_printed ?? new PrintedText(keepsStart: false)).Encode(Trace);
         return new JobOutput
         {
             Job = job.ToRange(),

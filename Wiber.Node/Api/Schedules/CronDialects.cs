@@ -1,7 +1,8 @@
 namespace Wiber.Node.Api.Schedules;
 
 /// <summary>
-/// Recognizes valid expressions that have another meaning in Quartz or AWS. Both require a <c>?</c> as the day or the weekday.
+/// Recognizes valid expressions that have another meaning in Unix cron, Quartz or AWS. The last two require a <c>?</c> as
+/// the day or the weekday.
 /// </summary>
 internal static class CronDialects
 {
@@ -14,6 +15,9 @@ internal static class CronDialects
             $"\"{cron}\" starts with the second here, but in AWS it starts with the minute and ends with the year; "
             + $"for that meaning, use \"{string.Join(' ', fields[..^1])}\"" + (HasNumber(fields[^2]) ? $". Also, {Weekdays}" : ""),
         [.., "?", _, var weekday] when HasNumber(weekday) => $"in \"{cron}\", {Weekdays}",
+        [.., _, [not ('*' or '?'), ..] day, _, [not ('*' or '?'), ..] weekday] =>
+            $"\"{cron}\" runs only if both the day {day} and the weekday {weekday} match, but in Unix cron either is enough; "
+            + "for that meaning, create two schedules",
         _ => null,
     };
 

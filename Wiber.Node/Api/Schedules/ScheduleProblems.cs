@@ -20,7 +20,7 @@ internal static class ScheduleProblems
         StatusCodes.Status409Conflict,
         ProblemCode.ScheduleExists,
         isVisible
-            ? $"schedule \"{name}\" exists with other settings; replace it (--force), or choose another name"
+            ? $"schedule \"{name}\" exists with other settings; {Client.Api.Remedies.ReplaceSchedule}, or choose another name"
             : $"the schedule name \"{name}\" is taken; choose another name"));
 
     public static ProblemException OwnerHasNoAccess(string name, string owner) => new(Problem.InvalidArgument(

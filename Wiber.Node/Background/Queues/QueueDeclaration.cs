@@ -25,6 +25,9 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
     /// <summary>The requested retention. With null, an existing topic deletes no more than before.</summary>
     public long? RetentionMs { get; init; }
 
+    /// <summary>The requested limit of running jobs, or null to keep it.</summary>
+    public int? MaxRunning { get; init; }
+
     /// <summary>Whether a new queue runs the messages that its topic already has.</summary>
     public bool RunsExisting { get; init; }
 
@@ -90,6 +93,14 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
         foreach (QueueStep step in Propose(declare, PlanTopics(new QueueTopics(policy.Topic))))
         {
             yield return step;
+        }
+
+        // The limit is last, because it would create the queue of a rejected declaration.
+        if (TopicFailure is null && Status == GroupStatus.Steered && MaxRunning is { } count && count != broker.Groups.FindMaxRunning(queue))
+        {
+            var limit = new QueueStep.Propose(new LimitQueue(queue, count));
+            yield return limit;
+            Status = limit.Outcome!.Group!.Status;
         }
 
         Warning = RunsExisting && read.Length > 0

@@ -24,6 +24,8 @@ internal sealed partial class ConsumerGroups
 
     public bool IsPaused(string group) => Read(_ => _table.Find(group)?.IsPaused == true);
 
+    public int FindMaxRunning(string queue) => Read(_ => _table.Find(queue)?.Queue?.MaxRunning ?? 0);
+
     /// <summary>The queues with letters from before cluster version 8, by name, each with the number of dead jobs that it forgot.</summary>
     public (string Queue, long ForgottenCount, OldLetters[] Letters)[] ListOldLetters() => Read(_ => _table.Queues
         .Select(each => (each.Name, each.Queue!.DeadCount, Letters: each.Queue.ListOldLetters().ToArray()))

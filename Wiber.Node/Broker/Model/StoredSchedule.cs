@@ -176,9 +176,13 @@ internal sealed record ScheduleDefinition(string Cron, string TimeZone, MissedRu
         writer.Write(Owner);
     }
 
-    /// <summary>Ignores the order of headers and JSON properties, because a hash table has another one in each process.</summary>
+    /// <summary>
+    /// Ignores the order of headers and JSON properties, because a hash table has another one in each process, and the types of the
+    /// payload, which older clients do not send.
+    /// </summary>
     private static bool AreEquivalent(in MessageView left, in MessageView right) =>
-        left.Fields == right.Fields && left.IsPayloadNull == right.IsPayloadNull && left.Key.SequenceEqual(right.Key)
+        (left.Fields | MessageFields.Headers) == (right.Fields | MessageFields.Headers)
+        && left.IsPayloadNull == right.IsPayloadNull && left.Key.SequenceEqual(right.Key)
         && left.Sender.SequenceEqual(right.Sender) && left.Recipient.SequenceEqual(right.Recipient)
         && left.ContentType.SequenceEqual(right.ContentType) && SortHeaders(left.Headers).SequenceEqual(SortHeaders(right.Headers))
         && JsonEquivalence.Holds(left.Payload.ToArray(), right.Payload.ToArray());
@@ -189,7 +193,10 @@ internal sealed record ScheduleDefinition(string Cron, string TimeZone, MissedRu
         var headers = new List<(string Name, string? Value)>();
         while (reader.MoveNext())
         {
-            headers.Add((Convert.ToHexString(reader.Name), reader.IsNull ? null : Convert.ToHexString(reader.Value)));
+            if (!System.Text.Ascii.Equals(reader.Name, PayloadTypes.Header))
+            {
+                headers.Add((Convert.ToHexString(reader.Name), reader.IsNull ? null : Convert.ToHexString(reader.Value)));
+            }
         }
 
         return headers.OrderBy(each => each.Name, StringComparer.Ordinal);

@@ -75,7 +75,7 @@ public sealed class ObjectWriterTests
     private static string Write(object value, out string? cut, int dataDepth = ObjectWriter.DepthMax, int objectDepth = 2)
     {
         var writer = new ObjectWriter(dataDepth, objectDepth);
-        string json = Encoding.UTF8.GetString(writer.Write(value));
+        string json = Encoding.UTF8.GetString(writer.Write(value).Json);
         cut = writer.FirstCut;
         return json;
     }

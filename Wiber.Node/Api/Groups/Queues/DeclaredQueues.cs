@@ -1,3 +1,4 @@
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 using Wiber.Node.Api.Admission;
@@ -27,6 +28,7 @@ internal static class DeclaredQueues
                 TimeLimitMs = policy.TimeLimitMs,
                 RetentionMs = broker.FindConfig(policy.Topic)?.RetentionMs ?? 0,
                 KeepOutput = policy.KeepsOutput,
+                MaxRunning = broker.Groups.FindMaxRunning(queue) is > 0 and int limit ? limit : null,
             },
         };
 
@@ -42,13 +44,13 @@ internal static class DeclaredQueues
         string? nearest = Spelling.FindNearest(
             queue, broker.Groups.ListDeclared().Select(each => each.Queue).Where(name => caller.May(ClientAction.DescribeGroup, name)));
         string detail = broker.Groups.TryFindJobs(queue, _ => true, out _)
-            ? $"queue \"{queue}\" has no policy; give it one with wiber queue set or Set-WiberQueue"
-            : nearest is null ? $"queue \"{queue}\" does not exist; declare it with wiber queue create or New-WiberQueue"
+            ? $"queue \"{queue}\" has no policy; {Remedies.SetPolicy}"
+            : nearest is null ? $"queue \"{queue}\" does not exist; {Remedies.DeclareQueue}"
             : $"queue \"{queue}\" does not exist; did you mean \"{nearest}\"?";
         return new ProblemException(GroupProblems.Of(GroupStatus.UnknownGroup, queue) with { Detail = detail });
     }
 
-    /// <summary>Applies the values of a request, other than the retention.</summary>
+    /// <summary>Applies the values of a request, other than the retention and the running limit.</summary>
     /// <exception cref="ProblemException">A value is out of range.</exception>
     public static StoredPolicy Merge(StoredPolicy policy, QueuePolicy changes)
     {

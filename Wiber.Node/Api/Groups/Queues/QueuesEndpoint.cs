@@ -10,6 +10,7 @@ using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Queues;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
@@ -34,15 +35,24 @@ internal sealed class QueuesEndpoint(
 
     public Task HandleDeclareAsync(HttpContext context)
     {
-        Query.AllowOnly(context.Request, "from");
+        Query.AllowOnly(context.Request, "from", "replace");
+        bool replaces = Query.Choice(context.Request, "replace", "false", "true") == "true";
         bool runsExisting = Query.Text(context.Request, "from") is not null && Query.Choice(context.Request, "from", "latest", "earliest") == "earliest";
         return ChangeAsync(context, async (caller, queue, wanted) =>
         {
             if (broker.Groups.FindPolicy(queue) is { } known)
             {
-                bool differs = DeclaredQueues.Merge(known, wanted) != known
-                    || (wanted.RetentionMs is { } ms && ms != broker.FindConfig(known.Topic)?.RetentionMs);
-                return differs ? $"queue {queue} already exists and keeps its policy; change it with wiber queue set or Set-WiberQueue"
+                StoredPolicy basis = replaces ? StoredPolicy.CreateDefault(known.Topic) : known;
+                int? limit = wanted.MaxRunning ?? (replaces ? 0 : null);
+                bool differs = DeclaredQueues.Merge(basis, wanted) != known
+                    || (wanted.RetentionMs is { } ms && ms != broker.FindConfig(known.Topic)?.RetentionMs)
+                    || (limit is not null && limit != broker.Groups.FindMaxRunning(queue));
+                if (differs && replaces)
+                {
+                    await DeclareAsync(caller, queue, wanted with { MaxRunning = limit }, runsExisting: false, basis);
+                }
+
+                return differs && !replaces ? $"queue {queue} already exists and keeps its policy; {Remedies.ReplacePolicy}"
                     : runsExisting ? $"queue {queue} already exists and keeps its position; to run earlier messages, reset the queue"
                     : null;
             }
@@ -102,16 +112,23 @@ internal sealed class QueuesEndpoint(
     {
         QueuePolicy wanted = await SmallBody.ReadAsync(context.Request, GroupsJsonContext.Default.QueuePolicy, GroupProblems.Invalid);
         leadership.Require(context.Request);
+
+        // A new leader may not have applied the policy that the request is compared with.
+        await gate.ConfirmTermAsync(context.RequestAborted);
         string? warning = await topics.RunExclusiveAsync(
             () => change(Caller.Of(context.Request), GroupPath.Group(context), wanted), context.RequestAborted);
         await WriteAsync(context, await FindAsync(context) with { Warning = warning });
     }
 
-    private async Task<string?> DeclareAsync(Caller caller, string queue, QueuePolicy wanted, bool runsExisting)
+    /// <summary>The omitted values are those of <paramref name="basis"/>, or without it the queue's current ones.</summary>
+    private async Task<string?> DeclareAsync(
+        Caller caller, string queue, QueuePolicy wanted, bool runsExisting, StoredPolicy? basis = null)
     {
+        GroupProblems.RequireRange(wanted.MaxRunning, "maxRunning", 0, QueueLimits.JobsPerQueue);
         GroupProblems.RequireRange(wanted.RetentionMs, "retentionMs", 0, QueueDeclaration.RetentionMsMax);
-        var declaration = new QueueDeclaration(broker, queue, policy => DeclaredQueues.Merge(policy, wanted))
+        var declaration = new QueueDeclaration(broker, queue, policy => DeclaredQueues.Merge(basis ?? policy, wanted))
         {
+            MaxRunning = wanted.MaxRunning,
             RetentionMs = wanted.RetentionMs,
             RunsExisting = runsExisting,
         };

@@ -18,6 +18,10 @@ export function sizeText(bytes) {
  * @param {string} text
  */
 export function parseTime(text) {
+  if (/^\s*[1-9]\d*\s*M\s*$/.test(text)) {
+    throw new Error(`“${text.trim()}” could mean minutes or months: enter m for minutes, or a number of days such as 30d`);
+  }
+
   return parse(text, times, 'enter a number followed by ms, s, m, h or d, such as 7d');
 }
 

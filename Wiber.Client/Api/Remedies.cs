@@ -1,0 +1,36 @@
+using System.Text.RegularExpressions;
+
+namespace Wiber.Client.Api;
+
+/// <summary>
+/// The parts of errors and warnings that name commands. A node cannot know its caller's language, so it names those of the CLI and
+/// the module, and the client replaces them for a .NET application.
+/// </summary>
+internal static partial class Remedies
+{
+    public const string DeclareQueue = "declare it with wiber queue create or New-WiberQueue";
+    public const string SetPolicy = "give it one with wiber queue set or Set-WiberQueue";
+    public const string ReplacePolicy = "change it with wiber queue set or Set-WiberQueue, or replace it with --force or -Force";
+    public const string ChangeTimeLimit = "change it with Set-WiberQueue -TimeLimit or wiber queue set --time-limit";
+    public const string ReplaceSchedule = "replace it with --force or -Force";
+
+    private static readonly (string Shell, string Library)[] Replacements =
+    [
+        (DeclareQueue, "declare it with CreateQueueAsync, or with AddQueue in a host"),
+        (SetPolicy, "give it one with AlterQueueAsync, or with AddQueue in a host"),
+        (ReplacePolicy, "change it with AlterQueueAsync, or declare it with AddQueue in a host"),
+        (ChangeTimeLimit, "change the queue's QueuePolicy.TimeLimitMs"),
+        (ReplaceSchedule, "replace it with ScheduleOptions.Replace, or declare it with AddSchedule in a host"),
+    ];
+
+    /// <summary>Returns a text with the remedies of the front end that a client belongs to.</summary>
+    public static string For(WiberClientOptions client, string text) => client.UsesShellRemedies
+        ? text
+        : TopicCommand().Replace(
+            Replacements.Aggregate(text, (result, each) => result.Replace(each.Shell, each.Library, StringComparison.Ordinal)),
+            command => $" with {(command.Groups[1].Value == "create" ? "Create" : "Alter")}TopicAsync"
+                + (command.Groups[2].Success ? " and TopicSettings.CleanupPolicy" : ""));
+
+    [GeneratedRegex(@" with: wiber topics (create|alter) \S+( --compact)?")]
+    private static partial Regex TopicCommand();
+}

@@ -1,0 +1,275 @@
+# What a job's sender passes is what its handler receives. Anything else is rejected, or causes a warning.
+
+BeforeAll {
+    Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
+    Import-Module (Get-ModulePath) -Global
+    $global:ProgressPreference = 'SilentlyContinue'
+    $cluster = Start-WiberCluster -Ephemeral -Nodes 1 -Kafka -Timeout 60 -PassThru -ErrorAction Stop
+    Push-Location $TestDrive
+
+    function Invoke-Cli {
+        $program, $first = Get-CliCommand
+        $arguments = @($first | Where-Object { $_ }) + @('--config', $cluster.Config) + $args
+        if ($MyInvocation.ExpectingInput) { $input | & $program @arguments } else { & $program @arguments }
+    }
+}
+
+AfterAll {
+    Pop-Location
+    Stop-ScenarioCluster $cluster
+}
+
+Describe 'The same values' -Tag NotOnWine {
+    It 'arrive from five senders at three kinds of handlers' -Skip:($IsWindows -or -not $env:WIBER_VALUE_SERVICE) {
+        $text = '2020-01-02T03:04:05Z'
+        $values = [pscustomobject] @{
+            Name = 'Zoë'; Big = 9007199254740993; Flag = $true; When = [datetime]::new(2020, 1, 2, 3, 4, 5, [DateTimeKind]::Utc)
+            Span = New-TimeSpan -Minutes 90; Text = $text; Map = @{ a = 1 }
+        }
+        $json = "{`"Name`":`"Zoë`",`"Big`":9007199254740993,`"Flag`":true,`"When`":`"$text`",`"Span`":`"01:30:00`",`"Text`":`"$text`",`"Map`":{`"a`":1}}"
+        $handlers = 'powershell', 'program', 'csharp'
+        $uri = (Get-WiberNode).Uri
+        foreach ($handler in $handlers) {
+            $null = New-WiberQueue "$handler.object" -Attempts 1
+            $null = New-WiberQueue "$handler.text" -Attempts 1
+            $null = Start-WiberJob "$handler.object" $values -Key powershell
+            $null = Start-WiberJob "$handler.text" $text -Key powershell
+            $null = Invoke-Cli queue start "$handler.object" $json --content-type application/json --key cli
+            $null = Invoke-Cli queue start "$handler.text" $text --key cli
+            $null = Invoke-Cli send "$handler.object" $json --content-type application/json --key kafka --kafka $cluster.Kafka
+            $null = Invoke-Cli send "$handler.text" $text --key kafka --kafka $cluster.Kafka
+            foreach ($post in @{ object = $json; text = "`"$text`"" }.GetEnumerator()) {
+                $null = Invoke-RestMethod -NoProxy -Method Post "${uri}v1/queues/$handler.$($post.Key)/jobs" `
+                    -ContentType 'application/json; charset=utf-8' -Body "{`"key`":`"http`",`"payload`":$($post.Value)}"
+            }
+        }
+
+        $program, $first = Get-CliCommand
+        $workers = foreach ($kind in 'object', 'text') {
+            $null = Register-WiberHandler "powershell.$kind" { $_.Payload }
+            Start-Process $program -PassThru -RedirectStandardError "$kind.log" -RedirectStandardOutput "$kind.out" -ArgumentList (
+                "$first queue run program.$kind --stdin -n 5 --config `"$($cluster.Config)`" -- cat")
+        }
+        $start = [Diagnostics.ProcessStartInfo]::new('dotnet', [string[]] (@($env:WIBER_VALUE_SERVICE, "$uri") + $handlers))
+        $start.RedirectStandardInput = $true
+        $service = [Diagnostics.Process]::Start($start)
+        try {
+            $received = foreach ($handler in $handlers) {
+                foreach ($kind in 'object', 'text') {
+                    Wait-Until { @(Get-WiberJob "$handler.$kind" -State Done, Dead).Count -eq 5 } -For "the jobs of $handler.$kind"
+                    Get-WiberJob "$handler.$kind" -State Done, Dead | ForEach-Object {
+                        @{ Handler = $handler; Kind = $kind; Sender = $_.Key ?? $_.Id; Value = $_ | Receive-WiberJob -ErrorAction Stop }
+                    }
+                }
+            }
+        }
+        finally {
+            $service.StandardInput.Close()
+            $service.WaitForExit()
+            $workers | Stop-Process -ErrorAction Ignore
+            Get-WiberHandler | Unregister-WiberHandler
+        }
+
+        foreach ($each in $received) {
+            $because = "$($each.Sender) sent it to $($each.Handler)"
+            $value = $each.Value
+            if ($each.Kind -eq 'text') {
+                $value | Should -BeOfType string -Because $because
+                $value | Should -BeExactly ($each.Handler -eq 'program' -and $each.Sender -eq 'csharp' ? "`"$text`"" : $text) -Because $because
+            }
+            elseif ($each.Handler -eq 'program') {
+                $value.Replace('\u00EB', 'ë') | Should -Be $json -Because $because
+            }
+            else {
+                $isTyped = $each.Handler -eq 'csharp' -or $each.Sender -in 'powershell', 'csharp'
+                "$($value.Name) $($value.Big) $($value.Flag) $($value.Map.a)" | Should -BeExactly 'Zoë 9007199254740993 True 1' -Because $because
+                $value.When, $value.Span, $value.Text | ForEach-Object { $_.GetType().Name } |
+                    Should -Be ($isTyped ? 'DateTime', 'TimeSpan', 'String' : 'String', 'String', 'String') -Because $because
+                $value.When | Should -Be ($isTyped ? $values.When : $text) -Because $because
+                $value.Map -is [hashtable] | Should -Be $isTyped -Because $because
+            }
+        }
+
+        $received.Count | Should -Be 30
+    }
+}
+
+Describe 'A job' {
+    BeforeEach {
+        $queue = "q$((New-Guid).ToString('n'))"
+        $null = New-WiberQueue $queue -Attempts 1
+    }
+
+    AfterEach {
+        Get-WiberHandler | Unregister-WiberHandler
+    }
+
+    It 'keeps the type of <Expected>, alone and in an array' -ForEach @(
+        @{ Value = [datetime] '2020-01-02 03:04:05.678'; Expected = 'DateTime' }
+        @{ Value = [datetimeoffset] '2020-01-02T03:04:05+02:00'; Expected = 'DateTimeOffset' }
+        @{ Value = [dateonly] '2020-01-02'; Expected = 'DateOnly' }
+        @{ Value = [timeonly] '03:04'; Expected = 'TimeOnly' }
+        @{ Value = [timespan] '-1.02:03:04'; Expected = 'TimeSpan' }
+        @{ Value = [guid] '9284ac81-fc77-47e7-86b1-a2c0156d4c3d'; Expected = 'Guid' }
+        @{ Value = [version] '1.10'; Expected = 'Version' }
+        @{ Value = [uri] 'https://example.com/a?b'; Expected = 'Uri' }
+    ) {
+        $null = Register-WiberHandler $queue { $_.Payload | ForEach-Object { "$($_.GetType().Name) $($_ -eq $using:Value)" } }
+        $Value, @(1, $Value, $Value, 'x') | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 | Select-Object -Index 0, 2, 3, 4 |
+            Should -Be "$Expected True", "$Expected True", "$Expected True", 'String False'
+    }
+
+    It 'formats a date as it was stored, unless the script specifies a format' {
+        $null = Register-WiberHandler $queue { $day = $_.Payload.Day; $day.ToString(); '{0} {0:yyyy}' -f $day; $day.ToString('MM'); "$($_.Payload)" }
+        Start-WiberJob $queue ([pscustomobject] @{ Day = [datetime] '2020-01-02' }) | Receive-WiberJob -Wait -Timeout 60 |
+            Should -Be '2020-01-02T00:00:00', '2020-01-02T00:00:00 2020', '01', '@{Day=2020-01-02T00:00:00}'
+    }
+
+    It 'passes a hashtable that also works like an object' {
+        $null = Register-WiberHandler $queue {
+            $table = $_.Payload
+            $table['z'], $table.Z, $table.ContainsKey('A'), $table.Count, "$($table.Keys)", "$($table.psobject.Properties.Name)", "$table" -join '|'
+            $table | & { param([Parameter(ValueFromPipelineByPropertyName)] $A) process { $A } }
+            & { param($A) $A } @table
+            $table.A = 3
+            ($table | ConvertTo-Csv) + ($table | ConvertTo-Json -Compress) -join ' '
+        }
+        Start-WiberJob $queue ([ordered] @{ Z = 1; M = 'x'; A = 2 }) | Receive-WiberJob -Wait -Timeout 60 |
+            Should -Be '1|1|True|3|Z M A|Z M A|@{Z=1; M=x; A=2}', 2, 2, '"Z","M","A" "1","x","3" {"Z":1,"M":"x","A":3}'
+    }
+
+    It 'ignores types that do not fit the payload: <_>' -ForEach '{', '{"a":"DateTime"}', '[[]]', '{"a":{"":7}}' {
+        $null = Register-WiberHandler $queue { $_.Payload.a }
+        Send-WiberMessage $queue @{ a = 'text' } -Headers @{ 'wiber-types' = $_ } -PassThru | Receive-WiberJob $queue -Wait -Timeout 60 |
+            Should -Be text
+    }
+
+    It 'keeps the dates of a long list in which some are missing' {
+        $null = Register-WiberHandler $queue { @($_.Payload.Day | Where-Object { $_ -is [datetime] }).Count }
+        Start-WiberJob $queue (1..2000).ForEach({ [pscustomobject] @{ Day = $_ % 2 ? (Get-Date) : $null } }) |
+            Receive-WiberJob -Wait -Timeout 60 | Should -Be 1000
+    }
+
+    It 'warns if its handler reads JSON as text, but not if it parses it: <Block>' -ForEach @(
+        @{ Block = { $_.Payload.Name }; Headers = @{}; Output = $null; Warnings = 1 }
+        @{ Block = { ($_.Payload | ConvertFrom-Json).Name }; Headers = @{}; Output = 'ana'; Warnings = 0 }
+        @{ Block = { ($_.Payload | ConvertFrom-Json).Name }; Headers = @{ 'content-type' = 'application/json' }; Output = 'ana'; Warnings = 0 }
+    ) {
+        $null = Register-WiberHandler $queue $Block
+        Send-WiberMessage $queue '{"Name":"ana"}' -Headers $Headers -PassThru |
+            Receive-WiberJob $queue -Wait -Timeout 60 -WarningVariable warned 3>$null | Should -Be $Output
+        @($warned -match 'application/json').Count | Should -Be $Warnings
+    }
+
+    It 'is a dry run of a script that supports WhatIf, and does not run another script' -ForEach @(
+        @{ Binding = 'SupportsShouldProcess'; State = 'Done' }
+        @{ Binding = ''; State = 'Dead' }
+    ) {
+        $file = New-Item "$queue.log"
+        Set-Content clean.ps1 "[CmdletBinding($Binding)] param([string] `$Path) Remove-Item `$Path"
+        $null = Register-WiberHandler $queue -FilePath clean.ps1
+        $jobs = @{ Path = "$file"; WhatIf = $true }, [pscustomobject] @{ Path = "$file"; WhatIf = 'yes' } | Start-WiberJob $queue
+        ($jobs | Wait-WiberJob -Timeout 60).State | Should -Be $State, $State
+        $file | Should -Exist
+        (Start-WiberJob $queue @{ Path = "$file"; WhatIf = $false } | Wait-WiberJob -Timeout 60).State | Should -Be Done
+        $file | Should -Not -Exist
+    }
+
+    It 'reports an argument that its script does not receive: <Expected>' -ForEach @(
+        @{ Payload = @{ Path = 'a'; Colour = 'red' }; Expected = 'parameters: Colour$' }
+        @{ Payload = [pscustomobject] @{ Path = 'a'; Date = 'x'; 'First Name' = 'b' }; Expected = 'parameters: First Name \(did you mean FirstName' }
+        @{ Payload = [pscustomobject] @{ FirstName = 'a'; Date = 'x'; Debug = 'x' }; Expected = '^$' }
+    ) {
+        Set-Content job.ps1 'param($Path, $FirstName)'
+        $null = Register-WiberHandler $queue -FilePath job.ps1
+        $Payload, $Payload | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 -WarningVariable warned 3>$null
+        "$warned" | Should -Match $Expected
+        "$((Get-WiberHandler $queue).Warnings)" | Should -Be "$warned"
+        $warned.Count | Should -BeLessThan 2
+    }
+
+    It 'keeps the defaults of a script for empty cells' {
+        Set-Content job.ps1 'param([int] $Days = 30, [bool] $Keep = $true, $Size = 5, [string] $Note = "x") "$Days|$Keep|$Size|$Note"'
+        $null = Register-WiberHandler $queue -FilePath job.ps1
+        'Name,Days,Keep,Size,Note', 'a,,,,', 'b,0,false,0,y' | ConvertFrom-Csv | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 |
+            Should -Be '30|True|5|', '0|False|0|y'
+    }
+
+    It 'is started for the same rows of a file in <Encoding>, whatever its blank lines' -ForEach @(
+        @{ Encoding = 'utf8BOM' }, @{ Encoding = 'unicode' }, @{ Encoding = 'utf8NoBOM' }
+    ) {
+        Set-Content list.txt "`r`nZoë`r`n `r`n`r`nben`r`n`r`n" -Encoding $Encoding -NoNewline
+        Set-Content list.csv "Name,City`r`nZoë,x`r`n,`r`n`r`n , `r`nben,y`r`n`r`n" -Encoding $Encoding -NoNewline
+        (Get-Content list.txt | Start-WiberJob $queue -WarningVariable lines 3>$null).Preview | Should -Be 'Zoë', 'ben'
+        (Import-Csv list.csv | Start-WiberJob $queue -WarningVariable rows 3>$null).Preview |
+            Should -Be '{"Name":"Zoë","City":"x"}', '{"Name":"ben","City":"y"}'
+        $lines.Count, $rows.Count | Should -Be 1, 1
+        @(Start-WiberJob $queue '').Count | Should -Be 1
+    }
+
+    It 'is named in its error' {
+        $jobs = 'a', @{ Name = 'b'; Secret = [securestring]::new() }, 'c', 'long' |
+            Start-WiberJob $queue -Id { $_ -eq 'long' ? 'x' * 5000 : (New-Guid) } -ErrorVariable failed 2>$null
+        $jobs.Count | Should -Be 2
+        "$($failed[0])" | Should -Match '^input 2 \(.*Name=b.*SecureString'
+        "$($failed[-1])" | Should -Match '^input 4 \(long\)'
+    }
+}
+
+Describe 'An ambiguous value' {
+    BeforeAll { $null = New-WiberQueue values }
+
+    It 'is rejected by <_>' -ForEach 'New-WiberTopic kept -Retention 1M', 'Set-WiberQueue values -Retention 1M' {
+        { Invoke-Expression "$_ -ErrorAction Stop" } | Should -Throw '*1m for minutes, or 30d*'
+    }
+
+    It 'causes one warning in <Command>' -ForEach @(
+        @{ Command = '1, 2 | Start-WiberJob values -Delay 1M'; Expected = 'minutes or months' }
+        @{ Command = 'Get-WiberJob values -After 2M'; Expected = '60d' }
+        @{ Command = 'New-WiberTopic aged -Retention 86400000'; Expected = 'means seconds' }
+        @{ Command = 'New-WiberQueue limited -Timeout 30m'; Expected = '-TimeLimit' }
+        @{ Command = '1, 2 | Start-WiberJob values -Timeout 30m'; Expected = '-TimeLimit' }
+        @{ Command = 'New-WiberSchedule first "0 2 1 * MON" -Queue values'; Expected = 'both the day 1 and the weekday MON' }
+    ) {
+        $null = Invoke-Expression "$Command -WarningVariable warned 3>`$null"
+        $warned.Count | Should -Be 1
+        "$warned" | Should -Match $Expected
+    }
+}
+
+Describe 'A guess' {
+    It 'leads to the fix: <Command>' -ForEach @(
+        @{ Command = 'New-WiberQueue q -MaxRetries 3'; Expected = '*no parameter -MaxRetries*-Attempts*' }
+        @{ Command = 'New-WiberQueue q -Atempts 3'; Expected = '*Did you mean -Attempts?' }
+        @{ Command = 'New-WiberQueue q -Colour red'; Expected = '*Its parameters are*-TimeLimit*' }
+        @{ Command = 'New-WiberQueue q 3'; Expected = "*no position for the argument '3'*" }
+        @{ Command = 'New-WiberQueue q -Timeout 2h'; Expected = '*-TimeLimit*' }
+        @{ Command = 'New-WiberSchedule s -Daily -Queue q'; Expected = '*-Cron*' }
+        @{ Command = 'Start-WiberJob q -ScriptBlock { 1 }'; Expected = '*Register-WiberHandler*' }
+    ) {
+        { Invoke-Expression $Command } | Should -Throw $Expected
+        Get-WiberQueue | Where-Object Group -eq q | Should -BeNullOrEmpty
+    }
+}
+
+Describe 'A deploy script' {
+    It 'replaces the whole policy of a queue, and keeps its retention, its jobs and its pause' {
+        $first = New-WiberQueue deployed -Attempts 3 -TimeLimit 5m -Retention 30d -MaxRunning 2 -Force
+        $null = Start-WiberJob deployed
+        Suspend-WiberQueue deployed
+        $null = New-WiberQueue deployed -MaxRunning 4 -WarningVariable kept 3>$null
+        $second = New-WiberQueue deployed -Attempts 5 -MaxRunning 4 -Force -WarningAction Stop
+        $first, $second, (New-WiberQueue deployed -Force) | ForEach-Object { "$($_.Attempts) $($_.TimeLimit) $($_.Retention.Days) $($_.MaxRunning)" } |
+            Should -Be '3 00:05:00 30 2', '5 01:00:00 30 4', '10 01:00:00 30 0'
+        "$kept" | Should -Match '-Force'
+        Get-WiberQueue deployed | ForEach-Object { $_.Waiting, $_.Paused } | Should -Be 1, $true
+    }
+
+    It 'finds its schedule unchanged if an older module has created it, and changes one value with -Force' {
+        $null = New-WiberQueue planned
+        $null = New-WiberSchedule plan '0 2 * * *' planned @{ Days = 1 }
+        $null = New-WiberSchedule plan '0 2 * * *' -Queue planned -Payload @{ Days = 1 } -TimeZone UTC -SkipIfUnfinished:$false -ErrorAction Stop
+        $changed = Get-WiberSchedule plan | New-WiberSchedule -Cron '0 3 * * *' -Force
+        "$($changed.Cron) $($changed.Message)" | Should -Match '^0 3 .*Hashtable'
+    }
+}
