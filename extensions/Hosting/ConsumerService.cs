@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -11,7 +9,7 @@ using Wiber.Client.Telemetry;
 namespace Wiber.Client.Hosting;
 
 /// <summary>Consumes a topic for as long as the host runs.</summary>
-internal sealed class ConsumerService<T> : IHostedLifecycleService
+internal sealed class ConsumerService : IHostedLifecycleService
 {
     private static readonly TimeSpan PauseMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(30);
@@ -22,8 +20,8 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
     // Never disposed, and without a timer they hold nothing: who tests a program stops its host once more, also while it ends.
     private readonly CancellationTokenSource _receiving = new();
     private readonly CancellationTokenSource _handling = new();
-    private readonly ConsumerDescription<T> _consumer;
-    private readonly JsonTypeInfo<T> _json;
+    private readonly ConsumerDescription _consumer;
+    private readonly Func<Message, MessageHandler?> _findHandler;
     private readonly WiberClient _client;
     private readonly IServiceScopeFactory _scopes;
     private readonly ConsumerStates _states;
@@ -31,19 +29,18 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
     private Task _running = Task.CompletedTask;
 
     public ConsumerService(
-        ConsumerDescription<T> consumer,
-        TopicTypes types,
+        ConsumerDescription consumer,
         WiberClient client,
         IServiceScopeFactory scopes,
         ConsumerStates states,
         ILoggerFactory loggers)
     {
         _consumer = consumer;
-        _json = types.JsonOf<T>();
         _client = client;
         _scopes = scopes;
         _states = states;
-        _logger = loggers.CreateLogger($"{typeof(ConsumerService<>).Namespace}.{consumer.Topic}.{consumer.Group}");
+        _logger = loggers.CreateLogger($"{typeof(ConsumerService).Namespace}.{consumer.Topic}.{consumer.Group}");
+        _findHandler = consumer.Bind(_logger);
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -112,6 +109,7 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
 
     private async Task ConsumeAsync()
     {
+        await _consumer.Ready.WaitAsync(_receiving.Token).ConfigureAwait(false);
         GroupConsumerOptions options = _consumer.Options.OfGroup(_consumer.Topic) with
         {
             HandlerStartsSpan = true,
@@ -151,8 +149,7 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
         using Activity? activity = MessageSpans.StartConsume(MessageTrace.Source, "process", message, _consumer.Group);
         try
         {
-            T? value = message.IsPayloadNull ? default : JsonSerializer.Deserialize(message.GetBytes(), _json);
-            if ((message.IsPayloadNull || value is null) && !_consumer.ReceivesNull)
+            if (_findHandler(message) is not { } handle)
             {
                 _logger.LogWarning(
                     "Skipped message {Place}, whose payload is null. Set WiberConsumerOptions.ReceiveNull to handle such messages",
@@ -163,8 +160,7 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
             AsyncServiceScope scope = _scopes.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
             {
-                var context = new MessageContext(message, scope.ServiceProvider);
-                await _consumer.Handle(value!, context, cancellationToken).ConfigureAwait(false);
+                await handle(new MessageContext(message, scope.ServiceProvider), cancellationToken).ConfigureAwait(false);
             }
         }
         catch (Exception error)

@@ -1,3 +1,6 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.Logging;
 using Wiber.Client.Api;
@@ -7,6 +10,8 @@ namespace Wiber.Client.Hosting;
 /// <summary>The types of a service's messages: how each is written, and where it goes. Complete once the service starts.</summary>
 internal sealed class TopicTypes
 {
+    private static readonly JsonSerializerOptions WebOptions = new(JsonSerializerDefaults.Web);
+
     private readonly List<Func<Type, JsonTypeInfo?>> _sources = [];
     private readonly Dictionary<Type, string> _topics = [];
     private readonly List<(Type Type, string Topic, string? DeadLetterTopic)> _consumers = [];
@@ -64,11 +69,28 @@ internal sealed class TopicTypes
             }
         }
 
-        throw new InvalidOperationException(
+        return FindDefault(typeof(T)) as JsonTypeInfo<T> ?? throw new InvalidOperationException(
             $"no JSON metadata is registered for {typeof(T).Name}: call UseJson after AddWiber, with a JsonSerializerContext "
                 + $"that has [JsonSerializable(typeof({typeof(T).Name}))]");
+    }
+
+    /// <summary>An application without a context gets the JSON of ASP.NET Core, unless it is trimmed.</summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "Trimming disables reflection-based serialization.")]
+    [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "Native AOT disables reflection-based serialization.")]
+    private JsonTypeInfo? FindDefault(Type type)
+    {
+        if (type == typeof(string) || _sources.Count > 0 || !JsonSerializer.IsReflectionEnabledByDefault)
+        {
+            return TextJson.Default.GetTypeInfo(type);
+        }
+
+        WebOptions.MakeReadOnly(populateMissingResolver: true);
+        return WebOptions.GetTypeInfo(type);
     }
 
     private bool IsDeadLetterTopic(string topic) =>
         topic.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal) || _consumers.Exists(each => each.DeadLetterTopic == topic);
 }
+
+[JsonSerializable(typeof(string))]
+internal sealed partial class TextJson : JsonSerializerContext;

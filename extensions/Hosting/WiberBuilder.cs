@@ -5,6 +5,8 @@ using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Hosting;
 
@@ -30,13 +32,15 @@ public static class WiberHostExtensions
     }
 }
 
-/// <summary>Configures serialization and topics for Wiber. See <see cref="WiberHostExtensions.AddWiber"/>.</summary>
+/// <summary>Configures serialization, topics, queues and schedules. See <see cref="WiberHostExtensions.AddWiber"/>.</summary>
 public sealed class WiberBuilder
 {
     private readonly TopicTypes _types;
+    private readonly Declarations _declarations;
 
-    internal WiberBuilder(IServiceCollection services, TopicTypes types)
+    internal WiberBuilder(IServiceCollection services, TopicTypes types, Declarations declarations)
     {
+        _declarations = declarations;
         Services = services;
         _types = types;
     }
@@ -80,6 +84,56 @@ public sealed class WiberBuilder
     {
         _types.SetTopic(typeof(T), topic);
         Services.TryAddSingleton<ITopic<T>, Topic<T>>();
+        return this;
+    }
+
+    /// <summary>
+    /// Declares a queue. The host creates it or replaces its policy once the cluster is reachable, and logs a change. Jobs and a
+    /// pause stay.
+    /// </summary>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="policy">The values that differ from the defaults, or null. Without a retention, the queue keeps its own.</param>
+    /// <exception cref="InvalidOperationException">The queue is already declared with another policy.</exception>
+    public WiberBuilder AddQueue(string queue, QueuePolicy? policy = null)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(queue);
+        policy ??= new QueuePolicy();
+        if (!_declarations.Queues.TryAdd(queue, new QueueDeclaration(policy)) && _declarations.Queues[queue].Policy != policy)
+        {
+            throw new InvalidOperationException($"queue \"{queue}\" is already declared with another policy; call AddQueue once");
+        }
+
+        Services.AddHostedService<DeclarationService>();
+        return this;
+    }
+
+    /// <summary>
+    /// Declares a schedule that starts a job. The host creates or replaces it once the cluster is reachable, and logs a change. A
+    /// pause stays. Removing the call does not remove the schedule.
+    /// </summary>
+    /// <typeparam name="T">The job type.</typeparam>
+    /// <param name="name">The name of the schedule, which is unique in the cluster.</param>
+    /// <param name="cron">A cron expression with five fields, or six with the second first.</param>
+    /// <param name="queue">The declared queue.</param>
+    /// <param name="job">The payload of each run.</param>
+    /// <param name="options">The settings, or null for UTC with <see cref="ScheduleOptions.SkipIfUnfinished"/>.</param>
+    /// <exception cref="InvalidOperationException">A schedule of this name is already declared.</exception>
+    public WiberBuilder AddSchedule<T>(string name, string cron, string queue, T job, ScheduleOptions? options = null)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentException.ThrowIfNullOrEmpty(cron);
+        ArgumentException.ThrowIfNullOrEmpty(queue);
+        var schedule = new ScheduleDeclaration(
+            cron,
+            queue,
+            client => JobPayload.Write(new TopicMessage<T>(job), _types.JsonOf<T>(), client.Report),
+            options ?? new ScheduleOptions { SkipIfUnfinished = true });
+        if (!_declarations.Schedules.TryAdd(name, schedule))
+        {
+            throw new InvalidOperationException($"schedule \"{name}\" is already declared; choose another name");
+        }
+
+        Services.AddHostedService<DeclarationService>();
         return this;
     }
 }

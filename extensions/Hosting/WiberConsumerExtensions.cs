@@ -1,6 +1,9 @@
+using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Wiber.Client.Api;
 
 namespace Wiber.Client.Hosting;
 
@@ -31,8 +34,20 @@ public static class WiberConsumerExtensions
         ArgumentException.ThrowIfNullOrEmpty(topic);
         ArgumentException.ThrowIfNullOrEmpty(group);
         ArgumentNullException.ThrowIfNull(handle);
-        var consumer = new ConsumerDescription<T>(topic, group, handle, options ?? new WiberConsumerOptions());
-        AddService(services, consumer, nameof(AddWiberConsumer)).AddConsumer(typeof(T), topic, consumer.Options.DeadLetterTopic);
+        options ??= new WiberConsumerOptions();
+        options.Require();
+        TopicTypes types = FindTypes(services, nameof(AddWiberConsumer));
+        types.AddConsumer(typeof(T), topic, options.DeadLetterTopic);
+
+        // Nullable reference types are erased at run time, so only a nullable value type shows that it accepts null.
+        bool receivesNull = options.ReceiveNull || Nullable.GetUnderlyingType(typeof(T)) is not null;
+        AddService(services, _ => new ConsumerDescription(topic, group, options, _ =>
+        {
+            var reader = new PayloadReader<T>(types.JsonOf<T>());
+            return message => reader.Read(message) is var value && (receivesNull || (value is not null && !message.IsPayloadNull))
+                ? (context, cancellationToken) => handle(value!, context, cancellationToken)
+                : null;
+        }));
 
         // Native programs cannot make one for a struct out of the general one.
         services.TryAddSingleton<ITopic<T>, Topic<T>>();
@@ -40,42 +55,122 @@ public static class WiberConsumerExtensions
     }
 
     /// <summary>
-    /// Registers a worker that runs the jobs of a declared queue by its policy while the host runs. Until the queue is declared, the
-    /// worker logs an error and retries. To start jobs, inject <see cref="JobStarter"/>.
+    /// Registers the handler of a job type in a declared queue. The handlers of a queue share one worker, which runs by the queue's
+    /// policy while the host runs. A job fails if no handler has its type, or if its payload does not fit that type. To declare
+    /// the queue, call <see cref="WiberBuilder.AddQueue"/>. To start jobs, inject <see cref="JobStarter"/>.
     /// </summary>
-    /// <typeparam name="T">The job type, which is deserialized from JSON.</typeparam>
+    /// <typeparam name="T">The job type, which is deserialized from JSON. A string also receives plain text.</typeparam>
     /// <param name="services">The service collection, after a call to <see cref="WiberHostExtensions.AddWiber"/>.</param>
-    /// <param name="queue">The queue name.</param>
+    /// <param name="queue">The queue name. Until the queue is declared, the worker logs an error and retries.</param>
     /// <param name="handle">The job handler. A job succeeds if the handler returns, and fails if it throws.</param>
-    /// <param name="options">The worker's own options, or null.</param>
+    /// <param name="options">The worker's own options, which apply to all handlers of the queue, or null.</param>
+    /// <exception cref="InvalidOperationException">Another handler of the queue has other options, or a type of the same name.</exception>
     public static IServiceCollection AddWiberWorker<T>(
         this IServiceCollection services, string queue, Func<T, MessageContext, CancellationToken, Task> handle, WiberConsumerOptions? options = null)
     {
+        ArgumentNullException.ThrowIfNull(handle);
+        return AddHandler(services, queue, JobHandler.Of<T>(_ => handle), options);
+    }
+
+    /// <summary>
+    /// Registers a handler like <see cref="AddWiberWorker"/>, and stores the value that it returns for
+    /// <see cref="JobStarter.GetResultAsync"/>. The value is durable before the job is done, and replaces its other output.
+    /// </summary>
+    /// <typeparam name="T">The job type, which is deserialized from JSON. A string also receives plain text.</typeparam>
+    /// <typeparam name="TResult">The result type. A result of more than 512 KiB of JSON fails the job permanently.</typeparam>
+    /// <param name="services">The service collection, after a call to <see cref="WiberHostExtensions.AddWiber"/>.</param>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="handle">The job handler. A job succeeds if the handler returns, and fails if it throws.</param>
+    /// <param name="options">The worker's own options, which apply to all handlers of the queue, or null.</param>
+    /// <exception cref="InvalidOperationException">Another handler of the queue has other options, or a type of the same name.</exception>
+    public static IServiceCollection AddWiberWorkerWithResult<T, TResult>(
+        this IServiceCollection services,
+        string queue,
+        Func<T, MessageContext, CancellationToken, Task<TResult>> handle,
+        WiberConsumerOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(handle);
+        var handler = JobHandler.Of<T>(types =>
+        {
+            JsonTypeInfo<TResult> json = types.JsonOf<TResult>();
+            return async (job, context, cancellationToken) => await JobPayload.StoreResultAsync(
+                context.Message.Job!, await handle(job, context, cancellationToken).ConfigureAwait(false), json).ConfigureAwait(false);
+        });
+        return AddHandler(services, queue, handler, options);
+    }
+
+    private static IServiceCollection AddHandler(
+        IServiceCollection services, string queue, JobHandler handler, WiberConsumerOptions? options)
+    {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(queue);
-        ArgumentNullException.ThrowIfNull(handle);
-        var worker = new ConsumerDescription<T>(queue, queue, handle, (options ?? new()) with { Queue = true }) { IsDeclared = true };
-        AddService(services, worker, nameof(AddWiberWorker));
+        options = options is null ? null : options with { Queue = true };
+        options?.Require();
+        TopicTypes types = FindTypes(services, nameof(AddWiberWorker));
+        JobHandlers[] workers =
+            [.. services.Where(each => each.ServiceType == typeof(JobHandlers)).Select(each => (JobHandlers)each.ImplementationInstance!)
+                .Where(each => each.Queue == queue)];
+
+        // A second registration of a queue's only type is a second worker.
+        if (!Array.TrueForAll(workers, each => each.HasOnly(handler.Type)))
+        {
+            Array.ForEach(workers, each => each.Add(handler, options));
+            return services;
+        }
+
+        var worker = new JobHandlers(queue);
+        worker.Add(handler, options);
+        services.AddSingleton(worker);
+        AddService(services, provider => DescribeWorker(worker, types, provider.GetRequiredService<Declarations>()));
         return services;
     }
 
-    private static TopicTypes AddService<T>(IServiceCollection services, ConsumerDescription<T> consumer, string method)
+    /// <summary>
+    /// Unless the application declares the queue, its only handler also runs the jobs of another type whose payloads fit, because
+    /// an application of 0.6.0 can have different names for one type.
+    /// </summary>
+    private static ConsumerDescription DescribeWorker(JobHandlers worker, TopicTypes types, Declarations declarations)
     {
-        consumer.Options.Require();
-        var types = (TopicTypes?)services.FirstOrDefault(service => service.ServiceType == typeof(TopicTypes))?.ImplementationInstance
-            ?? throw new InvalidOperationException($"call AddWiber before {method}");
-        services.AddSingleton<IHostedService>(provider => ActivatorUtilities.CreateInstance<ConsumerService<T>>(provider, consumer));
-        return types;
+        QueueDeclaration? declaration = declarations.Queues.GetValueOrDefault(worker.Queue);
+        int hasWarned = 0;
+        return new ConsumerDescription(worker.Queue, worker.Queue, worker.Options ?? new() { Queue = true }, Bind)
+        {
+            IsDeclared = true,
+            Ready = declaration?.Decided.Task ?? Task.CompletedTask,
+        };
+
+        Func<Message, MessageHandler?> Bind(ILogger logger) => worker.Bind(types, declaration is not null ? null : (type, handler) =>
+        {
+            if (Interlocked.Exchange(ref hasWarned, 1) == 0)
+            {
+                logger.LogWarning(
+                    "A job of the type {Type} runs in the handler of {Handler}, because its payload fits. Give both types the same "
+                    + "name, or declare the queue with AddQueue, after which such a job fails",
+                    type,
+                    handler);
+            }
+        });
     }
+
+    private static TopicTypes FindTypes(IServiceCollection services, string method) =>
+        (TopicTypes?)services.FirstOrDefault(service => service.ServiceType == typeof(TopicTypes))?.ImplementationInstance
+        ?? throw new InvalidOperationException($"call AddWiber before {method}");
+
+    private static void AddService(IServiceCollection services, Func<IServiceProvider, ConsumerDescription> describe) =>
+        services.AddSingleton<IHostedService>(provider => ActivatorUtilities.CreateInstance<ConsumerService>(provider, describe(provider)));
 }
 
-/// <summary>What a consumer of a service does.</summary>
-internal sealed record ConsumerDescription<T>(
-    string Topic, string Group, Func<T, MessageContext, CancellationToken, Task> Handle, WiberConsumerOptions Options)
+/// <summary>Describes a hosted consumer or worker.</summary>
+/// <param name="Topic">The topic.</param>
+/// <param name="Group">The group or queue.</param>
+/// <param name="Options">The options.</param>
+/// <param name="Bind">Returns the function that reads a message for its handler. That returns null to skip a null payload.</param>
+internal sealed record ConsumerDescription(
+    string Topic, string Group, WiberConsumerOptions Options, Func<ILogger, Func<Message, MessageHandler?>> Bind)
 {
     /// <summary>Whether the group must be a declared queue, which determines the topic.</summary>
     public bool IsDeclared { get; init; }
 
-    /// <summary>Nullable reference types are erased at run time, so only a nullable value type shows that it accepts null.</summary>
-    public bool ReceivesNull { get; } = Options.ReceiveNull || Nullable.GetUnderlyingType(typeof(T)) is not null;
+    /// <summary>Completes when the consumer may join.</summary>
+    public Task Ready { get; init; } = Task.CompletedTask;
 }

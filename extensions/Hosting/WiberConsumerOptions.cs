@@ -65,7 +65,7 @@ public sealed record WiberConsumerOptions
 
     /// <summary>
     /// Gets whether the handler receives a null payload, such as a Kafka tombstone, or JSON null, as the default value of its type. If
-    /// false, such messages are logged and skipped, unless the type is a nullable value type.
+    /// false, a consumer logs and skips such messages, and a worker fails such jobs, unless the type is a nullable value type.
     /// </summary>
     public bool ReceiveNull { get; init; }
 

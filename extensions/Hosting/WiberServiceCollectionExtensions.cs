@@ -51,10 +51,12 @@ public static class WiberServiceCollectionExtensions
         }
 
         var types = new TopicTypes();
+        var declarations = new Declarations();
         services.AddOptions();
         services.AddSingleton(types);
+        services.AddSingleton(declarations);
         services.AddSingleton(typeof(ITopic<>), typeof(Topic<>));
-        services.AddSingleton(provider => new JobStarter(provider.GetRequiredService<WiberClient>(), types));
+        services.AddSingleton(provider => new JobStarter(provider.GetRequiredService<WiberClient>(), types, declarations));
         services.AddSingleton<ConsumerStates>();
         services.TryAddSingleton(
             provider => CreateClient(provider, configuration ?? provider.GetService<IConfiguration>(), name, configure));
@@ -62,7 +64,7 @@ public static class WiberServiceCollectionExtensions
         services.TryAddTransient<IWiberReader, ClientAdapter>();
         services.TryAddTransient<IWiberRequestClient, ClientAdapter>();
         services.AddHealthChecks().AddCheck<ClusterHealthCheck>(HealthCheckName);
-        return new WiberBuilder(services, types);
+        return new WiberBuilder(services, types, declarations);
     }
 
     private static WiberClient CreateClient(

@@ -107,6 +107,7 @@ internal static class ScenarioRun
         }
 
         start.Environment["WIBER_MODULE"] = Place("Module");
+        start.Environment["WIBER_VALUE_SERVICE"] = Place("ValueService");
         start.Environment["POWERSHELL_TELEMETRY_OPTOUT"] = "1";
         start.Environment["POWERSHELL_UPDATECHECK"] = "Off";
 

@@ -46,7 +46,7 @@ public sealed partial class HostingTests
         wiber.AddTopic<Place>("others");
         using ServiceProvider services = builder.Services.BuildServiceProvider();
         Assert.Equal("others", services.GetRequiredService<ITopic<Place>>().Name);
-        Assert.Single(services.GetServices<IHostedService>().OfType<ConsumerService<Place>>());
+        Assert.Single(services.GetServices<IHostedService>().OfType<ConsumerService>());
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public sealed partial class HostingTests
         builder.Services.AddWiberConsumer<Order>("orders", "g", (_, _, _) => Task.CompletedTask);
         using IHost host = builder.Build();
         await host.StartAsync();
-        IHostedService consumer = host.Services.GetServices<IHostedService>().OfType<ConsumerService<Order>>().Single();
+        IHostedService consumer = host.Services.GetServices<IHostedService>().OfType<ConsumerService>().Single();
 
         await Task.WhenAll(consumer.StopAsync(CancellationToken.None), host.StopAsync(), consumer.StopAsync(CancellationToken.None));
         host.Dispose();

@@ -1,0 +1,154 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Client.Hosting;
+
+/// <summary>The queues and schedules that the application declares. They are complete once the host starts.</summary>
+internal sealed class Declarations
+{
+    private readonly ConcurrentDictionary<string, string> _pending = new(StringComparer.Ordinal);
+
+    public Dictionary<string, QueueDeclaration> Queues { get; } = new(StringComparer.Ordinal);
+
+    public Dictionary<string, ScheduleDeclaration> Schedules { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Describes each declaration that the cluster has rejected so far.</summary>
+    public string[] FindRejected() => [.. _pending.Values.Order(StringComparer.Ordinal)];
+
+    public void SetRejection(string subject, string? reason)
+    {
+        if (reason is null)
+        {
+            _pending.TryRemove(subject, out _);
+        }
+        else
+        {
+            _pending[subject] = $"cannot declare {subject}: {reason}";
+        }
+    }
+}
+
+internal sealed record QueueDeclaration(QueuePolicy Policy)
+{
+    /// <summary>Completes when the cluster has applied or rejected it. A worker waits for that, so that it starts with the policy.</summary>
+    public TaskCompletionSource Decided { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+}
+
+internal sealed record ScheduleDeclaration(string Cron, string Queue, Func<WiberClient, OutgoingMessage> Write, ScheduleOptions Options);
+
+/// <summary>
+/// Applies each declaration once the cluster is reachable. It never applies one twice, because an old instance that reconnects
+/// would undo the change of a newer one.
+/// </summary>
+internal sealed class DeclarationService(Declarations declarations, WiberClient client, ILoggerFactory loggers) : BackgroundService
+{
+    private static readonly TimeSpan OutageBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RejectionBackoff = TimeSpan.FromSeconds(30);
+
+    private readonly ILogger _logger = loggers.CreateLogger($"{typeof(DeclarationService).Namespace}.Declarations");
+
+    /// <summary>A payload without JSON metadata fails the start of the host, because this method is not async.</summary>
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(
+    [
+        .. declarations.Queues.Select(each => ApplyAsync(
+            $"queue {each.Key}", () => DeclareAsync(each.Key, each.Value.Policy, stoppingToken), each.Value.Decided, stoppingToken)),
+        .. from each in declarations.Schedules
+           let job = each.Value.Write(client)
+           select ApplyAsync($"schedule {each.Key}", () => DeclareAsync(each.Key, each.Value, job, stoppingToken), null, stoppingToken),
+    ]);
+
+    private static string Describe(QueuePolicy policy) => JsonSerializer.Serialize(policy, WiberJsonContext.Default.QueuePolicy);
+
+    /// <summary>The payload is compared, but not logged.</summary>
+    private static string Describe(Schedule schedule) =>
+        $"\"{schedule.Cron}\" in {schedule.TimeZone} for {schedule.Topic}, Missed = {schedule.Missed}, "
+        + $"SkipIfUnfinished = {schedule.SkipIfUnfinished}";
+
+    private async Task ApplyAsync(string subject, Func<Task> declare, TaskCompletionSource? decided, CancellationToken stopping)
+    {
+        while (!stopping.IsCancellationRequested)
+        {
+            TimeSpan backoff = OutageBackoff;
+            try
+            {
+                await declare().ConfigureAwait(false);
+                declarations.SetRejection(subject, reason: null);
+                decided?.TrySetResult();
+                return;
+            }
+            catch (WiberApiException error) when (!error.IsTransient)
+            {
+                // A right, a quota or an upgrade can be added while the application runs.
+                declarations.SetRejection(subject, error.Detail);
+                _logger.LogError("Cannot declare {Subject}, retrying: {Reason}", subject, error.LocalMessage);
+                decided?.TrySetResult();
+                backoff = RejectionBackoff;
+            }
+            catch (Exception error) when (error is WiberApiException || stopping.IsCancellationRequested)
+            {
+                // The client logs the outage.
+            }
+
+            await Task.Delay(backoff, client.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task DeclareAsync(string queue, QueuePolicy policy, CancellationToken stopping)
+    {
+        QueuePolicy? before = null;
+        try
+        {
+            before = (await client.GetQueueAsync(queue, stopping).ConfigureAwait(false)).Policy;
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup)
+        {
+            // The declaration creates it.
+        }
+
+        QueueDescription after =
+            await client.DeclareQueueAsync(queue, policy, runExisting: false, replace: true, stopping).ConfigureAwait(false);
+        Log($"queue {queue}", before is null ? null : Describe(before), Describe(after.Policy), after.Warning);
+    }
+
+    private async Task DeclareAsync(string name, ScheduleDeclaration schedule, OutgoingMessage job, CancellationToken stopping)
+    {
+        await (declarations.Queues.GetValueOrDefault(schedule.Queue)?.Decided.Task ?? Task.CompletedTask).WaitAsync(stopping)
+            .ConfigureAwait(false);
+        string topic = (await client.GetQueueAsync(schedule.Queue, stopping).ConfigureAwait(false)).Topic;
+        Schedule? before = (await client.GetSchedulesAsync(stopping).ConfigureAwait(false)).FirstOrDefault(each => each.Name == name);
+        var options = new ScheduleOptions
+        {
+            TimeZone = schedule.Options.TimeZone,
+            Missed = schedule.Options.Missed,
+            SkipIfUnfinished = schedule.Options.SkipIfUnfinished,
+
+            // A deploy neither pauses nor resumes an existing schedule.
+            Paused = schedule.Options.Paused && before is null,
+            Replace = true,
+        };
+        Schedule after = await client.CreateScheduleAsync(name, schedule.Cron, topic, job, options, stopping).ConfigureAwait(false);
+        string payload = before is null || before.Message?.GetRawText() == after.Message?.GetRawText() ? "" : ", with another job";
+        Log($"schedule {name}", before is null ? null : Describe(before), Describe(after) + payload, after.Warning);
+    }
+
+    private void Log(string subject, string? before, string after, string? warning)
+    {
+        if (before is null)
+        {
+            _logger.LogInformation("Created {Subject}: {Settings}", subject, after);
+        }
+        else if (before != after)
+        {
+            _logger.LogInformation("Changed {Subject} from {Before} to {Settings}", subject, before, after);
+        }
+
+        if (warning is not null)
+        {
+            _logger.LogWarning("Declaring {Subject}: {Warning}", subject, warning);
+        }
+    }
+}

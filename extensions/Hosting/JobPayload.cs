@@ -1,0 +1,104 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Messages;
+
+namespace Wiber.Client.Hosting;
+
+/// <summary>Serializes jobs and their results, with the types that a worker or PowerShell needs to read them.</summary>
+internal static class JobPayload
+{
+    /// <summary>The header that selects a job's handler.</summary>
+    public const string TypeHeader = "wiber-job-type";
+
+    /// <summary>The name has no namespace, so that a type can move, and another service can have its own copy.</summary>
+    public static string NameOf(Type type) => (Nullable.GetUnderlyingType(type) ?? type) switch
+    {
+        { IsGenericType: true } generic =>
+            $"{generic.Name.Split('`')[0]}<{string.Join(',', generic.GenericTypeArguments.Select(NameOf))}>",
+        var plain => plain.Name,
+    };
+
+    /// <param name="job">The job.</param>
+    /// <param name="json">The metadata of its type.</param>
+    /// <param name="warn">Receives a warning if the types of the payload are omitted.</param>
+    public static OutgoingMessage Write<T>(TopicMessage<T> job, JsonTypeInfo<T> json, Action<string> warn)
+    {
+        OutgoingMessage message = job.Serialize(json);
+
+        // A type such as object or JsonElement does not tell which job it holds.
+        if (json.Kind != JsonTypeInfoKind.None || typeof(T) == typeof(string))
+        {
+            message = message.WithHeaders(new MessageHeader(TypeHeader, NameOf(typeof(T))));
+        }
+
+        string? types = FindTypes(message.Payload, json);
+        if (types is not null && !PayloadTypes.Fits(types))
+        {
+            warn(PayloadTypes.TooLarge);
+            return message;
+        }
+
+        return types is null ? message : message.WithHeaders(new MessageHeader(PayloadTypes.Header, types));
+    }
+
+    /// <summary>Stores a handler's result, with its acknowledgement if the queue keeps output anyway.</summary>
+    public static Task StoreResultAsync<T>(IRunningJob job, T result, JsonTypeInfo<T> json)
+    {
+        if (job is not { Postponement: null, PermanentError: null })
+        {
+            return Task.CompletedTask;
+        }
+
+        byte[] value = JsonSerializer.SerializeToUtf8Bytes(result, json);
+        OutgoingMessage output = JobResultFormat.Write(value, FindTypes(value, json));
+        if (output.Payload.Length > JobOutput.BytesMax)
+        {
+            // Another attempt would only repeat the work.
+            job.FailPermanently(
+                $"the handler finished, but its result has {output.Payload.Length} bytes, which exceeds the limit of "
+                + $"{JobOutput.BytesMax}; return a reference to the data");
+        }
+        else if (job.KeepsOutput)
+        {
+            job.SetOutput(output, isTruncated: false);
+        }
+        else
+        {
+            return job.StoreOutputAsync(output, CancellationToken.None);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    private static string? FindTypes(ReadOnlyMemory<byte> payload, JsonTypeInfo json)
+    {
+        using var document = JsonDocument.Parse(payload, new() { MaxDepth = json.Options.MaxDepth });
+        return FindTypes(document.RootElement, json.Type, json.Options);
+    }
+
+    private static string? FindTypes(JsonElement value, Type type, JsonSerializerOptions options)
+    {
+        type = Nullable.GetUnderlyingType(type) ?? type;
+        if (value.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array))
+        {
+            return value.ValueKind == JsonValueKind.String ? PayloadTypes.OfString(type) : null;
+        }
+
+        Type item = type.GetElementType() ?? type.GenericTypeArguments.LastOrDefault() ?? typeof(object);
+        return (options.TryGetTypeInfo(type, out JsonTypeInfo? json) ? json.Kind : JsonTypeInfoKind.None, value.ValueKind) switch
+        {
+            (JsonTypeInfoKind.Enumerable, JsonValueKind.Array) =>
+                PayloadTypes.OfItems([.. value.EnumerateArray().Select(each => FindTypes(each, item, options))]),
+            (JsonTypeInfoKind.Dictionary, JsonValueKind.Object) => PayloadTypes.OfProperties(
+                value.EnumerateObject().Select(each => (each.Name, FindTypes(each.Value, item, options))), isHashtable: true),
+            (JsonTypeInfoKind.Object, JsonValueKind.Object) => PayloadTypes.OfProperties(json!.Properties.Select(property => (
+                property.Name,
+                property.CustomConverter is null && value.TryGetProperty(property.Name, out JsonElement inner)
+                    ? FindTypes(inner, property.PropertyType, options)
+                    : null))),
+            _ => null,
+        };
+    }
+}

@@ -1,0 +1,114 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using System.Text.Unicode;
+using Wiber.Client.Api;
+using Wiber.Client.Consuming;
+using Wiber.Client.Text;
+
+namespace Wiber.Client.Hosting;
+
+/// <summary>Deserializes payloads. The serializer alone would read any JSON object as any type, with default values.</summary>
+internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
+{
+    private const int ShownNamesMax = 10;
+
+    private static readonly string Name = JobPayload.NameOf(typeof(T));
+
+    private readonly HashSet<string> _properties = new(
+        json.Properties.Select(property => property.Name),
+        json.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal);
+
+    public bool AcceptsAnyType { get; } = json.Kind != JsonTypeInfoKind.Object;
+
+    /// <summary>Returns the value, or the default for a null payload. Plain text is read as a JSON string, such as a date.</summary>
+    /// <exception cref="JsonException">The payload is not JSON of this type.</exception>
+    public T? Read(Message message)
+    {
+        if (message.IsPayloadNull)
+        {
+            return default;
+        }
+
+        byte[] payload = message.GetBytes();
+        bool isText = json.Kind == JsonTypeInfoKind.None && PayloadForm.IsText(message.DeclaredType) && Utf8.IsValid(payload);
+        try
+        {
+            return JsonSerializer.Deserialize(payload, json);
+        }
+        catch (JsonException) when (isText)
+        {
+            return JsonSerializer.Deserialize($"\"{JsonEncodedText.Encode(payload)}\"", json);
+        }
+    }
+
+    /// <exception cref="MessageFailedException">The payload does not fit the type.</exception>
+    public T ReadJob(Message message, bool receivesNull)
+    {
+        string? problem;
+        try
+        {
+            // As plain text, null is a word.
+            T? job = Read(message)
+                ?? (!message.IsPayloadNull && PayloadForm.IsText(message.DeclaredType) && message.GetText() is T text ? text : default);
+            problem = !message.IsPayloadNull && job is not null ? FindMismatch(message)
+                : receivesNull || Nullable.GetUnderlyingType(typeof(T)) is not null ? null
+                : "it is null; set WiberConsumerOptions.ReceiveNull to handle such jobs";
+            if (problem is null)
+            {
+                return job!;
+            }
+        }
+        catch (JsonException error)
+        {
+            problem = error.Message;
+        }
+
+        throw new MessageFailedException($"the payload does not fit the job type {Name}: {problem}");
+    }
+
+    /// <summary>Whether a payload fits the type, and has no other properties.</summary>
+    public bool Matches(Message message)
+    {
+        try
+        {
+            ReadJob(message, receivesNull: false);
+            return AcceptsAnyType || ListNames(message).All(_properties.Contains);
+        }
+        catch (MessageFailedException)
+        {
+            return false;
+        }
+    }
+
+    private static string[] ListNames(Message message)
+    {
+        using var document = JsonDocument.Parse(message.GetBytes(), new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip });
+        return document.RootElement.ValueKind == JsonValueKind.Object ? [.. document.RootElement.EnumerateObject().Select(each => each.Name)] : [];
+    }
+
+    private static string Join(IEnumerable<string> names) => string.Join(", ", names.Take(ShownNamesMax).DefaultIfEmpty("none"));
+
+    /// <summary>A missing or an extra property alone is no mismatch, because a deploy can add or remove one.</summary>
+    private string? FindMismatch(Message message)
+    {
+        if (_properties.Count == 0 || json.PolymorphismOptions is not null || json.Properties.Any(each => each.IsExtensionData))
+        {
+            return null;
+        }
+
+        string[] names = ListNames(message);
+        string[] missing = [.. _properties.Except(names, _properties.Comparer)];
+        bool mayBeEmpty = json.CreateObject is not null || message.FindHeader(JobPayload.TypeHeader) == Name;
+        if (missing.Length == _properties.Count && !(names.Length == 0 && mayBeEmpty))
+        {
+            return $"it has none of the properties {Join(_properties)}; its own are: {Join(names)}";
+        }
+
+        return (
+            from name in missing.Length == 0 ? [] : names
+            where !_properties.Contains(name)
+            let meant = Array.Find(missing, each => Spelling.Resembles(name, each))
+            where meant is not null
+            select $"it has the property \"{name}\" instead of \"{meant}\"").FirstOrDefault();
+    }
+}

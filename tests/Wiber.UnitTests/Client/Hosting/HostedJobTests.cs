@@ -1,0 +1,291 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Hosting;
+using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Consuming;
+
+namespace Wiber.UnitTests.Client.Hosting;
+
+/// <summary>Typed jobs, results and declarations of a host, with an in-process node.</summary>
+public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime, ILoggerProvider
+{
+    private readonly WiberClient _client = new([node.Http.BaseAddress!]);
+    private readonly RecordedLog _log = new();
+    private readonly ConcurrentQueue<object> _handled = new();
+    private readonly List<IHost> _hosts = [];
+    private readonly string _queue = $"q{Guid.NewGuid():N}";
+
+    private JobStarter Jobs => _hosts[^1].Services.GetRequiredService<JobStarter>();
+
+    public ILogger CreateLogger(string categoryName) => _log;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        foreach (IHost host in _hosts)
+        {
+            await host.StopAsync();
+            host.Dispose();
+        }
+    }
+
+    public void Dispose()
+    {
+        _client.Dispose();
+        _log.Dispose();
+    }
+
+    [Fact]
+    public async Task Each_type_of_a_shared_queue_reaches_its_own_handler_even_with_the_same_properties()
+    {
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Invoice>(_queue, RecordAsync).AddWiberWorker<Refund>(_queue, RecordAsync));
+
+        await WaitAsync(await Jobs.StartAsync(_queue, new Refund(1)));
+        await WaitAsync(await Jobs.StartAsync(_queue, new Invoice(2)));
+        QueueJob unknown = await WaitAsync(await Jobs.StartAsync(_queue, new Cleanup("tmp", 3)));
+        QueueJob ambiguous = await RunAsync("""{"number":4}""");
+
+        Assert.Equal([new Refund(1), new Invoice(2)], _handled);
+        Assert.Contains("no handler for the job type Cleanup, only for Invoice, Refund", unknown.LastError, StringComparison.Ordinal);
+        Assert.Contains("wiber-job-type", ambiguous.LastError, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_job_without_a_type_reaches_the_one_handler_that_has_its_properties()
+    {
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Invoice>(_queue, RecordAsync).AddWiberWorker<Cleanup>(_queue, RecordAsync));
+
+        await RunAsync("""{"Folder":"tmp","OlderThanDays":3}""");
+
+        Assert.Equal([new Cleanup("tmp", 3)], _handled);
+    }
+
+    [Theory]
+    [InlineData("""{"folder":"tmp"}""", null)]
+    [InlineData("""{"folder":"tmp","olderThanDays":1,"added":2}""", null)]
+    [InlineData("""{"number":1}""", "none of the properties folder, olderThanDays")]
+    [InlineData("{}", "none of the properties")]
+    [InlineData("""{"folder":"tmp","older_than_days":1}""", "\"older_than_days\" instead of \"olderThanDays\"")]
+    [InlineData("""{"folder":1}""", "$.folder")]
+    [InlineData("null", "ReceiveNull")]
+    [InlineData("intro.mp4", "does not fit the job type Cleanup")]
+    public async Task The_only_handler_gets_a_payload_that_fits(string payload, string? error)
+    {
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Cleanup>(_queue, RecordAsync));
+
+        QueueJob job = await RunAsync(payload);
+
+        Assert.Equal(error is null ? ("done", 1) : ("dead", 0), (job.State, _handled.Count));
+        Assert.Contains(error ?? "", job.LastError ?? "", StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true, "dead")]
+    [InlineData(false, "done")]
+    public async Task Another_type_with_the_same_properties_runs_only_in_a_host_without_declarations(bool declares, string state)
+    {
+        await _client.CreateQueueAsync(_queue, new() { Attempts = 1 });
+        await StartAsync(wiber => (declares ? Declare(wiber) : wiber.Services).AddWiberWorker<Invoice>(_queue, RecordAsync));
+
+        Assert.Equal(state, (await WaitAsync(await Jobs.StartAsync(_queue, new Refund(1)))).State);
+        Assert.Equal("dead", (await WaitAsync(await Jobs.StartAsync(_queue, new Cleanup("tmp", 1)))).State);
+        Assert.Equal(!declares, HasLogged("type Refund runs in the handler of Invoice"));
+    }
+
+    [Theory]
+    [InlineData("intro.mp4")]
+    [InlineData("7")]
+    [InlineData("null")]
+    [InlineData("""{"a":"ë"}""")]
+    [InlineData("")]
+    public async Task Plain_text_reaches_a_handler_of_strings(string text)
+    {
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<string>(_queue, RecordAsync));
+
+        await RunAsync(text);
+
+        Assert.Equal([text], _handled);
+    }
+
+    [Fact]
+    public void Handlers_of_one_queue_cannot_have_different_options()
+    {
+        IServiceCollection services = new ServiceCollection().AddWiber().Services.AddWiberWorker<Invoice>("q", RecordAsync, new() { Parallel = 2 });
+
+        services.AddWiberWorker<Refund>("q", RecordAsync);
+
+        Assert.Throws<InvalidOperationException>(() => services.AddWiberWorker<Cleanup>("q", RecordAsync, new() { Parallel = 3 }));
+        Assert.Throws<InvalidOperationException>(() => services.AddWiberWorker<Refund>("q", RecordAsync));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_result_is_read_by_the_id_of_its_job(bool keepsOutput)
+    {
+        await StartAsync(wiber => wiber.AddQueue(_queue, new() { Attempts = 3, PauseMs = 0, KeepOutput = keepsOutput }).Services
+            .AddWiberWorkerWithResult<Invoice, Cleanup>(_queue, (job, _, _) => Task.FromResult(new Cleanup(new('x', job.Number), 7))));
+
+        JobHandle generated = await Jobs.StartAsync(_queue, new Invoice(2));
+        await WaitAsync(generated);
+        QueueJob large = await WaitAsync(await Jobs.StartAsync(_queue, new Invoice(600_000), id: "large"));
+        await Jobs.StartAsync(_queue, new Invoice(1), id: "later", delay: TimeSpan.FromHours(1));
+
+        Assert.Equal(new("done", new("xx", 7), null), await Jobs.GetResultAsync<Cleanup>(_queue, generated.Published.Id!));
+        Assert.Equal("""{"folder":"xx","olderThanDays":7}""", (await generated.GetOutputAsync())!.GetText());
+        Assert.Equal(new("dead", null, large.LastError), await Jobs.GetResultAsync<Cleanup>(_queue, "large"));
+        Assert.Equal(1, large.Attempts);
+        Assert.Equal(new("postponed", null, null), await Jobs.GetResultAsync<Cleanup>(_queue, "later"));
+        Assert.Null(await Jobs.GetResultAsync<Cleanup>(_queue, "never"));
+    }
+
+    [Fact]
+    public async Task A_done_job_without_a_result_is_not_reported_with_a_default_value()
+    {
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Invoice>(_queue, RecordAsync));
+        await WaitAsync(await Jobs.StartAsync(_queue, new Invoice(1), id: "one"));
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Jobs.GetResultAsync<int>(_queue, "one"));
+    }
+
+    [Fact]
+    public async Task A_dead_job_has_the_innermost_message_and_its_record_has_every_stack_trace()
+    {
+        static void Save() => throw new IOException("UNIQUE constraint failed");
+
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Invoice>(_queue, (_, context, _) =>
+        {
+            context.Message.WriteOutput(new string('x', 600_000));
+            throw new InvalidOperationException("See the inner exception.", new FormatException("between", Record.Exception(Save)));
+        }));
+
+        JobHandle job = await Jobs.StartAsync(_queue, new Invoice(1));
+
+        Assert.StartsWith(
+            "InvalidOperationException: See the inner exception. ---> IOException: UNIQUE constraint failed",
+            (await WaitAsync(job)).LastError,
+            StringComparison.Ordinal);
+        Assert.Matches("(?s)xSystem.InvalidOperationException.*between.*UNIQUE.* at .*Save", (await job.GetOutputAsync())!.GetText()[^5_000..]);
+    }
+
+    [Fact]
+    public async Task A_deploy_changes_the_policy_and_the_schedule_and_keeps_their_pauses()
+    {
+        await StartAsync(wiber => wiber.AddQueue(_queue, new() { Attempts = 3, MaxRunning = 2 })
+            .AddSchedule(_queue, "0 2 * * *", _queue, new Cleanup("tmp", 30)));
+        await WaitForLogAsync($"Created schedule {_queue}");
+        await _client.PauseGroupAsync(_queue);
+        await _client.PauseScheduleAsync(_queue);
+
+        await StartAsync(wiber => wiber.AddQueue(_queue, new() { TimeLimitMs = 5_000 })
+            .AddSchedule(_queue, "0 3 * * *", _queue, new Cleanup("tmp", 30)));
+        await WaitForLogAsync($"Changed schedule {_queue} from \"0 2 * * *\"");
+
+        QueueDescription queue = await _client.GetQueueAsync(_queue);
+        Schedule schedule = (await _client.GetSchedulesAsync()).Single(each => each.Name == _queue);
+        Assert.Equal((10, 5_000, null, true), (queue.Policy.Attempts, queue.Policy.TimeLimitMs, queue.Policy.MaxRunning, queue.Paused));
+        Assert.Equal(("0 3 * * *", true), (schedule.Cron, schedule.Paused));
+        Assert.True(HasLogged($"Changed queue {_queue}"));
+
+        // A host that has finished its declarations cannot apply them again after a reconnect.
+        await _hosts[0].Services.GetServices<IHostedService>().OfType<DeclarationService>().Single().ExecuteTask!
+            .WaitAsync(TimeSpan.FromMinutes(1));
+    }
+
+    [Fact]
+    public async Task A_rejected_declaration_is_logged_and_degrades_the_health_check()
+    {
+        await StartAsync(wiber => wiber.AddQueue(_queue).AddSchedule(_queue, "daily", _queue, "x"));
+        await WaitForLogAsync($"Cannot declare schedule {_queue}");
+        HealthCheckService health = _hosts[0].Services.GetRequiredService<HealthCheckService>();
+
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        HealthReportEntry report = (await health.CheckHealthAsync(timeout.Token)).Entries["wiber"];
+
+        Assert.Equal(HealthStatus.Degraded, report.Status);
+        Assert.Contains("invalid cron expression", report.Description, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Errors_and_warnings_name_members_of_the_library()
+    {
+        var reports = new ConcurrentQueue<string>();
+        using var client = new WiberClient([node.Http.BaseAddress!], new() { Report = reports.Enqueue });
+        WiberApiException unknown = await Assert.ThrowsAsync<WiberApiException>(() => client.StartJobAsync("no-such-queue-here", "x"));
+        await client.CreateQueueAsync(_queue);
+        await client.CreateScheduleAsync(_queue, "0 2 * * *", _queue, "x");
+
+        QueueDescription kept = await client.CreateQueueAsync(_queue, new() { Attempts = 1 });
+        WiberApiException exists = await Assert.ThrowsAsync<WiberApiException>(() => client.CreateScheduleAsync(_queue, "0 3 * * *", _queue, "x"));
+
+        Assert.Equal(10, kept.Policy.Attempts);
+        Assert.Contains("AlterQueueAsync", Assert.Single(reports), StringComparison.Ordinal);
+        Assert.Contains("CreateQueueAsync", unknown.Message, StringComparison.Ordinal);
+        Assert.Contains("ScheduleOptions.Replace", exists.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Requests_to_a_node_start_no_trace()
+    {
+        var traced = new ConcurrentQueue<string>();
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name == "System.Net.Http",
+            Sample = (ref _) => ActivitySamplingResult.AllData,
+            ActivityStopped = span => traced.Enqueue($"{span.GetTagItem("url.full")}"),
+        };
+        ActivitySource.AddActivityListener(listener);
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<string>(_queue, RecordAsync));
+
+        await RunAsync("x");
+        using var http = new HttpClient();
+        await http.GetStringAsync(new Uri(node.Http.BaseAddress!, $"/v1/queues/{_queue}"));
+
+        Assert.Single(traced, url => url.Contains(_queue, StringComparison.Ordinal));
+    }
+
+    private static Task<QueueJob> WaitAsync(JobHandle job) => job.WaitAsync().WaitAsync(TimeSpan.FromMinutes(1));
+
+    private IServiceCollection Declare(WiberBuilder wiber) => wiber.AddQueue(_queue, new() { Attempts = 1 }).Services;
+
+    private bool HasLogged(string text) => _log.Lines.Any(line => line.Contains(text, StringComparison.Ordinal));
+
+    private Task WaitForLogAsync(string text) => ScriptedGroupNode.WaitAsync(() => HasLogged(text), text);
+
+    private Task RecordAsync<T>(T job, MessageContext context, CancellationToken cancellationToken)
+    {
+        _handled.Enqueue(job!);
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Runs a job as another front end starts it.</summary>
+    private async Task<QueueJob> RunAsync(string payload)
+    {
+        await WaitForLogAsync($"Created queue {_queue}");
+        return await WaitAsync(await _client.StartJobAsync(_queue, payload));
+    }
+
+    private Task StartAsync(Action<WiberBuilder> configure)
+    {
+        var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        builder.Configuration["ConnectionStrings:wiber"] = node.Http.BaseAddress!.ToString();
+        builder.Logging.AddProvider(this);
+        configure(builder.AddWiber());
+        _hosts.Add(builder.Build());
+        return _hosts[^1].StartAsync();
+    }
+
+    private sealed record Invoice(int Number);
+
+    private sealed record Refund(int Number);
+
+    private sealed record Cleanup(string Folder, int OlderThanDays);
+}
