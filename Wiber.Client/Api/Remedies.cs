@@ -27,10 +27,15 @@ internal static partial class Remedies
     public static string For(WiberClientOptions client, string text) => client.UsesShellRemedies
         ? text
         : TopicCommand().Replace(
-            Replacements.Aggregate(text, (result, each) => result.Replace(each.Shell, each.Library, StringComparison.Ordinal)),
+            Replacements.Aggregate(
+                ResumeCommand().Replace(text, "until you call ResumeGroupAsync"),
+                (result, each) => result.Replace(each.Shell, each.Library, StringComparison.Ordinal)),
             command => $" with {(command.Groups[1].Value == "create" ? "Create" : "Alter")}TopicAsync"
                 + (command.Groups[2].Success ? " and TopicSettings.CleanupPolicy" : ""));
 
     [GeneratedRegex(@" with: wiber topics (create|alter) \S+( --compact)?")]
     private static partial Regex TopicCommand();
+
+    [GeneratedRegex(@"until you run wiber groups resume \S+ \(\S+ in PowerShell\)")]
+    private static partial Regex ResumeCommand();
 }

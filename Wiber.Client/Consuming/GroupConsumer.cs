@@ -44,7 +44,7 @@ public sealed class GroupConsumer : IWiberConsumer
         Group = requests.Group;
         Member = requests.Member;
         Warning = !joined.Paused ? joined.Warning
-            : PauseWatch.Describe(Group, options.Queue) + (joined.Warning is null ? "" : $"; {joined.Warning}");
+            : PauseWatch.Describe(client, Group, options.Queue) + (joined.Warning is null ? "" : $"; {joined.Warning}");
         _time = client.Time;
         _timeLimitRemedy = client.Reword(Remedies.ChangeTimeLimit);
         _timeLimit = options.TimeLimit;

@@ -13,10 +13,10 @@ internal sealed class PauseWatch(WiberClient client, string queue, Action<string
 
     public bool IsPaused { get; private set; }
 
-    public static string Describe(string name, bool isQueue) =>
+    public static string Describe(WiberClient client, string name, bool isQueue) => client.Reword(
         (isQueue ? $"queue {name} is paused, so no job starts" : $"group {name} is paused, so it receives no messages")
         + $" until you run wiber groups resume {ShellQuote.Sh(name)} "
-        + $"(Resume-Wiber{(isQueue ? "Queue" : "ConsumerGroup")} in PowerShell)";
+        + $"(Resume-Wiber{(isQueue ? "Queue" : "ConsumerGroup")} in PowerShell)");
 
     /// <summary>Runs until it is canceled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -30,7 +30,7 @@ internal sealed class PauseWatch(WiberClient client, string queue, Action<string
                 IsPaused = (await client.GetGroupAsync(queue, cancellationToken).ConfigureAwait(false)).Paused;
                 if (IsPaused && !wasPaused)
                 {
-                    warn?.Invoke(Describe(queue, isQueue: true));
+                    warn?.Invoke(Describe(client, queue, isQueue: true));
                 }
             }
             catch (WiberApiException)

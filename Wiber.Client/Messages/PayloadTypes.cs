@@ -23,7 +23,8 @@ internal static class PayloadTypes
     ];
 
     /// <summary>Describes a value that is written as a string, or returns null if it is to stay one.</summary>
-    public static string? OfString(Type type) => Scalars.Contains(type) ? $"\"{type.Name}\"" : null;
+    public static string? OfString(Type type) =>
+        Array.Find(Scalars, scalar => scalar.IsAssignableFrom(type)) is { } known ? $"\"{known.Name}\"" : null;
 
     /// <summary>Describes an array, or returns null if no item has a description.</summary>
     public static string? OfItems(IReadOnlyList<string?> items)

@@ -62,9 +62,12 @@ internal sealed class ScriptFile
             }
         }
 
-        foreach (string name in ((string[])["WhatIf", "Confirm"]).Where(unused.Remove))
+        foreach (string name in (string[])["WhatIf", "Confirm"])
         {
-            AddSafetySwitch(shell, name, properties[name], metadata.SupportsShouldProcess);
+            if (unused.FirstOrDefault(each => Spelling.Resembles(each, name)) is { } key && unused.Remove(key))
+            {
+                AddSafetySwitch(shell, name, properties[key], metadata.SupportsShouldProcess);
+            }
         }
 
         if (unused.Count > 0 && unbound.Count > 0 && unbound.Count == metadata.Parameters.Count)
@@ -103,11 +106,13 @@ internal sealed class ScriptFile
     {
         string text when type == typeof(SwitchParameter) || type == typeof(bool) => bool.TryParse(text, out bool flag) ? flag : value,
         PSObject when type == typeof(Hashtable) || type == typeof(IDictionary) => ToTable(value) ?? value,
-        PSObject when type == typeof(string) => SentText.Find(value) ?? value,
+        PSObject typed when !type.IsInstanceOfType(typed.BaseObject) && (type == typeof(string) || typed.BaseObject is ValueType) =>
+            SentText.Find(value) ?? value,
+        object?[] items when type.GetElementType() is { } item => Array.ConvertAll(items, each => Convert(each, item)),
         _ => value,
     };
 
-    /// <summary>A script must not make changes that its caller wanted to preview or confirm. Any value but false is that request.</summary>
+    /// <summary>A script must not make changes that its caller wanted to preview or confirm.</summary>
     private void AddSafetySwitch(Shell shell, string name, object? value, bool isSupported)
     {
         if (IsBlank(value))
@@ -115,7 +120,12 @@ internal sealed class ScriptFile
             return;
         }
 
-        bool isOn = Convert(value, typeof(bool)) is not (false or 0 or "0");
+        bool isOn = Convert(value, typeof(bool)) switch
+        {
+            true or 1 or "1" => true,
+            false or 0 or "0" => false,
+            _ => throw new MessageFailedException($"{name} must be true or false, but is {ObjectText.Of(value)}, so {Name} did not run"),
+        };
         if (isSupported)
         {
             shell.AddParameter(name, isOn);

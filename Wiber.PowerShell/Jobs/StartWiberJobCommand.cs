@@ -257,7 +257,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
                 _given.RequireNoConstantId(InputObject);
             }
 
-            OutgoingMessage? job = _template!.CreateJob(InputObject, _given);
+            OutgoingMessage? job = _template!.CreateJob(InputObject, _given, MyInvocation.ExpectingInput);
             _hasJob |= job is not null;
             return job;
         }

@@ -205,10 +205,10 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
 
     /// <summary>Creates a job whose payload is the whole object, or returns null for an empty row of a table.</summary>
     /// <exception cref="CommandException">The object cannot be a payload.</exception>
-    public OutgoingMessage? CreateJob(object? input, MessageArguments arguments)
+    public OutgoingMessage? CreateJob(object? input, MessageArguments arguments, bool isPiped)
     {
         MessageRow? row = MessageRow.Of(input);
-        if (row?.HasOnlyBlankCells is true)
+        if (row is not null && (isPiped ? row.HasOnlyBlankCells : row.IsBlank))
         {
             warnOnce(nameof(row.IsBlank), "Empty table rows start no job.");
             return null;

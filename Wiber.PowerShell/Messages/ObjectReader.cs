@@ -37,15 +37,15 @@ internal static class ObjectReader
         CultureInfo culture = CultureInfo.InvariantCulture;
         return (type.ValueKind == JsonValueKind.String ? type.GetString() : null) switch
         {
-            nameof(DateTime) when DateTime.TryParse(text, culture, DateTimeStyles.RoundtripKind, out DateTime time) =>
-                SentText.Attach(time, text),
+            // PowerShell compares dates without their time zones, so a date arrives in local time, as Get-Date returns it.
+            nameof(DateTime) when DateTime.TryParse(text, culture, out DateTime time) => SentText.Attach(time, text),
             nameof(DateTimeOffset) when DateTimeOffset.TryParse(text, culture, out DateTimeOffset time) => SentText.Attach(time, text),
             nameof(DateOnly) when DateOnly.TryParse(text, culture, out DateOnly date) => SentText.Attach(date, text),
             nameof(TimeOnly) when TimeOnly.TryParse(text, culture, out TimeOnly time) => SentText.Attach(time, text),
             nameof(TimeSpan) when TimeSpan.TryParse(text, culture, out TimeSpan duration) => duration,
             nameof(Guid) when Guid.TryParse(text, out Guid id) => id,
             nameof(Version) when Version.TryParse(text, out Version? version) => version,
-            nameof(Uri) when Uri.TryCreate(text, UriKind.RelativeOrAbsolute, out Uri? address) => address,
+            nameof(Uri) when Uri.TryCreate(text, UriKind.RelativeOrAbsolute, out _) => new SentUri(text),
             nameof(Double) when double.TryParse(text, culture, out double number) => number,
             _ => text,
         };
@@ -108,4 +108,10 @@ internal static class ObjectReader
         : json.TryGetDecimal(out decimal exact) && (double)exact == json.GetDouble() ? exact
         : BigInteger.TryParse(json.GetRawText(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out BigInteger large) ? large
         : json.GetDouble();
+
+    /// <summary>The base class unescapes its text, which changes the address.</summary>
+    private sealed class SentUri(string text) : Uri(text, UriKind.RelativeOrAbsolute)
+    {
+        public override string ToString() => OriginalString;
+    }
 }

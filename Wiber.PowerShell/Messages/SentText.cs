@@ -35,7 +35,8 @@ internal sealed class SentText : PSMethodInfo
     }
 
     /// <summary>Returns the text that a value was restored from, or null.</summary>
-    public static string? Find(object? value) => ((value as PSObject)?.Methods[nameof(ToString)] as SentText)?._text;
+    public static string? Find(object? value) =>
+        value is null ? null : (PSObject.AsPSObject(value).Methods[nameof(ToString)] as SentText)?._text;
 
     public override PSMemberInfo Copy() => new SentText(_value, _text);
 

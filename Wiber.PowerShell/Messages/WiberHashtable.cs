@@ -13,7 +13,7 @@ public sealed class WiberHashtable : Hashtable, IEnumerable
     private readonly List<object> _order = [];
 
     internal WiberHashtable(IEnumerable<(string Name, object? Value)> entries)
-        : base(StringComparer.OrdinalIgnoreCase)
+        : base(KeyComparer.Instance)
     {
         foreach ((string name, object? value) in entries)
         {
@@ -72,13 +72,25 @@ public sealed class WiberHashtable : Hashtable, IEnumerable
 
     private OrderedDictionary Snapshot()
     {
-        var ordered = new OrderedDictionary(StringComparer.OrdinalIgnoreCase);
+        var ordered = new OrderedDictionary(KeyComparer.Instance);
         foreach (object key in _order.Where(ContainsKey).Concat(base.Keys.Cast<object>()).Where(key => !ordered.Contains(key)))
         {
             ordered.Add(key, this[key]);
         }
 
         return ordered;
+    }
+
+    /// <summary>JSON stores every key as text, and the key 1 must still find its value.</summary>
+    private sealed class KeyComparer : IEqualityComparer
+    {
+        public static readonly KeyComparer Instance = new();
+
+        public new bool Equals(object? x, object? y) => StringComparer.OrdinalIgnoreCase.Equals(TextOf(x), TextOf(y));
+
+        public int GetHashCode(object obj) => StringComparer.OrdinalIgnoreCase.GetHashCode(TextOf(obj));
+
+        private static string TextOf(object? key) => key as string ?? LanguagePrimitives.ConvertTo<string>(key);
     }
 }
 

@@ -34,6 +34,8 @@ namespace Wiber.PowerShell.Schedules;
 [OutputType(typeof(WiberSchedule))]
 public sealed class NewWiberScheduleCommand : AnswerCommand
 {
+    private bool _isPipedJob;
+
     /// <summary>Specifies the name of the schedule.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
     [ValidateNotNullOrEmpty]
@@ -116,27 +118,28 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
     public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
 
-    internal override bool IsJob => Queue is not null;
+    internal override bool IsJob => Queue is not null || _isPipedJob;
 
     internal override void Begin() => WarnOfTimeout();
 
     internal override void ProcessInput() => Guard(Name, () =>
     {
+        ClusterConnection connection = Connect();
+        _isPipedJob = Piped?.Current is not null && Piped.IsArgument(nameof(Payload)) && Await(token => IsQueueAsync(connection, token));
         OutgoingMessage message = Make("", AsJson, (MessageTemplate.PayloadParameter, Payload), (nameof(Key), Key))!;
         message = ReadPipedMessage() is { } piped ? Merge(piped, message) : message;
-        ClusterConnection connection = Connect();
         string topic = Queue is { } queue ? Await(token => connection.Client.GetQueueAsync(queue, token)).Topic : Topic;
         if (ShouldProcess($"schedule {Name}, cluster of {connection.ConfigOrAddresses}", "Create"))
         {
             var options = new ScheduleOptions
             {
-                TimeZone = Time ?? TimeZone ?? (IsJob ? TimeZoneInfo.Local.Id : null),
+                TimeZone = Time ?? TimeZone ?? (Queue is not null ? TimeZoneInfo.Local.Id : null),
                 Missed = Missed,
-                SkipIfUnfinished = ReadSwitch(nameof(SkipIfUnfinished), SkipIfUnfinished) ?? IsJob,
+                SkipIfUnfinished = ReadSwitch(nameof(SkipIfUnfinished), SkipIfUnfinished) ?? Queue is not null,
                 Paused = ReadSwitch(nameof(Paused), Paused) ?? false,
                 Replace = Force,
             };
-            Schedule schedule = Await(token => connection.Client.CreateScheduleAsync(Name, Cron, topic, message, options, token));
+            Schedule schedule = Await(token => CreateAsync(connection, topic, message, options, token));
             if (schedule.Warning is { } warning)
             {
                 WriteWarning(warning);
@@ -150,6 +153,33 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
             WriteObject(new WiberSchedule(schedule, connection.ConfigOrAddresses));
         }
     });
+
+    private async Task<bool> IsQueueAsync(ClusterConnection connection, CancellationToken token)
+    {
+        try
+        {
+            return (await connection.Client.GetQueueAsync(Topic, token).ConfigureAwait(false)).Topic == Topic;
+        }
+        catch (WiberApiException error) when (!error.IsTransient)
+        {
+            return false;
+        }
+    }
+
+    private async Task<Schedule> CreateAsync(
+        ClusterConnection connection, string topic, OutgoingMessage message, ScheduleOptions options, CancellationToken token)
+    {
+        try
+        {
+            return await connection.Client.CreateScheduleAsync(Name, Cron, topic, message, options, token).ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.ScheduleExists && IsJob)
+        {
+            // For a node of 0.6.0, the types alone make it another schedule.
+            OutgoingMessage untyped = message.WithTypesOf(new() { Payload = default });
+            return await connection.Client.CreateScheduleAsync(Name, Cron, topic, untyped, options, token).ConfigureAwait(false);
+        }
+    }
 
     private bool? ReadSwitch(string name, SwitchParameter argument) => IsSpecified(name) ? argument.IsPresent
         : Piped?.Find(name) is { } value ? $"{value}" is "True" or "true" or "TRUE"

@@ -10,24 +10,24 @@ namespace Wiber.Client.Hosting;
 /// <summary>The queues and schedules that the application declares. They are complete once the host starts.</summary>
 internal sealed class Declarations
 {
-    private readonly ConcurrentDictionary<string, string> _pending = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, string> _rejections = new(StringComparer.Ordinal);
 
     public Dictionary<string, QueueDeclaration> Queues { get; } = new(StringComparer.Ordinal);
 
     public Dictionary<string, ScheduleDeclaration> Schedules { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Describes each declaration that the cluster has rejected so far.</summary>
-    public string[] FindRejected() => [.. _pending.Values.Order(StringComparer.Ordinal)];
+    public string[] FindRejected() => [.. _rejections.Values.Order(StringComparer.Ordinal)];
 
     public void SetRejection(string subject, string? reason)
     {
         if (reason is null)
         {
-            _pending.TryRemove(subject, out _);
+            _rejections.TryRemove(subject, out _);
         }
         else
         {
-            _pending[subject] = $"cannot declare {subject}: {reason}";
+            _rejections[subject] = $"cannot declare {subject}: {reason}";
         }
     }
 }
@@ -49,13 +49,15 @@ internal sealed class DeclarationService(Declarations declarations, WiberClient 
     private static readonly TimeSpan OutageBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RejectionBackoff = TimeSpan.FromSeconds(30);
 
+    private readonly ConcurrentDictionary<string, string?> _storedAtRejection = new(StringComparer.Ordinal);
     private readonly ILogger _logger = loggers.CreateLogger($"{typeof(DeclarationService).Namespace}.Declarations");
 
     /// <summary>A payload without JSON metadata fails the start of the host, because this method is not async.</summary>
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(
     [
-        .. declarations.Queues.Select(each => ApplyAsync(
-            $"queue {each.Key}", () => DeclareAsync(each.Key, each.Value.Policy, stoppingToken), each.Value.Decided, stoppingToken)),
+        .. from each in declarations.Queues
+           select ApplyAsync(
+               $"queue {each.Key}", () => DeclareAsync(each.Key, each.Value.Policy, stoppingToken), each.Value.Decided, stoppingToken),
         .. from each in declarations.Schedules
            let job = each.Value.Write(client)
            select ApplyAsync($"schedule {each.Key}", () => DeclareAsync(each.Key, each.Value, job, stoppingToken), null, stoppingToken),
@@ -109,9 +111,13 @@ internal sealed class DeclarationService(Declarations declarations, WiberClient 
             // The declaration creates it.
         }
 
-        QueueDescription after =
-            await client.DeclareQueueAsync(queue, policy, runExisting: false, replace: true, stopping).ConfigureAwait(false);
-        Log($"queue {queue}", before is null ? null : Describe(before), Describe(after.Policy), after.Warning);
+        (string subject, string? stored) = ($"queue {queue}", before is null ? null : Describe(before));
+        await ReplaceAsync(subject, stored, async () =>
+        {
+            QueueDescription after =
+                await client.DeclareQueueAsync(queue, policy, runExisting: false, replace: true, stopping).ConfigureAwait(false);
+            Log(subject, stored, Describe(after.Policy), after.Warning);
+        }).ConfigureAwait(false);
     }
 
     private async Task DeclareAsync(string name, ScheduleDeclaration schedule, OutgoingMessage job, CancellationToken stopping)
@@ -130,9 +136,33 @@ internal sealed class DeclarationService(Declarations declarations, WiberClient 
             Paused = schedule.Options.Paused && before is null,
             Replace = true,
         };
-        Schedule after = await client.CreateScheduleAsync(name, schedule.Cron, topic, job, options, stopping).ConfigureAwait(false);
-        string payload = before is null || before.Message?.GetRawText() == after.Message?.GetRawText() ? "" : ", with another job";
-        Log($"schedule {name}", before is null ? null : Describe(before), Describe(after) + payload, after.Warning);
+        (string subject, string? stored) = ($"schedule {name}", before is null ? null : Describe(before));
+        await ReplaceAsync(subject, stored, async () =>
+        {
+            Schedule after = await client.CreateScheduleAsync(name, schedule.Cron, topic, job, options, stopping).ConfigureAwait(false);
+            string payload = before is null || before.Message?.GetRawText() == after.Message?.GetRawText() ? "" : ", with another job";
+            Log(subject, stored, Describe(after) + payload, after.Warning);
+        }).ConfigureAwait(false);
+    }
+
+    /// <summary>A change after a rejection can be that of a newer instance, which a retry must not undo.</summary>
+    private async Task ReplaceAsync(string subject, string? stored, Func<Task> replace)
+    {
+        if (stored is not null && _storedAtRejection.TryGetValue(subject, out string? earlier) && earlier != stored)
+        {
+            _logger.LogWarning("Stopped declaring {Subject}, because it has changed since the rejection", subject);
+            return;
+        }
+
+        try
+        {
+            await replace().ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (!error.IsTransient)
+        {
+            _storedAtRejection[subject] = stored;
+            throw;
+        }
     }
 
     private void Log(string subject, string? before, string after, string? warning)

@@ -53,15 +53,16 @@ internal sealed class JobHandlers(string queue)
                 return named.Read(message);
             }
 
-            if (all is [var only] && (type is null || only.AcceptsAnyType || warnOfType is not null))
+            if (all is [var only] && (type is null || only.AcceptsAnyType))
             {
-                MessageHandler handle = only.Read(message);
-                if (type is not null && !only.AcceptsAnyType)
-                {
-                    warnOfType!(type, only.Name);
-                }
+                return only.Read(message);
+            }
 
-                return handle;
+            // The producer of a released program can have another name for the same type.
+            if (all is [var similar] && warnOfType is not null && similar.IsComplete(message))
+            {
+                warnOfType(type!, similar.Name);
+                return similar.Read(message);
             }
 
             // Other front ends name no type.
@@ -90,7 +91,8 @@ internal sealed record JobHandler(Type Type, Func<TopicTypes, bool, BoundJobHand
         {
             var reader = new PayloadReader<T>(types.JsonOf<T>());
             Func<T, MessageContext, CancellationToken, Task> handle = create(types);
-            return new BoundJobHandler(JobPayload.NameOf(typeof(T)), reader.AcceptsAnyType, reader.Matches, message =>
+            string name = JobPayload.NameOf(typeof(T));
+            return new BoundJobHandler(name, reader.AcceptsAnyType, reader.Matches, reader.IsComplete, message =>
             {
                 T job = reader.ReadJob(message, receivesNull);
                 return (context, cancellationToken) => handle(job, context, cancellationToken);
@@ -102,6 +104,11 @@ internal sealed record JobHandler(Type Type, Func<TopicTypes, bool, BoundJobHand
 /// <param name="Name">The name of the job type.</param>
 /// <param name="AcceptsAnyType">Whether the type has no properties of its own, as a string or a JsonElement.</param>
 /// <param name="Matches">Whether a payload has only properties of the type.</param>
+/// <param name="IsComplete">Whether a payload has every property of the type.</param>
 /// <param name="Read">Deserializes a payload, and throws <see cref="MessageFailedException"/> if it does not fit.</param>
 internal sealed record BoundJobHandler(
-    string Name, bool AcceptsAnyType, Func<Message, bool> Matches, Func<Message, MessageHandler> Read);
+    string Name,
+    bool AcceptsAnyType,
+    Func<Message, bool> Matches,
+    Func<Message, bool> IsComplete,
+    Func<Message, MessageHandler> Read);

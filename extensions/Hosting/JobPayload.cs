@@ -20,6 +20,9 @@ internal static class JobPayload
         var plain => plain.Name,
     };
 
+    public static Type ItemOf(Type collection) =>
+        collection.GetElementType() ?? collection.GenericTypeArguments.LastOrDefault() ?? typeof(object);
+
     /// <param name="job">The job.</param>
     /// <param name="json">The metadata of its type.</param>
     /// <param name="warn">Receives a warning if the types of the payload are omitted.</param>
@@ -51,11 +54,21 @@ internal static class JobPayload
             return Task.CompletedTask;
         }
 
-        byte[] value = JsonSerializer.SerializeToUtf8Bytes(result, json);
+        // The handler has finished, so another attempt would only repeat its work.
+        byte[] value;
+        try
+        {
+            value = JsonSerializer.SerializeToUtf8Bytes(result, json);
+        }
+        catch (Exception error) when (error is JsonException or ArgumentException or NotSupportedException or InvalidOperationException)
+        {
+            job.FailPermanently($"the handler finished, but its result cannot be serialized: {error.Message}");
+            return Task.CompletedTask;
+        }
+
         OutgoingMessage output = JobResultFormat.Write(value, FindTypes(value, json));
         if (output.Payload.Length > JobOutput.BytesMax)
         {
-            // Another attempt would only repeat the work.
             job.FailPermanently(
                 $"the handler finished, but its result has {output.Payload.Length} bytes, which exceeds the limit of "
                 + $"{JobOutput.BytesMax}; return a reference to the data");
@@ -86,7 +99,7 @@ internal static class JobPayload
             return value.ValueKind == JsonValueKind.String ? PayloadTypes.OfString(type) : null;
         }
 
-        Type item = type.GetElementType() ?? type.GenericTypeArguments.LastOrDefault() ?? typeof(object);
+        Type item = ItemOf(type);
         return (options.TryGetTypeInfo(type, out JsonTypeInfo? json) ? json.Kind : JsonTypeInfoKind.None, value.ValueKind) switch
         {
             (JsonTypeInfoKind.Enumerable, JsonValueKind.Array) =>

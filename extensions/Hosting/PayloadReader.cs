@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.Unicode;
 using Wiber.Client.Api;
@@ -14,11 +15,13 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
 
     private static readonly string Name = JobPayload.NameOf(typeof(T));
 
-    private readonly HashSet<string> _properties = new(
-        json.Properties.Select(property => property.Name),
-        json.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal);
+    /// <summary>For such a type, text that is not JSON is corrupt.</summary>
+    private static readonly bool HoldsAnyJson = typeof(JsonNode).IsAssignableFrom(typeof(T))
+        || ((Type[])[typeof(object), typeof(JsonElement), typeof(JsonElement?), typeof(JsonDocument)]).Contains(typeof(T));
 
-    public bool AcceptsAnyType { get; } = json.Kind != JsonTypeInfoKind.Object;
+    private readonly HashSet<string> _properties = ListProperties(json);
+
+    public bool AcceptsAnyType { get; } = json.Kind is JsonTypeInfoKind.None or JsonTypeInfoKind.Dictionary;
 
     /// <summary>Returns the value, or the default for a null payload. Plain text is read as a JSON string, such as a date.</summary>
     /// <exception cref="JsonException">The payload is not JSON of this type.</exception>
@@ -30,7 +33,8 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
         }
 
         byte[] payload = message.GetBytes();
-        bool isText = json.Kind == JsonTypeInfoKind.None && PayloadForm.IsText(message.DeclaredType) && Utf8.IsValid(payload);
+        bool isText = json.Kind == JsonTypeInfoKind.None && !HoldsAnyJson
+            && PayloadForm.IsText(message.DeclaredType) && Utf8.IsValid(payload);
         try
         {
             return JsonSerializer.Deserialize(payload, json);
@@ -67,26 +71,59 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
     }
 
     /// <summary>Whether a payload fits the type, and has no other properties.</summary>
-    public bool Matches(Message message)
+    public bool Matches(Message message) => Fits(message) && (AcceptsAnyType || ListNames(message).All(_properties.Contains));
+
+    /// <summary>Whether a payload fits the type, and leaves no property at its default. A type without properties proves nothing.</summary>
+    public bool IsComplete(Message message)
+    {
+        if (!Fits(message))
+        {
+            return false;
+        }
+
+        using JsonDocument document = Parse(message);
+        return IsComplete(document.RootElement, json);
+    }
+
+    private static bool IsComplete(JsonElement value, JsonTypeInfo type) => (type.Kind, value.ValueKind) switch
+    {
+        (JsonTypeInfoKind.Object, JsonValueKind.Object) =>
+            type.Properties.Count > 0 && ListProperties(type).IsSubsetOf(value.EnumerateObject().Select(each => each.Name)),
+        (JsonTypeInfoKind.Enumerable, JsonValueKind.Array) =>
+            !type.Options.TryGetTypeInfo(JobPayload.ItemOf(type.Type), out JsonTypeInfo? item)
+            || value.EnumerateArray().All(each => IsComplete(each, item)),
+        _ => true,
+    };
+
+    private static HashSet<string> ListProperties(JsonTypeInfo type) => new(
+        type.Properties.Select(property => property.Name),
+        type.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal);
+
+    private static JsonDocument Parse(Message message) =>
+        JsonDocument.Parse(message.GetBytes(), new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip });
+
+    private static string[] ListNames(Message message)
+    {
+        using JsonDocument document = Parse(message);
+        JsonElement root = document.RootElement;
+        return root.ValueKind == JsonValueKind.Object ? [.. root.EnumerateObject().Select(each => each.Name)] : [];
+    }
+
+    private static string Join(IEnumerable<string> names) => string.Join(", ", names.Take(ShownNamesMax).DefaultIfEmpty("none"));
+
+    private bool Fits(Message message)
     {
         try
         {
             ReadJob(message, receivesNull: false);
-            return AcceptsAnyType || ListNames(message).All(_properties.Contains);
+            return true;
         }
-        catch (MessageFailedException)
+        catch (Exception error) when (error is MessageFailedException or ArgumentException)
         {
+            // A constructor can reject the payload of another type.
             return false;
         }
     }
-
-    private static string[] ListNames(Message message)
-    {
-        using var document = JsonDocument.Parse(message.GetBytes(), new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip });
-        return document.RootElement.ValueKind == JsonValueKind.Object ? [.. document.RootElement.EnumerateObject().Select(each => each.Name)] : [];
-    }
-
-    private static string Join(IEnumerable<string> names) => string.Join(", ", names.Take(ShownNamesMax).DefaultIfEmpty("none"));
 
     /// <summary>A missing or an extra property alone is no mismatch, because a deploy can add or remove one.</summary>
     private string? FindMismatch(Message message)

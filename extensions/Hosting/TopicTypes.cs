@@ -10,11 +10,10 @@ namespace Wiber.Client.Hosting;
 /// <summary>The types of a service's messages: how each is written, and where it goes. Complete once the service starts.</summary>
 internal sealed class TopicTypes
 {
-    private static readonly JsonSerializerOptions WebOptions = new(JsonSerializerDefaults.Web);
-
     private readonly List<Func<Type, JsonTypeInfo?>> _sources = [];
     private readonly Dictionary<Type, string> _topics = [];
     private readonly List<(Type Type, string Topic, string? DeadLetterTopic)> _consumers = [];
+    private JsonSerializerOptions? _defaults;
 
     public void Add(Func<Type, JsonTypeInfo?> source) => _sources.Add(source);
 
@@ -84,8 +83,13 @@ internal sealed class TopicTypes
             return TextJson.Default.GetTypeInfo(type);
         }
 
-        WebOptions.MakeReadOnly(populateMissingResolver: true);
-        return WebOptions.GetTypeInfo(type);
+        // PowerShell sends an enum by its name.
+        _defaults ??= new(JsonSerializerDefaults.Web)
+        {
+            Converters = { new JsonStringEnumConverter() },
+            TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
+        };
+        return _defaults.GetTypeInfo(type);
     }
 
     private bool IsDeadLetterTopic(string topic) =>

@@ -85,7 +85,7 @@ Describe 'The same values' -Tag NotOnWine {
                 "$($value.Name) $($value.Big) $($value.Flag) $($value.Map.a)" | Should -BeExactly 'Zoë 9007199254740993 True 1' -Because $because
                 $value.When, $value.Span, $value.Text | ForEach-Object { $_.GetType().Name } |
                     Should -Be ($isTyped ? 'DateTime', 'TimeSpan', 'String' : 'String', 'String', 'String') -Because $because
-                $value.When | Should -Be ($isTyped ? $values.When : $text) -Because $because
+                $value.When | Should -Be ($isTyped ? $values.When.ToLocalTime() : $text) -Because $because
                 $value.Map -is [hashtable] | Should -Be $isTyped -Because $because
             }
         }
@@ -112,7 +112,7 @@ Describe 'A job' {
         @{ Value = [timespan] '-1.02:03:04'; Expected = 'TimeSpan' }
         @{ Value = [guid] '9284ac81-fc77-47e7-86b1-a2c0156d4c3d'; Expected = 'Guid' }
         @{ Value = [version] '1.10'; Expected = 'Version' }
-        @{ Value = [uri] 'https://example.com/a?b'; Expected = 'Uri' }
+        @{ Value = [uri] 'https://example.com/a?b'; Expected = 'SentUri' }
     ) {
         $null = Register-WiberHandler $queue { $_.Payload | ForEach-Object { "$($_.GetType().Name) $($_ -eq $using:Value)" } }
         $Value, @(1, $Value, $Value, 'x') | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 | Select-Object -Index 0, 2, 3, 4 |
@@ -123,6 +123,31 @@ Describe 'A job' {
         $null = Register-WiberHandler $queue { $day = $_.Payload.Day; $day.ToString(); '{0} {0:yyyy}' -f $day; $day.ToString('MM'); "$($_.Payload)" }
         Start-WiberJob $queue ([pscustomobject] @{ Day = [datetime] '2020-01-02' }) | Receive-WiberJob -Wait -Timeout 60 |
             Should -Be '2020-01-02T00:00:00', '2020-01-02T00:00:00 2020', '01', '@{Day=2020-01-02T00:00:00}'
+    }
+
+    It 'converts its values as PowerShell converted their text' {
+        $null = Register-WiberHandler $queue {
+            $sent = $_.Payload
+            $sent.Dates | ForEach-Object { ([datetime] $_).Ticks -eq ([datetime] $_.ToString()).Ticks; (Get-Date) -gt $_ }
+            $sent.Dates[0].Kind -eq 'Local'
+            $sent.Table[1] -eq 'a'
+        }
+        $dates = [datetime]::UtcNow.AddMinutes(-1), [datetimeoffset] '2020-01-02T03:04:05+02:00', [dateonly] '2020-01-02'
+        Start-WiberJob $queue @{ Dates = $dates; Table = @{ 1 = 'a' } } |
+            Receive-WiberJob -Wait -Timeout 60 | Should -Be (@($true) * 8)
+    }
+
+    It 'keeps the escapes of an address' {
+        $null = Register-WiberHandler $queue { "$($_.Payload.a) $($_.Payload.a.Host)" }
+        Send-WiberMessage $queue @{ a = 'https://example.com/a%20b' } -Headers @{ 'wiber-types' = '{"a":"Uri"}' } -PassThru |
+            Receive-WiberJob $queue -Wait -Timeout 60 | Should -Be 'https://example.com/a%20b example.com'
+    }
+
+    It 'binds its dates to the parameters of a script by their text' {
+        Set-Content job.ps1 'param([string[]] $Days, [timespan] $At) "$Days $At"'
+        $null = Register-WiberHandler $queue -FilePath job.ps1
+        Start-WiberJob $queue @{ Days = @([datetime] '2020-01-02'); At = [timeonly] '03:04' } | Receive-WiberJob -Wait -Timeout 60 |
+            Should -Be '2020-01-02T00:00:00 03:04:00'
     }
 
     It 'passes a hashtable that also works like an object' {
@@ -168,8 +193,9 @@ Describe 'A job' {
         $file = New-Item "$queue.log"
         Set-Content clean.ps1 "[CmdletBinding($Binding)] param([string] `$Path) Remove-Item `$Path"
         $null = Register-WiberHandler $queue -FilePath clean.ps1
-        $jobs = @{ Path = "$file"; WhatIf = $true }, [pscustomobject] @{ Path = "$file"; WhatIf = 'yes' } | Start-WiberJob $queue
+        $jobs = @{ Path = "$file"; WhatIf = $true }, [pscustomobject] @{ Path = "$file"; 'What if' = 'TRUE' } | Start-WiberJob $queue
         ($jobs | Wait-WiberJob -Timeout 60).State | Should -Be $State, $State
+        (Start-WiberJob $queue @{ Path = "$file"; WhatIf = 'No' } | Wait-WiberJob -Timeout 60).LastError | Should -Match 'true or false'
         $file | Should -Exist
         (Start-WiberJob $queue @{ Path = "$file"; WhatIf = $false } | Wait-WiberJob -Timeout 60).State | Should -Be Done
         $file | Should -Not -Exist
@@ -204,7 +230,7 @@ Describe 'A job' {
         (Import-Csv list.csv | Start-WiberJob $queue -WarningVariable rows 3>$null).Preview |
             Should -Be '{"Name":"Zoë","City":"x"}', '{"Name":"ben","City":"y"}'
         $lines.Count, $rows.Count | Should -Be 1, 1
-        @(Start-WiberJob $queue '').Count | Should -Be 1
+        @(Start-WiberJob $queue ''; Start-WiberJob $queue ([pscustomobject] @{ Filter = $null })).Count | Should -Be 2
     }
 
     It 'is named in its error' {
@@ -271,5 +297,6 @@ Describe 'A deploy script' {
         $null = New-WiberSchedule plan '0 2 * * *' -Queue planned -Payload @{ Days = 1 } -TimeZone UTC -SkipIfUnfinished:$false -ErrorAction Stop
         $changed = Get-WiberSchedule plan | New-WiberSchedule -Cron '0 3 * * *' -Force
         "$($changed.Cron) $($changed.Message)" | Should -Match '^0 3 .*Hashtable'
+        "$((Get-WiberSchedule plan | New-WiberSchedule -Payload @{ Since = Get-Date } -Force).Message)" | Should -Match DateTime
     }
 }

@@ -142,7 +142,7 @@ internal sealed class RunWatch(WiberClient client, Action<ProgressReport> progre
             foreach (string queue in jobs.Select(job => job.Queue).Distinct())
             {
                 GroupDescription group = await client.GetGroupAsync(queue, token).ConfigureAwait(false);
-                string? warning = group.Paused ? PauseWatch.Describe(queue, isQueue: true)
+                string? warning = group.Paused ? PauseWatch.Describe(client, queue, isQueue: true)
                     : group.Members.Count == 0 ? $"queue {queue} has no worker, so its jobs wait until one starts"
                     : null;
                 if (warning is not null && _warnings.Add(warning))

@@ -40,10 +40,10 @@ internal sealed class QueuesEndpoint(
         bool runsExisting = Query.Text(context.Request, "from") is not null && Query.Choice(context.Request, "from", "latest", "earliest") == "earliest";
         return ChangeAsync(context, async (caller, queue, wanted) =>
         {
+            int? limit = wanted.MaxRunning ?? (replaces ? 0 : null);
             if (broker.Groups.FindPolicy(queue) is { } known)
             {
                 StoredPolicy basis = replaces ? StoredPolicy.CreateDefault(known.Topic) : known;
-                int? limit = wanted.MaxRunning ?? (replaces ? 0 : null);
                 bool differs = DeclaredQueues.Merge(basis, wanted) != known
                     || (wanted.RetentionMs is { } ms && ms != broker.FindConfig(known.Topic)?.RetentionMs)
                     || (limit is not null && limit != broker.Groups.FindMaxRunning(queue));
@@ -57,7 +57,7 @@ internal sealed class QueuesEndpoint(
                     : null;
             }
 
-            string? warning = await DeclareAsync(caller, queue, wanted, runsExisting);
+            string? warning = await DeclareAsync(caller, queue, wanted with { MaxRunning = limit }, runsExisting);
             context.Response.StatusCode = StatusCodes.Status201Created;
             return warning;
         });

@@ -100,6 +100,46 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
         Assert.Equal(!declares, HasLogged("type Refund runs in the handler of Invoice"));
     }
 
+    [Fact]
+    public async Task Another_type_never_runs_with_default_values()
+    {
+        await _client.CreateQueueAsync(_queue, new() { Attempts = 1 });
+        await StartAsync(wiber => wiber.Services.AddWiberWorker<List<Reminder>>(_queue, RecordAsync));
+
+        QueueJob job = await WaitAsync(await Jobs.StartAsync(_queue, new List<Refund> { new(1) }));
+
+        Assert.Equal(("dead", 0), (job.State, _handled.Count));
+    }
+
+    [Fact]
+    public async Task An_enum_is_read_by_its_name()
+    {
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Reminder>(_queue, RecordAsync));
+
+        await RunAsync("""{"Number":1,"Day":"Friday"}""");
+
+        Assert.Equal([new Reminder(1, DayOfWeek.Friday)], _handled);
+    }
+
+    [Fact]
+    public async Task Corrupt_json_does_not_reach_a_handler_of_any_json_as_a_string()
+    {
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<System.Text.Json.JsonElement>(_queue, RecordAsync));
+
+        Assert.Equal("dead", (await RunAsync("""{"a":""")).State);
+    }
+
+    [Fact]
+    public async Task A_result_that_cannot_be_serialized_does_not_repeat_the_work()
+    {
+        await StartAsync(wiber => wiber.AddQueue(_queue, new() { Attempts = 3, PauseMs = 0 }).Services
+            .AddWiberWorkerWithResult<Invoice, double>(_queue, (_, _, _) => Task.FromResult(double.NaN)));
+
+        QueueJob job = await WaitAsync(await Jobs.StartAsync(_queue, new Invoice(1)));
+
+        Assert.Equal(("dead", 1), (job.State, job.Attempts));
+    }
+
     [Theory]
     [InlineData("intro.mp4")]
     [InlineData("7")]
@@ -284,6 +324,8 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     }
 
     private sealed record Invoice(int Number);
+
+    private sealed record Reminder(int Number, DayOfWeek Day);
 
     private sealed record Refund(int Number);
 
