@@ -113,7 +113,7 @@ internal sealed class HandlerRunspace : IDisposable
                 shell.AddArgument(input);
             }
 
-            return null;
+            return input is WiberMessage message ? _source.DatesAsText.Describe(message.Stored) : null;
         }
 
         _session.PSVariable.Set(ScriptFile.MessageVariable, input);

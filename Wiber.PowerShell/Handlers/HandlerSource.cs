@@ -18,7 +18,10 @@ internal sealed class HandlerSource
         _passed = new PassedBlocks(session.Module, CaptureForBlock);
         Block = Parse(block, text => CaptureUsing(AssignMessage(text)));
         Initialization = Parse(initialization ?? ScriptBlock.Create(""), CaptureUsing);
+        DatesAsText = new DatesAsText(block.Ast);
     }
+
+    public DatesAsText DatesAsText { get; }
 
     /// <summary>The rewritten block. Call <see cref="SetMessage"/> before it runs.</summary>
     public ScriptBlock Block { get; }

@@ -35,6 +35,13 @@ internal sealed class ScriptFile
         shell.AddCommand(_path, useLocalScope: true);
         if (ToTable(payload) is not { } properties)
         {
+            if (payload is string json && json.Contains("\"WhatIf\"", StringComparison.OrdinalIgnoreCase)
+                && json.TrimStart().StartsWith('{') && new CommandMetadata(Load(session)).SupportsShouldProcess)
+            {
+                throw new MessageFailedException(
+                    $"the payload is text, so its WhatIf cannot reach {Name}, which did not run; send it as application/json");
+            }
+
             if (payload is not (null or ""))
             {
                 shell.AddArgument(payload);
@@ -43,8 +50,7 @@ internal sealed class ScriptFile
             return null;
         }
 
-        var script = (ExternalScriptInfo?)session.InvokeCommand.GetCommand(_path, CommandTypes.ExternalScript)
-            ?? throw new MessageFailedException($"the script {_path} does not exist");
+        ExternalScriptInfo script = Load(session);
 
         // The metadata omits common parameters, so a payload cannot set -ErrorAction.
         var metadata = new CommandMetadata(script);
@@ -56,13 +62,13 @@ internal sealed class ScriptFile
             {
                 unbound.Add(parameter.Name);
             }
-            else if (!KeepsDefault(properties[name], parameter, script))
+            else if (!KeepsDefault(properties[name], parameter, script, isRow: payload is not IDictionary))
             {
                 shell.AddParameter(parameter.Name, Convert(properties[name], parameter.ParameterType));
             }
         }
 
-        foreach (string name in (string[])["WhatIf", "Confirm"])
+        foreach (string name in (string[])["WhatIf", "wi", "Confirm"])
         {
             if (unused.FirstOrDefault(each => Spelling.Resembles(each, name)) is { } key && unused.Remove(key))
             {
@@ -89,11 +95,11 @@ internal sealed class ScriptFile
     private static bool IsBlank(object? value) => value is null || (value is string text && string.IsNullOrWhiteSpace(text));
 
     /// <summary>PowerShell would convert an empty cell to 0 or false. Only for a string is it a value.</summary>
-    private static bool KeepsDefault(object? value, ParameterMetadata parameter, ExternalScriptInfo script) =>
+    private static bool KeepsDefault(object? value, ParameterMetadata parameter, ExternalScriptInfo script, bool isRow) =>
         IsBlank(value) && (parameter.ParameterType.GetElementType() ?? parameter.ParameterType) switch
         {
             var type when type == typeof(string) => false,
-            var type when type == typeof(object) => value is not null && HasDefault(parameter, script),
+            var type when type == typeof(object) => (value is not null || isRow) && HasDefault(parameter, script),
             var type => value is not null || (type == parameter.ParameterType && type.IsValueType && Nullable.GetUnderlyingType(type) is null),
         };
 
@@ -104,13 +110,18 @@ internal sealed class ScriptFile
     /// <summary>PowerShell converts neither a CSV cell to a Boolean nor a JSON object to a hashtable.</summary>
     private static object? Convert(object? value, Type type) => value switch
     {
-        string text when type == typeof(SwitchParameter) || type == typeof(bool) => bool.TryParse(text, out bool flag) ? flag : value,
+        string text when type == typeof(SwitchParameter) || type == typeof(bool) =>
+            bool.TryParse(text, out bool flag) ? flag : text is "0" or "1" ? text == "1" : value,
         PSObject when type == typeof(Hashtable) || type == typeof(IDictionary) => ToTable(value) ?? value,
         PSObject typed when !type.IsInstanceOfType(typed.BaseObject) && (type == typeof(string) || typed.BaseObject is ValueType) =>
             SentText.Find(value) ?? value,
         object?[] items when type.GetElementType() is { } item => Array.ConvertAll(items, each => Convert(each, item)),
         _ => value,
     };
+
+    private ExternalScriptInfo Load(SessionState session) =>
+        (ExternalScriptInfo?)session.InvokeCommand.GetCommand(_path, CommandTypes.ExternalScript)
+        ?? throw new MessageFailedException($"the script {_path} does not exist");
 
     /// <summary>A script must not make changes that its caller wanted to preview or confirm.</summary>
     private void AddSafetySwitch(Shell shell, string name, object? value, bool isSupported)
@@ -122,8 +133,8 @@ internal sealed class ScriptFile
 
         bool isOn = Convert(value, typeof(bool)) switch
         {
-            true or 1 or "1" => true,
-            false or 0 or "0" => false,
+            true or 1 => true,
+            false or 0 => false,
             _ => throw new MessageFailedException($"{name} must be true or false, but is {ObjectText.Of(value)}, so {Name} did not run"),
         };
         if (isSupported)

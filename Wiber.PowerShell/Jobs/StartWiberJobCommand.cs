@@ -50,6 +50,10 @@ namespace Wiber.PowerShell.Jobs;
 public sealed class StartWiberJobCommand : ClusterCommand
 {
     private const int PreviewCharsMax = 60;
+    private const string MessageIsPayload = "A whole message is the payload. To send only its payload, add ForEach-Object Payload.";
+    private const string TimeIsPast = "-At is in the past, so the job is due now. A time without a date means today.";
+
+    private static readonly TimeSpan PastTolerance = TimeSpan.FromMinutes(1);
 
     private static readonly string[] PartParameters = [nameof(Id), nameof(Key), nameof(Delay), nameof(At)];
 
@@ -259,6 +263,8 @@ public sealed class StartWiberJobCommand : ClusterCommand
 
             OutgoingMessage? job = _template!.CreateJob(InputObject, _given, MyInvocation.ExpectingInput);
             _hasJob |= job is not null;
+            AdviseOnce(Argument.Base(InputObject) is WiberMessage ? MessageIsPayload : null);
+            AdviseOnce(job?.DeliverAt < DateTimeOffset.UtcNow - PastTolerance ? TimeIsPast : null);
             return job;
         }
         catch (CommandException rejection)

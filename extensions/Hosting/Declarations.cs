@@ -114,8 +114,9 @@ internal sealed class DeclarationService(Declarations declarations, WiberClient 
         (string subject, string? stored) = ($"queue {queue}", before is null ? null : Describe(before));
         await ReplaceAsync(subject, stored, async () =>
         {
-            QueueDescription after =
-                await client.DeclareQueueAsync(queue, policy, runExisting: false, replace: true, stopping).ConfigureAwait(false);
+            // A node of 0.6.0 can create a queue, but cannot replace its policy.
+            QueueDescription after = await client.DeclareQueueAsync(queue, policy, runExisting: false, before is not null, stopping)
+                .ConfigureAwait(false);
             Log(subject, stored, Describe(after.Policy), after.Warning);
         }).ConfigureAwait(false);
     }

@@ -29,14 +29,19 @@ internal static class JobPayload
     public static OutgoingMessage Write<T>(TopicMessage<T> job, JsonTypeInfo<T> json, Action<string> warn)
     {
         OutgoingMessage message = job.Serialize(json);
-
-        // A type such as object or JsonElement does not tell which job it holds.
-        if (json.Kind != JsonTypeInfoKind.None || typeof(T) == typeof(string))
+        JsonTypeInfo actual = json;
+        if (FindActualType(job.Value, json) is { } derived)
         {
-            message = message.WithHeaders(new MessageHeader(TypeHeader, NameOf(typeof(T))));
+            (actual, message) = (derived, message with { Payload = JsonSerializer.SerializeToUtf8Bytes(job.Value, derived) });
         }
 
-        string? types = FindTypes(message.Payload, json);
+        // A type such as JsonElement does not tell which job it holds.
+        if (actual.Kind != JsonTypeInfoKind.None || actual.Type == typeof(string))
+        {
+            message = message.WithHeaders(new MessageHeader(TypeHeader, NameOf(actual.Type)));
+        }
+
+        string? types = FindTypes(message.Payload, actual);
         if (types is not null && !PayloadTypes.Fits(types))
         {
             warn(PayloadTypes.TooLarge);
@@ -84,6 +89,14 @@ internal static class JobPayload
 
         return Task.CompletedTask;
     }
+
+    /// <summary>Returns the metadata of a job that was passed as an object, an interface or an abstract class, or else null.</summary>
+    private static JsonTypeInfo? FindActualType(object? job, JsonTypeInfo declared) =>
+        (declared.Type == typeof(object) || (declared is { Type.IsAbstract: true, Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null }))
+        && job?.GetType() is { IsGenericType: false } type
+        && declared.Options.TryGetTypeInfo(type, out JsonTypeInfo? actual)
+            ? actual
+            : null;
 
     private static string? FindTypes(ReadOnlyMemory<byte> payload, JsonTypeInfo json)
     {

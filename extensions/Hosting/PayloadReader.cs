@@ -13,6 +13,9 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
 {
     private const int ShownNamesMax = 10;
 
+    /// <summary>Names of up to this length, such as Date and Data, often differ by one letter without a typo.</summary>
+    private const int ShortNameMax = 5;
+
     private static readonly string Name = JobPayload.NameOf(typeof(T));
 
     /// <summary>For such a type, text that is not JSON is corrupt.</summary>
@@ -144,7 +147,7 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
         return (
             from name in missing.Length == 0 ? [] : names
             where !_properties.Contains(name)
-            let meant = Array.Find(missing, each => Spelling.Resembles(name, each))
+            let meant = Array.Find(missing, each => Spelling.Resembles(name, each, typosMax: each.Length > ShortNameMax ? 1 : 0))
             where meant is not null
             select $"it has the property \"{name}\" instead of \"{meant}\"").FirstOrDefault();
     }

@@ -86,6 +86,7 @@ internal sealed class TopicTypes
         // PowerShell sends an enum by its name.
         _defaults ??= new(JsonSerializerDefaults.Web)
         {
+            IncludeFields = true,
             Converters = { new JsonStringEnumConverter() },
             TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
         };

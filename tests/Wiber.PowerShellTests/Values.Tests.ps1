@@ -137,6 +137,17 @@ Describe 'A job' {
             Receive-WiberJob -Wait -Timeout 60 | Should -Be (@($true) * 8)
     }
 
+    It 'warns if its handler converts a date to text: <Block>' -ForEach @(
+        @{ Block = { "from $($_.Payload.Day)" }; Warnings = 1 }
+        @{ Block = { [datetime]::Parse($_.Payload.day) }; Warnings = 1 }
+        @{ Block = { "$($_.Payload.Name) $($_.Payload.Day.Year) $($_.Payload.Day.ToString())" }; Warnings = 0 }
+    ) {
+        $null = Register-WiberHandler $queue $Block
+        $null = Start-WiberJob $queue @{ Name = 'a'; Day = [datetime] '2020-01-02' } |
+            Receive-WiberJob -Wait -Timeout 60 -WarningVariable warned 3>$null
+        @($warned -match 'ToString').Count | Should -Be $Warnings
+    }
+
     It 'keeps the escapes of an address' {
         $null = Register-WiberHandler $queue { "$($_.Payload.a) $($_.Payload.a.Host)" }
         Send-WiberMessage $queue @{ a = 'https://example.com/a%20b' } -Headers @{ 'wiber-types' = '{"a":"Uri"}' } -PassThru |
@@ -196,6 +207,9 @@ Describe 'A job' {
         $jobs = @{ Path = "$file"; WhatIf = $true }, [pscustomobject] @{ Path = "$file"; 'What if' = 'TRUE' } | Start-WiberJob $queue
         ($jobs | Wait-WiberJob -Timeout 60).State | Should -Be $State, $State
         (Start-WiberJob $queue @{ Path = "$file"; WhatIf = 'No' } | Wait-WiberJob -Timeout 60).LastError | Should -Match 'true or false'
+        if ($Binding) {
+            (Start-WiberJob $queue "{`"WhatIf`":true}" | Wait-WiberJob -Timeout 60).LastError | Should -Match 'application/json'
+        }
         $file | Should -Exist
         (Start-WiberJob $queue @{ Path = "$file"; WhatIf = $false } | Wait-WiberJob -Timeout 60).State | Should -Be Done
         $file | Should -Not -Exist
@@ -251,6 +265,7 @@ Describe 'An ambiguous value' {
 
     It 'causes one warning in <Command>' -ForEach @(
         @{ Command = '1, 2 | Start-WiberJob values -Delay 1M'; Expected = 'minutes or months' }
+        @{ Command = '1, 2 | Start-WiberJob values -At 2020-01-01'; Expected = 'in the past' }
         @{ Command = 'Get-WiberJob values -After 2M'; Expected = '60d' }
         @{ Command = 'New-WiberTopic aged -Retention 86400000'; Expected = 'means seconds' }
         @{ Command = 'New-WiberQueue limited -Timeout 30m'; Expected = '-TimeLimit' }
@@ -260,6 +275,37 @@ Describe 'An ambiguous value' {
         $null = Invoke-Expression "$Command -WarningVariable warned 3>`$null"
         $warned.Count | Should -Be 1
         "$warned" | Should -Match $Expected
+    }
+}
+
+Describe 'The CLI' -Tag NotOnWine {
+    BeforeAll { $null = New-WiberQueue typed }
+
+    It 'warns of <Line>' -ForEach @(
+        @{ Line = 'queue start typed --dry-run'; Expected = 'it is the payload' }
+        @{ Line = 'schedule create typed @daily --queue typed --pause'; Expected = 'it is the payload' }
+        @{ Line = 'queue start typed x --at 2020-01-01'; Expected = 'in the past' }
+        @{ Line = 'queue start typed x --delay 1M'; Expected = 'minutes or months' }
+        @{ Line = 'queue start typed x --timeout 1800'; Expected = '--time-limit' }
+    ) {
+        $words = -split $Line
+        "$(Invoke-Cli @words 2>&1)" | Should -Match "warning: .*$Expected"
+        $LASTEXITCODE | Should -Be 0
+    }
+
+    It 'rejects a retention of 1M, and names the option for plain JSON Lines' {
+        "$(Invoke-Cli queue set typed --retention 1M 2>&1)" | Should -Match '30d'
+        $LASTEXITCODE | Should -Not -Be 0
+        "$('{"name":"a"}' | Invoke-Cli queue start typed --ndjson 2>&1)" | Should -Match '--content-type'
+        $LASTEXITCODE | Should -Not -Be 0
+    }
+
+    It 'skips blank lines, and replaces a policy' {
+        $null = Invoke-Cli queue create lines --attempts 3 --max-running 2
+        $null = Invoke-Cli queue create lines --max-running 4 --force
+        $null = 'a', '', ' ', 'b' | Invoke-Cli queue start lines 2>$null
+        (Get-WiberJob lines).Preview | Should -Be 'a', 'b'
+        New-WiberQueue lines | ForEach-Object { $_.Attempts, $_.MaxRunning } | Should -Be 10, 4
     }
 }
 

@@ -48,7 +48,7 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     {
         await StartAsync(wiber => Declare(wiber).AddWiberWorker<Invoice>(_queue, RecordAsync).AddWiberWorker<Refund>(_queue, RecordAsync));
 
-        await WaitAsync(await Jobs.StartAsync(_queue, new Refund(1)));
+        await WaitAsync(await Jobs.StartAsync<object>(_queue, new Refund(1)));
         await WaitAsync(await Jobs.StartAsync(_queue, new Invoice(2)));
         QueueJob unknown = await WaitAsync(await Jobs.StartAsync(_queue, new Cleanup("tmp", 3)));
         QueueJob ambiguous = await RunAsync("""{"number":4}""");
@@ -74,6 +74,7 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     [InlineData("""{"number":1}""", "none of the properties folder, olderThanDays")]
     [InlineData("{}", "none of the properties")]
     [InlineData("""{"folder":"tmp","older_than_days":1}""", "\"older_than_days\" instead of \"olderThanDays\"")]
+    [InlineData("""{"foldr":"tmp","olderThanDays":1}""", "\"foldr\" instead of \"folder\"")]
     [InlineData("""{"folder":1}""", "$.folder")]
     [InlineData("null", "ReceiveNull")]
     [InlineData("intro.mp4", "does not fit the job type Cleanup")]
