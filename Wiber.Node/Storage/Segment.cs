@@ -258,17 +258,13 @@ internal readonly record struct SegmentHeader(
             throw StorageException.Corrupt($"{file}: corrupt: it does not begin with the magic bytes of a log segment");
         }
 
-        uint version = BinaryPrimitives.ReadUInt32LittleEndian(source[8..]);
-        Span<byte> supported = [.. source[..ChecksumOffset]];
-        BinaryPrimitives.WriteUInt32LittleEndian(supported[8..], StorageLayout.FormatVersion);
-        bool hasChecksum = Crc32C.Compute(supported) == BinaryPrimitives.ReadUInt32LittleEndian(source[ChecksumOffset..]);
-        StorageLayout.CheckVersion(file, version, hasChecksum);
-
-        if (!hasChecksum)
+        if (Crc32C.Compute(source[..ChecksumOffset]) != BinaryPrimitives.ReadUInt32LittleEndian(source[ChecksumOffset..]))
         {
             throw StorageException.Corrupt($"{file}: corrupt: checksum mismatch in the segment header");
         }
 
+        // Every format has its checksum in this place, so only an intact header can be of another one.
+        StorageLayout.CheckVersion(file, BinaryPrimitives.ReadUInt32LittleEndian(source[8..]));
         return new SegmentHeader(
             BinaryPrimitives.ReadUInt32LittleEndian(source[12..]),
             new LogLink(

@@ -1,5 +1,7 @@
+using System.Buffers.Binary;
 using System.IO.Compression;
 using System.Runtime.CompilerServices;
+using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
@@ -217,8 +219,8 @@ public sealed class UpgradeTests
             newer[versionAt]++;
             if (file.EndsWith(".log", StringComparison.Ordinal))
             {
-                // With the checksum of the supported version, the node would repair the header.
-                newer[60]++;
+                // Without its own checksum, the header would be corrupt.
+                BinaryPrimitives.WriteUInt32LittleEndian(newer.AsSpan(60), Crc32C.Compute(newer.AsSpan(0, 60)));
             }
 
             await File.WriteAllBytesAsync(path, newer);

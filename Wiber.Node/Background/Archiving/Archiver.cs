@@ -17,6 +17,7 @@ internal sealed class Archiver
     private readonly ArchiverParts _parts;
     private readonly RangeRewriter _rewriter;
     private readonly ArchiveRepair _repair;
+    private readonly GapRepair _gaps;
     private readonly LogArchiver _log;
     private readonly LogRelease _release;
     private readonly ArchiveCleaner _cleaner;
@@ -30,6 +31,7 @@ internal sealed class Archiver
         _parts = parts;
         _deletions = new RetryLog("deleting archive files", parts.Logger);
         _repair = new ArchiveRepair(parts, _rewriter);
+        _gaps = new GapRepair(parts, _rewriter);
         _log = new LogArchiver(parts, _rewriter);
         _release = new LogRelease(parts);
         _cleaner = new ArchiveCleaner(parts, _rewriter);
@@ -48,7 +50,7 @@ internal sealed class Archiver
     public bool IsReclaiming => _parts.Broker.ReclaimRequestedAt > _parts.Archive.View.Marks.ReclaimedAt;
 
     /// <inheritdoc cref="ArchiveRepair.CorruptOffsets"/>
-    public IEnumerable<LostOffsets> CorruptOffsets => _repair.CorruptOffsets;
+    public IEnumerable<LostOffsets> CorruptOffsets => _repair.CorruptOffsets.Concat(_gaps.MissingOffsets);
 
     public SpaceOutlook Outlook { private get; set; } = new(SpaceShortage.None);
 
@@ -102,6 +104,7 @@ internal sealed class Archiver
         bool isMeasurable = _parts.Broker.AppliedIndex >= _parts.Archive.View.Marks.OmittedAt;
         bool isReclaiming = StartReclaim();
         bool isSpaceLow = _parts.IsSpaceLow;
+        hasWorked |= isMeasurable && _gaps.Run(nowMs);
         hasWorked |= _cleaner.Run(nowMs, isReclaiming ? _reclaim.LastFileId : 0);
         if (_parts.Archive.View.Through >= _parts.Log.PreviousIndex)
         {
@@ -186,5 +189,5 @@ internal sealed record ArchiveStatus(ArchiveView View, LogIndex Wanted, ArchiveU
     public bool LacksRange => View.Through < Wanted || View.Files.Any(file => file.IsLost);
 
     /// <summary>Whether nothing is missing or known to be corrupt.</summary>
-    public bool IsComplete => View.Through >= Wanted && View.Files.All(file => file.Corruption is null);
+    public bool IsComplete => View.Through >= Wanted && View.IsIntact;
 }

@@ -148,7 +148,7 @@ internal sealed class BackupContent : IDisposable
             ArchiveView view = pin.View.Within(previous.Index, last);
             VerifyIndexes(view);
             bool lacksRange = trim?.LastRemoved < previous.Index && view.Through < previous.Index;
-            if (!allowsCorruption && (lacksRange || view.Files.Any(file => file.Corruption is not null)))
+            if (!allowsCorruption && (lacksRange || !view.IsIntact))
             {
                 throw new BackupException(
                     $"node {identity.Node} cannot create a backup now: its archive is incomplete or corrupt; {CorruptionRemedy}");

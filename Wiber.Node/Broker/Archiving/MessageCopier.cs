@@ -109,8 +109,7 @@ internal sealed class MessageCopier(ILogReader log, BlockSink sink, long bytesMa
             return true;
         }
 
-        // Only the state decides what is dead. A repair can remove entries from the log whose messages other nodes still have.
-        var cursor = new PartitionCursor(partition, partition.StartAtFirst(LogIndex.Zero));
+        var cursor = new PartitionCursor(partition, partition.StartAtFirst());
         cursor.SkipTo(_position.After.Next);
         using var memory = new RentedMemory();
         var scanner = new LogScanner(log, [cursor], LogIndex.Min(through, cursor.Bounds.LastIndex), ReadBytes, memory.Take);

@@ -30,7 +30,7 @@ internal sealed class MissingRange(ILogReader log, LogIndex after, LogIndex thro
     /// <summary>The offset of the log's first entry with a live message after the range; null if none can be read.</summary>
     private long? FindOffsetInLog(PartitionState partition)
     {
-        var cursor = new PartitionCursor(partition, partition.StartAtFirst(LogIndex.Zero));
+        var cursor = new PartitionCursor(partition, partition.StartAtFirst());
         cursor.SkipTo(LogIndex.Max(through, log.PreviousIndex).Next);
         var scanner = new LogScanner(log, [cursor], cursor.Bounds.LastIndex, ReadBytes);
         try

@@ -34,15 +34,13 @@ internal sealed class BackwardRead
     /// <param name="partitions">Of what, at least one.</param>
     /// <param name="before">Messages from this place on are not wanted.</param>
     /// <param name="applied">The last entry to look at.</param>
-    /// <param name="previous">The last entry whose messages this node does not have.</param>
     public BackwardRead(
         ILogReader log,
         IBrokerStore store,
         TopicRead read,
         IReadOnlyList<PartitionState> partitions,
         LogPlace before,
-        LogIndex applied,
-        LogIndex previous)
+        LogIndex applied)
     {
         _log = log;
         _read = read;
@@ -51,8 +49,8 @@ internal sealed class BackwardRead
         _bytesLeft = read.BytesMax;
         _matcher = new EntryMatcher(read, _budget);
         _take = TryTake;
-        _windows = new BackwardWindows(partitions, previous, LogIndex.Min(before.Index, applied));
-        _bounds = partitions.ToDictionary(partition => partition, partition => partition.BoundsBehind(previous));
+        _windows = new BackwardWindows(partitions, LogIndex.Min(before.Index, applied));
+        _bounds = partitions.ToDictionary(partition => partition, partition => partition.Bounds);
         foreach ((PartitionState partition, PartitionBounds bounds) in _bounds)
         {
             // One that got its first message since is not in any window.
@@ -227,7 +225,7 @@ internal sealed class BackwardRead
 /// can be read forwards. A window is about so many items large: an item stands for 64 KiB of a partition, or for one entry
 /// that is larger.
 /// </summary>
-internal sealed class BackwardWindows(IReadOnlyList<PartitionState> partitions, LogIndex previous, LogIndex last)
+internal sealed class BackwardWindows(IReadOnlyList<PartitionState> partitions, LogIndex last)
 {
     private const int ItemsAtFirst = 2;
     private const int ItemsMax = 32;
@@ -273,15 +271,13 @@ internal sealed class BackwardWindows(IReadOnlyList<PartitionState> partitions, 
             return null;
         }
 
-        OffsetIndexItem? start = partition.FindAtOrBefore(First) is { } before && before.Index > previous
-            ? before
-            : partition.FindBehind(LogIndex.Max(First, previous));
+        OffsetIndexItem? start = partition.FindAtOrBefore(First) ?? partition.FindBehind(First);
         return start is { } item && item.Index <= Last ? start : null;
     }
 
     private LogIndex? FindItemBefore(LogIndex index)
     {
-        LogIndex found = previous;
+        LogIndex found = LogIndex.Zero;
         foreach (PartitionState partition in partitions)
         {
             if (partition.FindAtOrBefore(index.Previous) is { } item)
@@ -290,6 +286,6 @@ internal sealed class BackwardWindows(IReadOnlyList<PartitionState> partitions, 
             }
         }
 
-        return found > previous ? found : null;
+        return found > LogIndex.Zero ? found : null;
     }
 }

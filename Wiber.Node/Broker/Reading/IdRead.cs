@@ -10,8 +10,7 @@ namespace Wiber.Node.Broker.Reading;
 /// Reads the messages with one id without looking through the log: the one that its sender gave the id, and the one whose id is
 /// made from its place in the log, if it has none of its own.
 /// </summary>
-internal sealed class IdRead(
-    ILogReader log, TopicRead read, IReadOnlyList<PartitionState> partitions, LogIndex last, LogIndex unavailable)
+internal sealed class IdRead(ILogReader log, TopicRead read, IReadOnlyList<PartitionState> partitions, LogIndex last)
 {
     private const int ReadBytes = 64 * 1024;
 
@@ -40,7 +39,7 @@ internal sealed class IdRead(
     /// <summary>The partitions that an entry may belong to. The archive knows only which blocks span its index.</summary>
     private IEnumerable<PartitionState> FindPartitions(LogIndex index)
     {
-        if (index > last || index <= unavailable)
+        if (index > last)
         {
             return [];
         }
@@ -64,7 +63,7 @@ internal sealed class IdRead(
     /// <summary>Looks through the entries of a partition in a range of the log, from the one with an offset on.</summary>
     private bool TryTakeFrom(PartitionState partition, long offset, long lastOffset, LogIndex from, LogIndex through)
     {
-        var cursor = new PartitionCursor(partition, partition.StartAtOffset(offset, unavailable));
+        var cursor = new PartitionCursor(partition, partition.StartAtOffset(offset));
         cursor.SkipTo(from);
         var scanner = new LogScanner(log, [cursor], through, ReadBytes);
         var matcher = new EntryMatcher(read, new ReadBudget());

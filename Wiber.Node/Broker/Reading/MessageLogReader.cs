@@ -13,8 +13,7 @@ namespace Wiber.Node.Broker.Reading;
 /// The last entry applied. A read looks no further than where that was when it began, so that its partitions are all of one
 /// moment.
 /// </param>
-/// <param name="unavailable">Returns the last entry whose messages this node does not have, and which count as removed.</param>
-internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<LogIndex> applied, Func<LogIndex> unavailable)
+internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<LogIndex> applied)
 {
     // A read begins again when what it was about to read is removed under it. That is rare; twice in a row is chance enough.
     private const int AttemptsMax = 5;
@@ -80,7 +79,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
             LogIndex last = FindLast(partitions);
-            var run = new BackwardRead(log, store, read, partitions, before, last, unavailable());
+            var run = new BackwardRead(log, store, read, partitions, before, last);
             if (run.TryRun())
             {
                 TopicReadResult found = Found(FindCursors(partitions, partition => run.Next[partition]));
@@ -177,7 +176,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
         {
             PartitionCursor[] ends = FindCursors(partitions, _ => long.MaxValue);
             LogIndex last = ends.Max(end => end.Bounds.LastIndex);
-            var run = new IdRead(log, read, partitions, last, unavailable());
+            var run = new IdRead(log, read, partitions, last);
             if (run.TryRun(findId()))
             {
                 return Found(ends) with { Messages = run.Messages, Through = last };
@@ -192,7 +191,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
     private void ThrowIfArchiveIsMissing()
     {
         LogIndex previous = log.PreviousIndex;
-        if (log.Archive.Through < previous && unavailable() == LogIndex.Zero)
+        if (log.Archive.Through < previous)
         {
             throw new ArchiveCorruptException(
                 $"log entries up to {previous} are missing from the archive, which stores this node's older messages; "
@@ -211,12 +210,11 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
         return cursors;
     }
 
-    private PartitionCursor FindCursor(PartitionState partition, long from) =>
-        new(partition, partition.StartAtOffset(from, unavailable()));
+    private PartitionCursor FindCursor(PartitionState partition, long from) => new(partition, partition.StartAtOffset(from));
 
     private PartitionCursor FindCursorPastStable(PartitionState partition, long from)
     {
-        PartitionStart start = partition.StartPastStable(from, unavailable(), out long stableOffset);
+        PartitionStart start = partition.StartPastStable(from, out long stableOffset);
         return new PartitionCursor(partition, start) { UnstableFrom = stableOffset };
     }
 
@@ -237,7 +235,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
     /// <summary>Nothing if what had to be looked at was removed meanwhile.</summary>
     private long? TryFindOffsetByTime(PartitionState partition, long timestampUs)
     {
-        PartitionStart start = partition.StartAtTime(timestampUs, unavailable());
+        PartitionStart start = partition.StartAtTime(timestampUs);
         PartitionBounds bounds = start.Bounds;
         if (bounds.FirstOffset == bounds.EndOffset)
         {

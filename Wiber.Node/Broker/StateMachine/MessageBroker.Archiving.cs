@@ -83,11 +83,18 @@ internal sealed partial class MessageBroker
     }
 
     /// <summary>The offsets that would be lost with a block; null if all its messages are removed.</summary>
-    public LostOffsets? FindLive(ArchiveBlock block) =>
-        _state.Topics.Find(block.Partition.Topic)?.FindPartition(block.Partition.Partition) is { } partition
-        && partition.CountRetained(block.FirstOffset, block.EndOffset) is > 0 and var count
-            ? new LostOffsets(partition.TopicName, partition.Partition, block.FirstOffset, block.EndOffset - 1, count)
+    public LostOffsets? FindLive(ArchiveBlock block) => FindLive(block.Partition, block.FirstOffset, block.EndOffset);
+
+    /// <summary>Describes a range of offsets, without its end; null if all its messages are removed.</summary>
+    public LostOffsets? FindLive(ArchivedPartition key, long first, long end) =>
+        _state.Topics.Find(key.Topic)?.FindPartition(key.Partition) is { } partition
+        && partition.CountRetained(first, end) is > 0 and var count
+            ? new LostOffsets(partition.TopicName, partition.Partition, first, end - 1, count)
             : null;
+
+    /// <summary>Compares the archive with the state, which must have applied its entries and the removals that it reflects.</summary>
+    public ArchiveGap[] FindGaps() =>
+        [.. _state.Topics.ToArray().SelectMany(topic => topic.Partitions).SelectMany(new ArchiveAudit(_log).FindIn)];
 
     /// <summary>The last entry whose effects a read can have seen. It waits for an entry that is being applied.</summary>
     public LogIndex FindVisibleIndex()
@@ -110,14 +117,4 @@ internal sealed partial class MessageBroker
 
     public StorageUsage MeasureTopics(LogUsage log, ArchiveUsage archive) =>
         StorageUsage.Measure(_state.Topics.ToArray(), log, archive);
-
-    /// <summary>
-    /// The last entry whose messages count as removed although the state still has them. Without an archive, a node that installed
-    /// a snapshot can have less of the log than the state refers to, until it applies the trim that removed it.
-    /// </summary>
-    private LogIndex FindUnavailable()
-    {
-        LogIndex previous = _log.PreviousIndex;
-        return HasArchive || _log.Archive.Through >= previous ? LogIndex.Zero : previous;
-    }
 }

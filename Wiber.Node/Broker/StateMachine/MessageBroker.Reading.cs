@@ -65,7 +65,7 @@ internal sealed partial class MessageBroker
 
     /// <summary>Which offsets a partition has; nothing if there is no such partition.</summary>
     public PartitionBounds? FindBounds(string topic, int partition) =>
-        _state.Topics.Find(topic)?.FindPartition(partition)?.BoundsBehind(FindUnavailable());
+        _state.Topics.Find(topic)?.FindPartition(partition)?.Bounds;
 
     /// <summary>
     /// The first entry that the messages of a topic still need; nothing if there is no such topic, or no message in it.

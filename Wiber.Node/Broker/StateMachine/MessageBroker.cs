@@ -47,7 +47,7 @@ internal sealed partial class MessageBroker
         Groups = new ConsumerGroups { Bounds = jobBounds ?? JobBounds.Default };
         _store = store;
         _log = log;
-        _reader = new MessageLogReader(log, store, () => AppliedIndex, FindUnavailable);
+        _reader = new MessageLogReader(log, store, () => AppliedIndex);
         _keyExpiry = new KeyExpiry(FindOffsetByTime, FindMessage);
         Restore(store.Load());
     }

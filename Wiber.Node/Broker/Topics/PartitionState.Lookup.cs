@@ -123,16 +123,6 @@ internal sealed partial class PartitionState
         }
     }
 
-    /// <summary>What can be read.</summary>
-    /// <param name="previous">The last entry whose messages this node does not have.</param>
-    public PartitionBounds BoundsBehind(LogIndex previous)
-    {
-        lock (_gate)
-        {
-            return FindBounds(previous);
-        }
-    }
-
     /// <summary>
     /// The nearest known point in front of an offset, or of the next message if there is none at the offset any more.
     /// </summary>
@@ -146,24 +136,21 @@ internal sealed partial class PartitionState
     }
 
     /// <summary>Where to begin reading at an offset, or at the first message behind it that is there.</summary>
-    /// <param name="offset">The offset wanted.</param>
-    /// <param name="previous">The last entry whose messages this node does not have.</param>
-    public PartitionStart StartAtOffset(long offset, LogIndex previous)
+    public PartitionStart StartAtOffset(long offset)
     {
         lock (_gate)
         {
-            return StartAt(offset, FindBounds(previous));
+            return StartAt(offset, FindBounds());
         }
     }
 
     /// <summary>Where to begin looking for the first message of a time or later.</summary>
     /// <param name="timestampUs">Microseconds since 1970.</param>
-    /// <param name="previous">The last entry whose messages this node does not have.</param>
-    public PartitionStart StartAtTime(long timestampUs, LogIndex previous)
+    public PartitionStart StartAtTime(long timestampUs)
     {
         lock (_gate)
         {
-            PartitionBounds bounds = FindBounds(previous);
+            PartitionBounds bounds = FindBounds();
             if (bounds.FirstOffset == bounds.EndOffset)
             {
                 return new PartitionStart(bounds, bounds.EndOffset, default);
@@ -190,18 +177,6 @@ internal sealed partial class PartitionState
         from = from < bounds.EndOffset ? SkipRemoved(from) : from;
         OffsetIndexItem item = from < bounds.EndOffset ? _index.FindOffset(from) : default;
         return new PartitionStart(bounds, from, _hints?.Improve(item, from) ?? item);
-    }
-
-    /// <summary>
-    /// What can be read. A node that took over a snapshot may have less of the log than the state in it speaks of; what is not
-    /// there counts as removed.
-    /// </summary>
-    private PartitionBounds FindBounds(LogIndex previous)
-    {
-        long firstOffset = _index.First is { } first && first.Index <= previous
-            ? Math.Max(_row.FirstOffset, _index.FindBehind(previous)?.BaseOffset ?? _row.EndOffset)
-            : _row.FirstOffset;
-        return BoundsFrom(firstOffset);
     }
 }
 

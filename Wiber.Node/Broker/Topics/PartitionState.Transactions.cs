@@ -137,21 +137,21 @@ internal sealed partial class PartitionState
     }
 
     /// <summary>Where to begin copying all messages that may ever be read, including the undecided ones.</summary>
-    public PartitionStart StartAtFirst(LogIndex previous)
+    public PartitionStart StartAtFirst()
     {
         lock (_gate)
         {
-            return StartAt(0, FindBounds(previous) with { EndOffset = _row.EndOffset, UnstableCount = 0 });
+            return StartAt(0, FindBounds() with { EndOffset = _row.EndOffset, UnstableCount = 0 });
         }
     }
 
     /// <summary>Begins a read that passes the stable offset. From there on, it must check each match with <see cref="IsCommitted"/>.</summary>
-    public PartitionStart StartPastStable(long offset, LogIndex previous, out long stableOffset)
+    public PartitionStart StartPastStable(long offset, out long stableOffset)
     {
         lock (_gate)
         {
             stableOffset = Stable;
-            return StartAt(offset, FindBounds(previous).EndingAt(Math.Min(_appendingFrom, _row.EndOffset)));
+            return StartAt(offset, FindBounds().EndingAt(Math.Min(_appendingFrom, _row.EndOffset)));
         }
     }
 

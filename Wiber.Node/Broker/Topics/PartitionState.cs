@@ -81,7 +81,7 @@ internal sealed partial class PartitionState
         {
             lock (_gate)
             {
-                return BoundsFrom(_row.FirstOffset);
+                return FindBounds();
             }
         }
     }
@@ -329,8 +329,7 @@ internal sealed partial class PartitionState
         return new RemovedMessages(count, _holes.RemoveBefore(firstOffset));
     }
 
-    private PartitionBounds BoundsFrom(long firstOffset) =>
-        new(firstOffset, Stable, _row.LastIndex) { UnstableCount = _row.EndOffset - Stable };
+    private PartitionBounds FindBounds() => new(_row.FirstOffset, Stable, _row.LastIndex) { UnstableCount = _row.EndOffset - Stable };
 
     private bool IsItemDue(LogEntry entry, IPartitionContext state) =>
         _index.IsEmpty

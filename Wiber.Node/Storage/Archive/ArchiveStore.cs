@@ -57,7 +57,7 @@ internal sealed class ArchiveStore : IDisposable
         }
     }
 
-    private bool IsComplete => _view.Through >= _logStart && _view.Files.All(file => file.Corruption is null);
+    private bool IsComplete => _view.Through >= _logStart && _view.IsIntact;
 
     /// <summary>Opens the archive of a node's folder, and deletes the files that an interrupted change left behind.</summary>
     /// <param name="disk">The node's folder.</param>
@@ -159,6 +159,8 @@ internal sealed class ArchiveStore : IDisposable
         Save(next);
         Switch(next);
     }
+
+    public void SetGaps(IEnumerable<ArchiveGap> gaps) => Switch(_view with { Gaps = [.. gaps] });
 
     /// <summary>Rewrites the manifest if it differs from the saved one; returns whether it did. For any thread.</summary>
     /// <exception cref="FileAccessException">The manifest is locked, or cannot be read now.</exception>

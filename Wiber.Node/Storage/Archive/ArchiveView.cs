@@ -14,6 +14,12 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
     /// <inheritdoc cref="ArchiveMarks"/>
     public ArchiveMarks Marks { get; init; }
 
+    /// <summary>The live messages that the files are known to lack. They are not saved, because every start finds them again.</summary>
+    public ImmutableArray<ArchiveGap> Gaps { get; init; } = [];
+
+    /// <summary>Whether nothing up to <see cref="Through"/> is known to be missing or corrupt.</summary>
+    public bool IsIntact => Gaps.IsEmpty && Files.All(file => file.Corruption is null);
+
     /// <summary>The total size of the files.</summary>
     public long Bytes => Files.Sum(file => file.Listed.Bytes);
 
@@ -35,6 +41,12 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
 
     public ArchiveManifest ToManifest() => new(Through, [.. Files.Select(file => file.Listed)], Marks);
 
+    /// <summary>Extends a range of the log to the files that overlap it.</summary>
+    public (LogIndex After, LogIndex Through) Align(LogIndex after, LogIndex through) =>
+        Files.Select(file => file.Listed).Where(file => file.After < through && file.Through > after).Aggregate(
+            (After: after, Through: through),
+            (range, file) => (LogIndex.Min(range.After, file.After), LogIndex.Max(range.Through, file.Through)));
+
     /// <summary>
     /// Finds the first block of a partition that overlaps the entries from <paramref name="from"/> to <paramref name="to"/> and
     /// ends after <paramref name="offset"/>; null if there is none.
@@ -47,22 +59,17 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
             return null;
         }
 
-        for (int position = CountBefore(from); position < Files.Length && Files[position].Listed.After < to; position++)
+        BlockLocation? found = FindBlock(partition, from, to, offset);
+        foreach (ArchiveGap gap in Gaps)
         {
-            ArchiveFile file = Files[position];
-            file.ThrowIfLost();
-            int slot = file.Seek(partition, from, offset);
-            if (slot < file.Blocks.Length && file.Blocks[slot].Partition == partition)
+            if (gap.Partition == partition && offset < gap.EndOffset && from <= gap.Through && to > gap.After
+                && !(found?.Block.EndOffset <= gap.FirstOffset))
             {
-                return file.Blocks[slot].FirstIndex <= to ? new BlockLocation(file, slot) : null;
+                throw Missing(gap.After, gap.Through);
             }
         }
 
-        return to <= Through
-            ? null
-            : throw new ArchiveCorruptException(
-                $"log entries {Through.Next} to {to} are missing from the archive, which stores this node's older messages; "
-                + "the node fetches them from other nodes");
+        return found;
     }
 
     /// <summary>The number of files that end before an entry.</summary>
@@ -78,7 +85,31 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
 
         return low;
     }
+
+    private static ArchiveCorruptException Missing(LogIndex after, LogIndex through) => new(
+        $"log entries {after.Next} to {through} are missing from the archive, which stores this node's older messages; "
+        + "the node fetches them from other nodes");
+
+    private BlockLocation? FindBlock(ArchivedPartition partition, LogIndex from, LogIndex to, long offset)
+    {
+        for (int position = CountBefore(from); position < Files.Length && Files[position].Listed.After < to; position++)
+        {
+            ArchiveFile file = Files[position];
+            file.ThrowIfLost();
+            int slot = file.Seek(partition, from, offset);
+            if (slot < file.Blocks.Length && file.Blocks[slot].Partition == partition)
+            {
+                return file.Blocks[slot].FirstIndex <= to ? new BlockLocation(file, slot) : null;
+            }
+        }
+
+        return to <= Through ? null : throw Missing(Through, to);
+    }
 }
+
+/// <summary>Offsets of a partition that no block has, although some are live, and the log entries that had them.</summary>
+internal readonly record struct ArchiveGap(
+    ArchivedPartition Partition, long FirstOffset, long EndOffset, LogIndex After, LogIndex Through);
 
 /// <summary>A block in a file.</summary>
 internal readonly record struct BlockLocation(ArchiveFile File, int Slot)

@@ -133,10 +133,8 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
 
         ModelPartition there = topic!.Partitions[partition];
 
-        // A node that took over a snapshot may have less of the log than its state speaks of, until it hears of the trim.
-        bool isShort = log.Previous > model.Offsets.TrimmedAt(applied) && result.FirstOffset > there.FirstAt(applied);
         Check.That(
-            (isShort || result.FirstOffset == there.FirstAt(applied)) && result.EndOffset == there.StableAt(applied),
+            result.FirstOffset == there.FirstAt(applied) && result.EndOffset == there.StableAt(applied),
             $"{node} shows topic {topicName} from {result.FirstOffset} to {result.EndOffset} after entry {applied}, "
             + $"where {there.FirstAt(applied)} to {there.StableAt(applied)} is right");
 

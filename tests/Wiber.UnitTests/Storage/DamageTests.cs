@@ -104,6 +104,18 @@ public sealed class DamageTests
     }
 
     [Fact]
+    public void A_header_with_a_flipped_version_and_another_flipped_bit_is_corrupt_and_not_a_newer_format()
+    {
+        byte[] header = new SegmentHeader(1, default, 1).ToBytes();
+        header[8] ^= 1;
+        header[20] ^= 1;
+
+        StorageException error = Assert.Throws<StorageException>(() => SegmentHeader.Read(FirstSegment, header));
+
+        Assert.Contains("corrupt: checksum mismatch", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_bit_flipped_in_any_byte_of_a_segment_that_is_not_the_last_is_refused()
     {
         var disk = new SimulatedDisk();

@@ -9,15 +9,12 @@ namespace Wiber.Simulation.Checks.Models;
 /// </summary>
 internal sealed class OffsetModel(ModelTopics topics)
 {
-    private readonly Timeline<LogIndex> _trimmed = new(LogIndex.Zero);
     private readonly Timeline<LogIndex> _reclaims = new(LogIndex.Zero);
+    private LogIndex _trimmed;
     private bool _hasArchive;
 
     /// <summary>How many trims took something away.</summary>
     public int Trims { get; private set; }
-
-    /// <summary>The last entry that was no longer needed after another one.</summary>
-    public LogIndex TrimmedAt(LogIndex index) => _trimmed.At(index);
 
     /// <summary>A cluster with an archive ignores <see cref="TrimLog"/>.</summary>
     public Expectation Apply(RaiseVersion raise)
@@ -29,12 +26,12 @@ internal sealed class OffsetModel(ModelTopics topics)
     /// <summary>The oldest part of the log goes.</summary>
     public Expectation Apply(LogIndex index, TrimLog trim)
     {
-        if (_hasArchive || trim.LastRemoved <= _trimmed.Current || trim.LastRemoved >= index)
+        if (_hasArchive || trim.LastRemoved <= _trimmed || trim.LastRemoved >= index)
         {
             return new Expectation(ApplyStatus.Advanced);
         }
 
-        _trimmed.Set(index, trim.LastRemoved);
+        _trimmed = trim.LastRemoved;
         foreach (ModelPartition partition in topics.Present.SelectMany(topic => topic.Partitions))
         {
             partition.BeginAt(index, partition.EndAt(trim.LastRemoved));

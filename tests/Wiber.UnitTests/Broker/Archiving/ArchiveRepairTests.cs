@@ -7,6 +7,7 @@ using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Repair;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.UnitTests.Broker.Archiving;
 
@@ -293,6 +294,30 @@ public sealed class ArchiveRepairTests
         Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_range_that_was_archived_without_its_messages_is_found_at_the_start_and_fetched(bool isWholeArchive)
+    {
+        LogIndex through = isWholeArchive ? _node.Archive.View.Through : FirstFile.Through;
+        using (ArchiveWriter empty = _node.Archive.CreateWriter(LogIndex.Zero, through, SpacePurpose.Replicate, () => { }))
+        {
+            _node.Archive.Publish(empty, default);
+        }
+
+        _node.Restart();
+        _node.Settle();
+        Assert.Throws<ArchiveCorruptException>(() => EveryRead.Forward(_node.Broker, "t", 0));
+        Assert.False(_node.Archiver.Status.IsComplete);
+        Assert.Equal([0, 1, 2], _node.Archiver.CorruptOffsets.Select(range => range.Partition));
+
+        _node.Peers.Add(_peer);
+        _node.Settle();
+
+        Assert.True(_node.Archiver.Status.IsComplete);
+        Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
+    }
+
     [Fact]
     public void One_copy_of_the_manifest_is_enough_and_files_without_any_are_kept()
     {
@@ -382,6 +407,7 @@ public sealed class ArchiveRepairTests
 
         follower.Follow(history);
         LogIndex lost = follower.Log.RemovePrefix(history.LastIndex).Index;
+        Assert.Throws<ArchiveCorruptException>(() => follower.Broker.Read("t", 0, 0, 1, 1));
         leader.Follow(history);
         history.AppendCommand(wereTrimmed ? leader.Broker.PlanTrim(lost)! : new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero));
         leader.Follow(history);
