@@ -58,6 +58,9 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     /// <inheritdoc cref="HybridClock.Now"/>
     public Timestamp Timestamp => _times.Now;
 
+    /// <summary>How far timestamps are ahead of cluster time, or 0 if the clocks' skew explains it.</summary>
+    public long AheadUs => Timestamp.Us - Clock.Read().TimeUs is var aheadUs && aheadUs > _skewUsMax ? aheadUs : 0;
+
     public ElapsedTime Elapsed => ElapsedTime.Of(Clock.Source);
 
     public JobSignal Signal { get; } = new();
@@ -94,11 +97,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     }
 
     /// <summary>Converts a pending deadline for display. The result is exactly the deadline while the clocks agree.</summary>
-    public CalendarTime ToCalendar(Timestamp deadline)
-    {
-        long aheadUs = Timestamp.Us - Clock.Read().TimeUs;
-        return new CalendarTime(deadline.Us - (aheadUs > _skewUsMax ? aheadUs : 0) + (Clock.CalendarStepUs ?? 0));
-    }
+    public CalendarTime ToCalendar(Timestamp deadline) => new(deadline.Us - AheadUs + (Clock.CalendarStepUs ?? 0));
 
     /// <summary>Converts the time of a past event for display. Its timestamp is in the future while timestamps are ahead.</summary>
     public CalendarTime FindDate(Timestamp past) => past.Us - Clock.Read().TimeUs > _skewUsMax ? ToCalendar(past) : Clock.FindDate(past);

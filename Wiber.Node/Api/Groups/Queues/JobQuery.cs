@@ -20,11 +20,13 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
     /// <summary>The id of a run, or any other prefix of ids.</summary>
     public string? Run { get; private init; }
 
-    /// <summary>A job must have been published, or have failed, at or after this timestamp.</summary>
+    /// <summary>No selected job was published, or has failed, before this timestamp.</summary>
     public long? SinceUs { get; private init; }
 
-    /// <summary>A job must have been published before this timestamp.</summary>
+    /// <summary>No selected job was published at or after this timestamp.</summary>
     public long? UntilUs { get; private init; }
+
+    private ShownPeriod? Period { get; init; }
 
     public bool HasPeriod => Run is not null || (SinceUs ?? UntilUs) is not null;
 
@@ -40,14 +42,16 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
     public static JobQuery Parse(HttpRequest request, ScheduleTable schedules, ClockSynchronizer clocks, RunReader runs)
     {
         // Jobs show calendar time, which differs from their timestamps after a clock step.
-        long? ReadTime(string name) => Query.Time(request, name) is { } us ? us - (clocks.FindDate(new Timestamp(us)).Us - us) : null;
+        long? ToTimestamp(long? date) => date is { } us ? us - (clocks.FindDate(new Timestamp(us)).Us - us) : null;
 
+        var period = new ShownPeriod(Query.Time(request, "since"), Query.Time(request, "until"), clocks);
         var query = new JobQuery(
             ParseStatus(request), Query.Utf8(request, "key", int.MaxValue),
             Query.Utf8(request, "id", MessageBatchLimits.IdBytesMax))
         {
-            SinceUs = ReadTime("since"),
-            UntilUs = ReadTime("until"),
+            SinceUs = ToTimestamp(period.SinceUs),
+            UntilUs = ToTimestamp(period.UntilUs) + clocks.AheadUs,
+            Period = period,
         };
         return Query.Text(request, "run") is not { } run ? query
             : run.Contains('/', StringComparison.Ordinal) ? query with { Run = runs.Find(run)?.Id ?? run }
@@ -59,7 +63,7 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
         // A job whose message was removed counts by its last change.
         long? publishedUs = message?.TimestampUs ?? job.State?.TimeUs;
         return (SinceUs is null || publishedUs >= SinceUs || job.State?.FailedUs >= SinceUs)
-            && (UntilUs is null || publishedUs < UntilUs);
+            && Period?.Contains(publishedUs, job.State?.FailedUs) != false;
     }
 
     /// <summary>Whether a message has the id of <see cref="Run"/>, alone or before a slash.</summary>
@@ -81,5 +85,15 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
             : runs is null ? throw ScheduleProblems.Unknown(name)
             : throw new ProblemException(Problem.InvalidArgument(
                 $"schedule \"{name}\" has no recorded run yet; for an earlier run, specify its message id, {name}@TIME"));
+    }
+
+    /// <summary>The requested period. It is compared with the times that jobs show, also while their timestamps are ahead.</summary>
+    private sealed record ShownPeriod(long? SinceUs, long? UntilUs, ClockSynchronizer Clocks)
+    {
+        public bool Contains(long? publishedUs, long? failedUs) =>
+            (SinceUs is null || Show(publishedUs) >= SinceUs || Show(failedUs) >= SinceUs)
+            && (UntilUs is null || Show(publishedUs) < UntilUs);
+
+        private long? Show(long? timestampUs) => timestampUs is { } us ? Clocks.FindDate(new Timestamp(us)).Us : null;
     }
 }
