@@ -217,6 +217,10 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Health { get; init; }
 
+    /// <summary>Gets whether the node is healthy, has all messages and has disk space for more, or null from an older node.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? CountsAsMargin { get; init; }
+
     /// <summary>Gets what the recovery of the log waits for, what is at stake and the remedy, or null if it does not wait.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? RecoveryWait { get; init; }

@@ -12,6 +12,9 @@ internal sealed record PeerDisk
     /// </summary>
     public long LogBytes { get; init; }
 
+    /// <summary>The last entry that the node has applied; 0 from an older release.</summary>
+    public ulong AppliedIndex { get; init; }
+
     /// <summary>The free space of its disk, including the reserve.</summary>
     public long FreeBytes { get; init; }
 

@@ -22,7 +22,7 @@ internal sealed partial class Replica
     private LogIndex _lastApplied;
 
     /// <summary>Under a heavy load, a healthy state store can delay the state machine for seconds.</summary>
-    private bool StateStoreHangs => _unappliedTicks >= 2L * _options.UnhealthyTicks;
+    private bool StateStoreHangs => _unappliedTicks >= 2L * _options.UnhealthyTicks || _options.IsStoreSlow();
 
     /// <summary>If the cause of the leader's stall is shared, this node has also been stalled for a while.</summary>
     private bool AcceptsLeadership => Health.AcceptsLeadership() && _unappliedTicks < _options.UnhealthyTicks;
@@ -46,7 +46,7 @@ internal sealed partial class Replica
         LogIndex applied = _output.AppliedIndex;
         bool isWaiting = applied == _lastApplied && applied < _handedOver && _installing is null && !IsBehindSnapshot;
         (_unappliedTicks, _lastApplied) = (isWaiting ? _unappliedTicks + 1 : 0, applied);
-        _catchUp.Tick(_nowTick);
+        _catchUp.Tick(_nowTick, applied);
         _hangingDisk.Tick(_stalledTicks);
         _slowDisk.Tick();
         if (_stalledTicks >= _options.UnhealthyTicks && _held.Count > HeldMessagesMax)

@@ -77,7 +77,7 @@ internal sealed class NodesEndpoint(
         }
 
         FollowerStatus follower = status.Followers.FirstOrDefault(each => each.Id == member.Id);
-        return document with { MatchIndex = (long)follower.Match.Value, Active = follower.IsActive };
+        return document with { MatchIndex = follower.IsLagKnown ? (long)follower.Match.Value : null, Active = follower.IsActive };
     }
 
     private static Problem Invalid(string detail) => new(

@@ -78,6 +78,7 @@ internal sealed class StatusEndpoint(
     private void WriteHealth(Utf8JsonWriter json)
     {
         json.WriteString("health"u8, health.Verdict.Code());
+        json.WriteBoolean("countsAsMargin"u8, health.CountsAsMargin);
         if (health.RecoveryWait() is { } wait)
         {
             json.WriteString("recoveryWait"u8, wait);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Wiber.Node.Background.Archiving;
+using Wiber.Node.Background.Health;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
@@ -24,6 +25,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
     private const long WarningIntervalMs = 60 * 60 * 1000;
 
     private readonly DiskReports _reports = new(parts);
+    private readonly SlowStoreCheck _slowStore = new();
     private volatile DiskQuorum? _quorum;
     private bool _wasRejecting;
     private long _nextWarningMs;
@@ -37,6 +39,9 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
     public DiskBudget Budget => budget;
 
     public SpaceLedger Space => parts.Space;
+
+    /// <inheritdoc cref="SlowStoreCheck"/>
+    public bool IsStoreSlow => _slowStore.IsSlow;
 
     /// <summary>Describes a disk for an error or a log line.</summary>
     public static string Describe(VoterDisk voter)
@@ -57,7 +62,13 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
     public PeerDisk Report()
     {
         // The position is read first: an entry that is applied in between then counts twice, and not zero times.
-        var report = new PeerDisk { Node = parts.Self.Value, LogBytes = parts.Broker.LogBytes, IsExhausted = parts.IsWaitingForSpace() };
+        var report = new PeerDisk
+        {
+            Node = parts.Self.Value,
+            LogBytes = parts.Broker.LogBytes,
+            AppliedIndex = parts.Broker.AppliedIndex.Value,
+            IsExhausted = parts.IsWaitingForSpace(),
+        };
         return parts.Space.Measure() is not { } usage ? report : report with
         {
             FreeBytes = usage.FreeBytes,
@@ -109,8 +120,12 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
         parts.Archiver.Outlook = new SpaceOutlook(FindShortage(quorum.LiveBytes), quorum.LiveBytes, superseded);
         LogChanges(self.Disk, status.Role, nowMs);
 
-        bool isUrgent = (isLeader || self.Disk.IsLow)
-            && voters.Any(voter => voter.Disk is { IsExhausted: true } or { ReserveBytes: > 0, HeadroomBytes: < SmallGrantBytes });
+        IEnumerable<LogIndex> applied =
+            voters.Where(voter => voter.Id != parts.Self).Select(voter => new LogIndex(voter.Disk?.AppliedIndex ?? 0));
+        _slowStore.Update(isLeader ? status.CommitIndex : null, parts.Broker.AppliedIndex, applied, majority);
+
+        bool isUrgent = _slowStore.AwaitsReports || ((isLeader || self.Disk.IsLow)
+            && voters.Any(voter => voter.Disk is { IsExhausted: true } or { ReserveBytes: > 0, HeadroomBytes: < SmallGrantBytes }));
         _reports.Poll(status.Membership, nowMs, isUrgent ? IntervalMs / 2 : PollIntervalMs);
     }
 

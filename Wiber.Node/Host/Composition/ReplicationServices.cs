@@ -2,6 +2,7 @@ using Wiber.Node.Background;
 using Wiber.Node.Background.Bootstrap;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.Digests;
+using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Background.Health;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -20,7 +21,7 @@ internal sealed class ReplicationServices
     {
         Retirement = new Retirement(env.Disk);
         Core = new RaftCore(env.Decorate(CreateRaftOptions(env, clocks, storage, health)), env.Decorate(env.Data.State));
-        ReplicaOptions options = env.Decorate(CreateReplicaOptions(env, health.Digests));
+        ReplicaOptions options = env.Decorate(CreateReplicaOptions(env, health.Digests, health.Health.Disk));
         env.Replica.Attach(new Replica.Replica(Core, env.Replica, clocks.Timestamps, options, change =>
         {
             env.Replica.OnRoleChanged(change);
@@ -52,7 +53,7 @@ internal sealed class ReplicationServices
         VoteLimit = () => health.Votes.GetLimit(env.Replica.GetStatus().KnowsCommitIndex),
     };
 
-    private ReplicaOptions CreateReplicaOptions(NodeEnvironment env, DigestJob digests) => new()
+    private ReplicaOptions CreateReplicaOptions(NodeEnvironment env, DigestJob digests, DiskWatch disk) => new()
     {
         ProposalTimeoutTicks = ToTicks(ProposalTimeoutMs),
         ProposalTimeoutAfterLossTicks = ToTicks(env.Settings.Cluster.Raft.ElectionTimeoutMsMax),
@@ -60,6 +61,7 @@ internal sealed class ReplicationServices
         FirstReadId = (ulong)env.Random.NextInt64(),
         ClusterVersion = () => env.Data.Broker.StateVersion,
         IsDiskFull = () => env.Replica.IsDiskFull,
+        IsStoreSlow = () => disk.IsStoreSlow,
         IsRetired = () => Retirement.IsRetired,
         IsDiverged = () => digests.IsDiverged,
         IsDisputed = () => digests.IsDisputed,

@@ -90,7 +90,7 @@ internal static class RaftMetrics
                 "wiber.raft.follower.lag.entries",
                 MetricUnit.Count,
                 "On the leader: log entries that a follower has not yet acknowledged.",
-                () => Followers(loop.Status, (status, each) => Behind(status.LastIndex, each.Match))),
+                () => Followers(loop.Status, (status, each) => each.IsLagKnown ? Behind(status.LastIndex, each.Match) : null)),
             Metric.Gauges(
                 "wiber.raft.follower.active",
                 MetricUnit.Count,
@@ -144,8 +144,8 @@ internal static class RaftMetrics
     ];
 
     private static IEnumerable<MetricSample> Followers(
-        ReplicaStatus status, Func<ReplicaStatus, FollowerStatus, double> read) =>
-        PerPeer(status.Followers.Select(each => (each.Id, read(status, each))));
+        ReplicaStatus status, Func<ReplicaStatus, FollowerStatus, double?> read) => PerPeer(
+        from each in status.Followers let value = read(status, each) where value is not null select (each.Id, value.Value));
 
     /// <summary>A node with a new disk is another peer of the same name, and a series must not be there twice.</summary>
     private static IEnumerable<MetricSample> PerPeer(IEnumerable<(NodeId Peer, double Value)> figures) => figures

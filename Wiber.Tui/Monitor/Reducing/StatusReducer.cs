@@ -112,7 +112,9 @@ internal static class StatusReducer
         {
             if (peer.TryGetProperty("id", out JsonElement id) && peer.TryGetProperty("matchIndex", out JsonElement match))
             {
-                long missing = Math.Max(0, leader.CommitIndex - match.GetInt64());
+                // A new leader reports 0 until it has probed the follower.
+                bool isKnown = match.GetInt64() > 0 || peer.TryGetProperty("lagBytes", out _);
+                long? missing = isKnown ? Math.Max(0, leader.CommitIndex - match.GetInt64()) : null;
                 next = next.With(id.GetString()!, node => node with { Missing = missing });
             }
         }

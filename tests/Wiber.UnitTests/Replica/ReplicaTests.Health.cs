@@ -10,6 +10,7 @@ public sealed partial class ReplicaTests
 
     private readonly List<NodeId> _offers = [];
     private bool _isDiskFull;
+    private bool _isStoreSlow;
     private bool _isDiverged;
     private bool _isDisputed;
     private LogEntry? _lastReceived;
@@ -52,6 +53,47 @@ public sealed partial class ReplicaTests
         Assert.Equal(HealthVerdict.Ok, Verdict);
         Follow(1, leaderCommit: 1_000_000);
         Assert.Equal(HealthVerdict.CatchingUp, Verdict);
+    }
+
+    [Fact]
+    public void A_follower_whose_lag_swings_around_the_limit_stays_unready_until_it_has_caught_up()
+    {
+        ReceiveEntry(leaderCommit: 1);
+        PersistAll();
+        var verdicts = new List<HealthVerdict>();
+
+        // The leader commits an entry at every tick. The follower receives 200 at a time, 400 to 600 ticks later.
+        for (ulong tick = 1; tick <= 6 * UnhealthyTicks; tick++)
+        {
+            while (tick % 200 == 0 && _replica.Status.LastIndex.Value + 400 < tick)
+            {
+                ReceiveEntry(leaderCommit: tick);
+            }
+
+            PersistAll();
+            Follow(1, leaderCommit: tick);
+            verdicts.AddRange(verdicts.Count > 0 && verdicts[^1] == Verdict ? [] : [Verdict]);
+        }
+
+        Assert.Equal([HealthVerdict.Ok, HealthVerdict.CatchingUp], verdicts);
+        while (_replica.Status.LastIndex.Value < 6 * UnhealthyTicks)
+        {
+            ReceiveEntry(leaderCommit: 6 * UnhealthyTicks);
+        }
+
+        PersistAll();
+        Assert.Equal(HealthVerdict.Ok, Verdict);
+    }
+
+    [Fact]
+    public void A_leader_with_a_slow_state_store_is_stalled_and_hands_over()
+    {
+        BecomeLeader();
+        _isStoreSlow = true;
+
+        Lead(1);
+
+        Assert.Equal((HealthVerdict.DiskStalled, 1), (Verdict, _offers.Count));
     }
 
     [Fact]

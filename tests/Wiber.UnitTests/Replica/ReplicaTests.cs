@@ -55,6 +55,7 @@ public sealed partial class ReplicaTests
             ProposalsPendingMax = ProposalsPendingMax,
             FirstReadId = 1,
             UnhealthyTicks = UnhealthyTicks,
+            IsStoreSlow = () => _isStoreSlow,
             ClusterVersion = () => _clusterVersion,
             IsDiskFull = () => _isDiskFull,
             IsDiverged = () => _isDiverged,

@@ -50,7 +50,9 @@ function cell(from, to, state) {
     return { kind: 'unknown', text: 'not a peer' };
   }
 
-  const behind = role === 'leader' && peer.matchIndex !== undefined ? from.status.lastLogIndex - peer.matchIndex : null;
+  // A new leader reports 0 until it has probed the follower.
+  const isKnown = peer.matchIndex > 0 || peer.lagBytes !== undefined;
+  const behind = role === 'leader' && isKnown ? from.status.lastLogIndex - peer.matchIndex : null;
   const detail = behind === null ? null : behind <= 0 ? 'in sync' : `${count(behind)} behind`;
   return peer.connected ? { kind: 'good', text: 'connected', detail } : { kind: 'bad', text: 'unreachable', detail };
 }
