@@ -122,7 +122,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
 
         IEnumerable<LogIndex> applied =
             voters.Where(voter => voter.Id != parts.Self).Select(voter => new LogIndex(voter.Disk?.AppliedIndex ?? 0));
-        _slowStore.Update(isLeader ? status.CommitIndex : null, parts.Broker.AppliedIndex, applied, majority);
+        _slowStore.Update(isLeader ? status.ApplicableEnd.Index : null, parts.Broker.AppliedIndex, applied, majority);
 
         bool isUrgent = _slowStore.AwaitsReports || ((isLeader || self.Disk.IsLow)
             && voters.Any(voter => voter.Disk is { IsExhausted: true } or { ReserveBytes: > 0, HeadroomBytes: < SmallGrantBytes }));

@@ -25,15 +25,15 @@ internal sealed class SlowStoreCheck
     /// <summary>Whether the verdict depends on how soon the other voters report the entry as applied.</summary>
     public bool AwaitsReports => _rounds > 0 && _majorityRounds is null;
 
-    /// <param name="leaderCommit">The commit index, or null if this node is not the leader.</param>
+    /// <param name="applicable">The last entry that is committed and durable here, or null if this node is not the leader.</param>
     /// <param name="applied">The last entry that this node has applied.</param>
     /// <param name="others">The last entries that the other voters have reported as applied.</param>
     /// <param name="majority">The size of a majority.</param>
-    public void Update(LogIndex? leaderCommit, LogIndex applied, IEnumerable<LogIndex> others, int majority)
+    public void Update(LogIndex? applicable, LogIndex applied, IEnumerable<LogIndex> others, int majority)
     {
-        if (applied >= _timed || (leaderCommit is null && !_isSlow))
+        if (applied >= _timed || (applicable is null && !_isSlow))
         {
-            (_timed, _rounds, _majorityRounds, _isSlow) = (leaderCommit ?? LogIndex.Zero, 0, null, false);
+            (_timed, _rounds, _majorityRounds, _isSlow) = (applicable ?? LogIndex.Zero, 0, null, false);
             return;
         }
 

@@ -36,10 +36,10 @@ public sealed class SlowStoreCheckTests
             _check.Update(Commit, LogIndex.Zero, [Commit, Commit], majority: 2);
         }
 
-        _check.Update(leaderCommit: null, Commit.Previous, [Commit, Commit], majority: 2);
+        _check.Update(applicable: null, Commit.Previous, [Commit, Commit], majority: 2);
         Assert.True(_check.IsSlow);
 
-        _check.Update(leaderCommit: null, Commit, [Commit, Commit], majority: 2);
+        _check.Update(applicable: null, Commit, [Commit, Commit], majority: 2);
         Assert.False(_check.IsSlow);
     }
 }
