@@ -104,6 +104,9 @@ internal sealed class NodeStarter(ClusterConfig config, NodeConfig node, NodePro
     private StartedDaemon Spawn(string executable)
     {
         ProcessStartInfo start = NodeExecutable.StartOf(executable);
+
+        // A node that a job starts must survive the job's worker.
+        start.Environment.Remove(KillSentinel.TagVariable);
         config.PassVariablesTo(start);
         start.WorkingDirectory = Path.GetDirectoryName(config.FilePath) ?? "";
         string[] arguments =

@@ -6,6 +6,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Wiber.Client.Processes;
 
 /// <summary>The programs of one attempt and their descendants. Disposing of it leaves them running. Not thread-safe.</summary>
+/// <remarks>Windows kills them if this process exits before that. On Linux, the <see cref="KillSentinel"/> does.</remarks>
 internal sealed class ProcessTree : IDisposable
 {
     /// <summary>The time between SIGTERM and SIGKILL.</summary>
@@ -21,9 +22,6 @@ internal sealed class ProcessTree : IDisposable
 
     private readonly Dictionary<int, string> _startTokens = [];
     private readonly List<SafeFileHandle> _jobs = [];
-
-    /// <summary>Whether Windows kills the processes if this process exits without disposing of the tree.</summary>
-    public bool EndsWithOwner { get; init; }
 
     public bool IsRunning => _startTokens.Keys.Any(IsAlive);
 
@@ -126,7 +124,7 @@ internal sealed class ProcessTree : IDisposable
         _jobs.Add(job);
 
         // A program that asks to leave its job, as a node does, would otherwise fail to start.
-        SetLimits(job, BreakawayOk | (EndsWithOwner ? KillOnJobClose : 0));
+        SetLimits(job, BreakawayOk | KillOnJobClose);
         AssignProcessToJobObject(job, process.SafeHandle);
     }
 

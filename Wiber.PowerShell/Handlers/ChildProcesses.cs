@@ -17,7 +17,10 @@ internal sealed class ChildProcesses : IDisposable
 {
     private const string ListPath = "/proc/thread-self/children";
 
-    /// <summary>How soon a native command enters its job object. PowerShell raises no event when it starts one.</summary>
+    /// <summary>
+    /// How soon a native command enters its job object, or is known to the <see cref="KillSentinel"/>. PowerShell raises no event
+    /// when it starts one.
+    /// </summary>
     private const int WatchMs = 50;
 
     [ThreadStatic]
@@ -31,11 +34,15 @@ internal sealed class ChildProcesses : IDisposable
     private readonly Timer? _watch;
     private ProcessTree? _tree;
     private string[] _earlier = [];
+    private string[] _guarded = [];
+    private bool _isAttemptRunning;
 
     public ChildProcesses(Runspace runspace)
     {
         (_runspace, _ofThread) = (runspace, this);
-        _watch = OperatingSystem.IsWindows() ? new Timer(_ => AddNativeCommands(), null, Timeout.Infinite, Timeout.Infinite) : null;
+        _watch = OperatingSystem.IsWindows() ? new Timer(_ => AddNativeCommands())
+            : AreListed ? new Timer(_ => GuardNew())
+            : null;
     }
 
     /// <summary>Whether the system lists the children of a thread.</summary>
@@ -47,19 +54,30 @@ internal sealed class ChildProcesses : IDisposable
     /// <summary>Exempts the current children from <see cref="StopNew"/>.</summary>
     public void KeepExisting()
     {
-        _earlier = Read();
-        TakeTree()?.Dispose();
+        lock (_gate)
+        {
+            (_earlier, _isAttemptRunning) = (Read(), true);
+        }
+
         _watch?.Change(WatchMs, WatchMs);
     }
 
-    /// <summary>Stops polling for native commands until the next attempt.</summary>
-    public void StopWatching() => _watch?.Change(Timeout.Infinite, Timeout.Infinite);
+    /// <summary>Ends an attempt. The processes that it leaves running then survive this process.</summary>
+    public void Release()
+    {
+        StopWatching();
+        lock (_gate)
+        {
+            _isAttemptRunning = false;
+            Guard([]);
+            TakeTree()?.Dispose();
+        }
+    }
 
     public void Dispose()
     {
         _watch?.Dispose();
         _list?.Dispose();
-        TakeTree()?.Dispose();
     }
 
     /// <summary>Stops the process trees that the thread has started since <see cref="KeepExisting"/>. Call it on another thread.</summary>
@@ -70,15 +88,38 @@ internal sealed class ChildProcesses : IDisposable
         StopWatching();
         AddNativeCommands();
         using ProcessTree tree = TakeTree() ?? new ProcessTree();
-        foreach (string pid in Read().Except(_earlier))
-        {
-            tree.Add(int.Parse(pid, CultureInfo.InvariantCulture));
-        }
-
+        Array.ForEach(GuardNew(), tree.Add);
         bool wasRunning = tree.IsRunning;
         tree.Stop(notice);
+
+        // A stuck script may never end its attempt.
+        Release();
         return wasRunning;
     });
+
+    private void StopWatching() => _watch?.Change(Timeout.Infinite, Timeout.Infinite);
+
+    /// <summary>Returns the listed children of the attempt, and reports them to the sentinel.</summary>
+    private int[] GuardNew()
+    {
+        lock (_gate)
+        {
+            int[] children =
+                _isAttemptRunning ? [.. Read().Except(_earlier).Select(pid => int.Parse(pid, CultureInfo.InvariantCulture))] : [];
+            Guard(Array.ConvertAll(children, KillSentinel.Add));
+            return children;
+        }
+    }
+
+    private void Guard(string[] targets)
+    {
+        foreach (string exited in _guarded.Except(targets))
+        {
+            KillSentinel.Remove(exited);
+        }
+
+        _guarded = targets;
+    }
 
     private void AddNativeCommands() => Array.ForEach(EngineInternals.FindPrograms(_runspace), Add);
 
@@ -88,7 +129,7 @@ internal sealed class ChildProcesses : IDisposable
         {
             try
             {
-                if (!process.HasExited)
+                if (_isAttemptRunning && !process.HasExited)
                 {
                     (_tree ??= new ProcessTree()).Add(process.Id);
                 }

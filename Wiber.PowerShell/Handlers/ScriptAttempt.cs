@@ -98,7 +98,7 @@ internal sealed class ScriptAttempt(object? input, CancellationToken cancellatio
             }
 
             _stopping?.Wait(CancellationToken.None);
-            children.StopWatching();
+            children.Release();
         }
     }
 

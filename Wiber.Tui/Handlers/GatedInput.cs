@@ -27,7 +27,8 @@ internal sealed class GatedInput(byte[] input, List<int> gates) : IDisposable
         _pipe = new AnonymousPipeServerStream(PipeDirection.Out);
         try
         {
-            // On Unix, a program outlives a killed worker. A second owner of the write end makes it wait instead of seeing a truncated input.
+            // A killed worker closes the pipe before its program ends. A second owner of the write end makes the program wait
+            // instead of seeing a truncated input.
             var sleep = new ProcessStartInfo(SystemProgram.Locate("sleep"), $"{int.MaxValue}")
             {
                 RedirectStandardOutput = true,

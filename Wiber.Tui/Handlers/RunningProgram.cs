@@ -12,11 +12,12 @@ namespace Wiber.Tui.Handlers;
 /// <param name="output">Its standard output, which the reader closes, or null if that is not redirected.</param>
 internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamReader error, StreamReader? output) : IDisposable
 {
-    private readonly ProcessTree _tree = new() { EndsWithOwner = true };
+    private readonly ProcessTree _tree = new();
+    private Task<int> _exit = exit;
 
     public int Id => pid;
 
-    public Task<int> Exit => exit;
+    public Task<int> Exit => _exit;
 
     public StreamReader Error => error;
 
@@ -27,11 +28,36 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
     /// <summary>Returns the encoding of a new console on Windows.</summary>
     public static Encoding GetConsoleEncoding() => CodePagesEncodingProvider.Instance.GetEncoding(GetOEMCP()) ?? Encoding.UTF8;
 
-    /// <summary>Starts a program.</summary>
+    /// <summary>Starts a program. On Windows and Linux, it and its descendants are killed if this process ends first.</summary>
     /// <param name="start">The program.</param>
     /// <param name="openInput">Opens its standard input.</param>
     /// <param name="usesTerminal">Whether the program may prompt on a Unix terminal, and therefore also receives its Ctrl+C.</param>
     public static RunningProgram Start(ProcessStartInfo start, Func<SafeHandle> openInput, bool usesTerminal)
+    {
+        string tag = KillSentinel.Add(start);
+        try
+        {
+            RunningProgram program = Launch(start, openInput, usesTerminal);
+
+            // The ID covers a program that clears its environment.
+            string id = KillSentinel.Add(program.Id);
+            program._exit = ReleaseAsync(program._exit, tag, id);
+            return program;
+        }
+        catch
+        {
+            KillSentinel.Remove(tag);
+            throw;
+        }
+    }
+
+    /// <summary>Stops the program and its descendants, as <see cref="ProcessTree.Stop"/> does.</summary>
+    public Task StopAsync(Func<TimeSpan> notice) =>
+        Task.Factory.StartNew(() => Stop(notice), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    public void Dispose() => _tree.Dispose();
+
+    private static RunningProgram Launch(ProcessStartInfo start, Func<SafeHandle> openInput, bool usesTerminal)
     {
         PipeSignal.RestoreForPrograms();
         if (OperatingSystem.IsWindows())
@@ -61,11 +87,18 @@ internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamRead
         return program;
     }
 
-    /// <summary>Stops the program and its descendants, as <see cref="ProcessTree.Stop"/> does.</summary>
-    public Task StopAsync(Func<TimeSpan> notice) =>
-        Task.Factory.StartNew(() => Stop(notice), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-
-    public void Dispose() => _tree.Dispose();
+    /// <summary>Delays the exit, so that a worker that then ends cannot kill the processes that the program left.</summary>
+    private static async Task<int> ReleaseAsync(Task<int> exit, params string[] targets)
+    {
+        try
+        {
+            return await exit;
+        }
+        finally
+        {
+            Array.ForEach(targets, KillSentinel.Remove);
+        }
+    }
 
     private static async Task<int> WaitAsync(Process process)
     {

@@ -6,6 +6,7 @@ using Wiber.Client.Processes;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
+using Wiber.UnitTests.Client.Processes;
 using static Wiber.UnitTests.Tui.StepProgram;
 
 namespace Wiber.UnitTests.Tui;
@@ -108,6 +109,25 @@ public sealed class ProgramJobTests(SingleNode node) : IClassFixture<SingleNode>
         await RunInShellAsync([Job], "(\"$@\"; : > exited) | cat > got");
 
         Assert.Equal("early\nlate\n", await File.ReadAllTextAsync(Path.Combine(_folder, "got")));
+    }
+
+    [LinuxFact("only Linux has the sentinel")]
+    public async Task A_killed_worker_takes_the_processes_of_its_running_job_with_it_and_no_others()
+    {
+        // Each process holds a lock while it lives. The last ones have no parent, no environment, or their own session.
+        const string Finished = "exec 9> daemon; flock 9; while [ -e daemon ]; do sleep 0.1; done > /dev/null 2>&1 &";
+        const string Running = """
+            exec 9> job; flock 9; trap '' TERM HUP; loop='while [ -e job ]; do sleep 0.1; done'
+            (sh -c "$loop" &); env -i sh -c "$loop" & setsid sh -c "$loop" &
+            sleep 1; : > started; exec env -i sh -c "$loop"
+            """;
+
+        await RunInShellAsync([Finished, Running], """
+            "$@" & until [ -e started ]; do sleep 0.1; done; kill -KILL $!
+            flock -w 20 job true; job=$?; flock -n daemon true; echo "job $job, daemon $?" > locks
+            """);
+
+        Assert.Equal("job 0, daemon 1\n", await File.ReadAllTextAsync(Path.Combine(_folder, "locks")));
     }
 
     [UnixFact(NeedsShell)]
