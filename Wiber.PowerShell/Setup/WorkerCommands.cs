@@ -76,7 +76,7 @@ public sealed class InstallWiberWorkerCommand : ClusterCommand
                 $"{script} is not a valid .ps1 script. {errors.FirstOrDefault()}", "Specify a script that calls Register-WiberHandler.");
         }
 
-        string host = Environment.ProcessPath!;
+        string host = FindPowerShell();
         string manifest = System.IO.Path.Combine(System.IO.Path.GetDirectoryName(GetType().Assembly.Location)!, "Wiber.psd1");
         var cli = new CliProcess(connection, "worker") { WorkingDirectory = CurrentFolder };
         cli.AddIf(true, "install-script", "--json");
@@ -90,6 +90,23 @@ public sealed class InstallWiberWorkerCommand : ClusterCommand
         {
             WriteObject(new WiberWorker(line, User));
         }
+    }
+
+    /// <summary>Another host, such as wsmprovhost.exe in a remote session, cannot run a script.</summary>
+    private static string FindPowerShell()
+    {
+        string process = Environment.ProcessPath!;
+        if (System.IO.Path.GetFileNameWithoutExtension(process).ToLowerInvariant() is "pwsh" or "dotnet")
+        {
+            return process;
+        }
+
+        string home = System.IO.Path.GetDirectoryName(typeof(PSObject).Assembly.Location)!;
+        string pwsh = System.IO.Path.Combine(home, OperatingSystem.IsWindows() ? "pwsh.exe" : "pwsh");
+        return File.Exists(pwsh)
+            ? pwsh
+            : throw CommandException.InvalidArgument(
+                $"{process} cannot run a worker, and {pwsh} does not exist.", "Run Install-WiberWorker in pwsh.");
     }
 }
 
