@@ -11,10 +11,12 @@ namespace Wiber.Client.Files;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SharedFile
 {
+    private const int AccessDenied = unchecked((int)0x80070005);
     private const int SharingViolation = unchecked((int)0x80070020);
     private const int LockViolation = unchecked((int)0x80070021);
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FileTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FolderTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(5);
 
     /// <summary>Renames a file.</summary>
@@ -55,7 +57,10 @@ public static class SharedFile
     /// <inheritdoc cref="ReadAllBytes"/>
     internal static string ReadAllText(string path) => Encoding.UTF8.GetString(ReadAllBytes(path));
 
-    private static void Try(Action change)
+    /// <summary>Renames a file or directory of new files. Windows denies that while a scanner reads any of them.</summary>
+    internal static void MoveNew(string from, string to) => Try(() => Directory.Move(from, to), FolderTimeout);
+
+    private static void Try(Action change, TimeSpan? timeout = null)
     {
         long start = Stopwatch.GetTimestamp();
         while (true)
@@ -65,14 +70,14 @@ public static class SharedFile
                 change();
                 return;
             }
-            catch (Exception error) when (MayPass(error) && Stopwatch.GetElapsedTime(start) < Patience)
+            catch (Exception error) when (MayPass(error) && Stopwatch.GetElapsedTime(start) < (timeout ?? FileTimeout))
             {
                 Thread.Sleep(Interval);
             }
         }
     }
 
-    /// <summary>To take the place of an open file is "access denied", as is what will never be allowed.</summary>
+    /// <summary>Replacing an open file, or renaming its directory, fails with the same error as a missing permission.</summary>
     private static bool MayPass(Exception error) => OperatingSystem.IsWindows()
-        && (error is UnauthorizedAccessException || error.HResult is SharingViolation or LockViolation);
+        && (error is UnauthorizedAccessException || error.HResult is AccessDenied or SharingViolation or LockViolation);
 }

@@ -1,15 +1,22 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using System.Runtime.InteropServices;
 using Microsoft.Build.Framework;
 using Microsoft.Build.Utilities;
 
 /// <summary>
 /// Copies the module into the current user's module folder; PowerShell need not be installed yet. Import-Module loads the highest
-/// version, so the same and higher versions are removed. Lower versions stay, because open sessions and their nodes may use them.
+/// version, so the same and higher versions are removed. Open sessions may use lower versions, which only Windows can detect.
 /// </summary>
 public sealed class CopyModuleForUser : Task
 {
+    private const int RetryMs = 250;
+    private const int RetriesMax = 120;
+
+    private static readonly bool IsWindows = RuntimeInformation.IsOSPlatform(OSPlatform.Windows);
+
     /// <summary>The folder that contains Wiber.psd1.</summary>
     [Required]
     public string Source { get; set; }
@@ -26,23 +33,37 @@ public sealed class CopyModuleForUser : Task
 
         // PowerShell ignores a folder whose name is not a version. Only whole folders are renamed, so a failure leaves no partial module.
         string staging = Path.Combine(root, $"staging-{Guid.NewGuid():N}");
+        var displaced = new List<string>();
         try
         {
             CopyFolder(Source, Path.Combine(staging, "new"));
-            foreach (string old in Directory.GetDirectories(root))
+            foreach (string name in ListVersions(root, version => version >= Version.Parse(ModuleVersion)))
             {
-                if (Version.TryParse(Path.GetFileName(old), out Version version) && version >= Version.Parse(ModuleVersion))
-                {
-                    Directory.Move(old, Path.Combine(staging, Path.GetFileName(old)));
-                }
+                Move(Path.Combine(root, name), Path.Combine(staging, name));
+                displaced.Add(name);
             }
 
-            Directory.Move(Path.Combine(staging, "new"), target);
+            Move(Path.Combine(staging, "new"), target);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
             Log.LogError(
-                "Cannot install the module in {0}: {1} Close the sessions that imported it, and install again.", target, error.Message);
+                "Cannot install the module in {0}: {1} Close the sessions that imported it, or wait for a virus scanner or sync "
+                + "client to release its files, and install again.",
+                target,
+                error.Message);
+            if (!TryRestore(displaced, staging, root))
+            {
+                return false;
+            }
+        }
+
+        if (IsWindows && !Log.HasLoggedErrors)
+        {
+            foreach (string name in ListVersions(root, version => version < Version.Parse(ModuleVersion)))
+            {
+                DisplaceIfUnused(Path.Combine(root, name), Path.Combine(staging, name));
+            }
         }
 
         try
@@ -57,9 +78,61 @@ public sealed class CopyModuleForUser : Task
         return !Log.HasLoggedErrors;
     }
 
+    private static string[] ListVersions(string root, Func<Version, bool> matches) => Directory.GetDirectories(root)
+        .Select(Path.GetFileName).Where(name => Version.TryParse(name, out Version version) && matches(version)).ToArray();
+
+    // Windows denies the rename while a virus scanner or the indexer reads any of the files.
+    private static void Move(string from, string to)
+    {
+        for (int retries = 0; ; retries++)
+        {
+            try
+            {
+                Directory.Move(from, to);
+                return;
+            }
+            catch (IOException) when (IsWindows && retries < RetriesMax)
+            {
+                System.Threading.Thread.Sleep(RetryMs);
+            }
+        }
+    }
+
+    // OneDrive may sync every version. One from a repository stays, because a script may require it.
+    private static void DisplaceIfUnused(string module, string to)
+    {
+        try
+        {
+            if (!File.Exists(Path.Combine(module, "PSGetModuleInfo.xml")))
+            {
+                // A loaded assembly cannot be opened for writing.
+                File.Open(Path.Combine(module, "Wiber.PowerShell.dll"), FileMode.Open, FileAccess.Write).Dispose();
+                Directory.Move(module, to);
+            }
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            // The next install tries again.
+        }
+    }
+
+    private bool TryRestore(List<string> names, string staging, string root)
+    {
+        try
+        {
+            names.ForEach(name => Move(Path.Combine(staging, name), Path.Combine(root, name)));
+            return true;
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            Log.LogError("Cannot move the previous module back from {0}: {1}", staging, error.Message);
+            return false;
+        }
+    }
+
     private static string FindUserModules()
     {
-        if (RuntimeInformation.IsOSPlatform(OSPlatform.Windows))
+        if (IsWindows)
         {
             return Path.Combine(GetFolder(Environment.SpecialFolder.MyDocuments), "PowerShell", "Modules");
         }

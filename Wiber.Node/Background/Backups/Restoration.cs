@@ -1,5 +1,6 @@
 using System.Globalization;
 using Wiber.Client.Backups;
+using Wiber.Client.Files;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateStore;
@@ -74,7 +75,7 @@ internal sealed class Restoration(BackupFile backup, LogStoreOptions options, st
     {
         if (Directory.Exists(_work))
         {
-            Directory.Delete(_work, recursive: true);
+            SharedFile.DeleteFolder(_work);
         }
     }
 
@@ -135,7 +136,7 @@ internal sealed class Restoration(BackupFile backup, LogStoreOptions options, st
         {
             // Where the identity is, the others must be.
             disk.SyncFolder("");
-            Directory.Move(Path.Combine(_work, name), Path.Combine(folder, name));
+            SharedFile.MoveNew(Path.Combine(_work, name), Path.Combine(folder, name));
         }
 
         disk.SyncFolder("");
