@@ -19,9 +19,23 @@ namespace Wiber.Node.Host;
 internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, NodeConfig node, bool hasLauncher)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>Later addresses, as of a VPN or of IPv6 privacy extensions, are no reason to restart a node.</summary>
+    private static readonly TimeSpan WatchTime = TimeSpan.FromMinutes(10);
 
     /// <summary>Called when the node has a new reason to wait.</summary>
     public Action? OnWaiting { get; init; }
+
+    /// <summary>
+    /// Whether the node is a Windows service. It can start before the network is up, and Windows resolves the machine's own name
+    /// to the addresses that it has at that moment.
+    /// </summary>
+    public bool IsWindowsService { get; init; }
+
+    public Func<string, Task<IPAddress[]>> Resolve { get; init; } = Dns.GetHostAddressesAsync;
+
+    public Func<IPAddress, bool> IsLocal { get; init; } = CanBind;
 
     private IPAddress? Literal => IPAddress.TryParse(node.Listen ?? node.Host, out IPAddress? address) ? address : null;
 
@@ -60,7 +74,27 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
         }
     }
 
-    private static bool IsLocal(IPAddress address)
+    /// <summary>Returns an address that the name of a Windows service gains soon after its start, or null.</summary>
+    public async Task<IPAddress?> WatchAsync(IPAddress[] bound, CancellationToken stop)
+    {
+        for (TimeSpan time = default; IsWindowsService && Literal is null && time < WatchTime; time += WatchInterval)
+        {
+            await Task.Delay(WatchInterval, stop);
+            if ((await TryResolveAsync(node.Host)).Except(bound).Where(IsRoutable).FirstOrDefault(IsLocal) is { } gained)
+            {
+                return gained;
+            }
+        }
+
+        return null;
+    }
+
+    private static bool IsLinkLocal(IPAddress address) =>
+        address.IsIPv6LinkLocal || address.GetAddressBytes() is [169, 254, _, _];
+
+    private static bool IsRoutable(IPAddress address) => !IsLinkLocal(address) && !IPAddress.IsLoopback(address);
+
+    private static bool CanBind(IPAddress address)
     {
         try
         {
@@ -77,18 +111,6 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
 
     private static bool IsMeantAsLoopback(string host) =>
         $".{host.TrimEnd('.')}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase);
-
-    private static async Task<IPAddress[]> TryResolveAsync(string host)
-    {
-        try
-        {
-            return await Dns.GetHostAddressesAsync(host);
-        }
-        catch (SocketException)
-        {
-            return [];
-        }
-    }
 
     /// <summary>
     /// Returns the local address of the route to a peer, or null if there is no route. Connecting a UDP socket sends nothing.
@@ -107,10 +129,21 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
         }
     }
 
+    private async Task<IPAddress[]> TryResolveAsync(string host)
+    {
+        try
+        {
+            return await Resolve(host);
+        }
+        catch (SocketException)
+        {
+            return [];
+        }
+    }
+
     /// <summary>
     /// Debian and Ubuntu map a machine's own name to 127.0.1.1 in /etc/hosts, where no other machine can connect. The node then
-    /// also
-    /// listens where its peers reach it, but not on all addresses, which could include a public network.
+    /// also listens where its peers reach it, but not on all addresses, which could include a public network.
     /// </summary>
     private async Task<(IPAddress[] Addresses, string? Problem)> AddPeerFacingAsync(IPAddress[] loopback, ILogger logger)
     {
@@ -146,7 +179,7 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
         IPAddress[] addresses;
         try
         {
-            addresses = await Dns.GetHostAddressesAsync(node.Host);
+            addresses = await Resolve(node.Host);
         }
         catch (SocketException exception)
         {
@@ -154,6 +187,11 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
         }
 
         IPAddress[] local = [.. addresses.Where(IsLocal)];
+        if (IsWindowsService && local.Any(IsLinkLocal) && !local.Any(IsRoutable))
+        {
+            return ([], $"{node.Host} has only the link-local address {local.First(IsLinkLocal)} (set listen to use it)");
+        }
+
         if (local.Length > 0 && local.All(IPAddress.IsLoopback) && !IsMeantAsLoopback(node.Host))
         {
             return await AddPeerFacingAsync(local, logger);

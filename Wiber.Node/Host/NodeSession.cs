@@ -91,10 +91,14 @@ internal sealed class NodeSession : IAsyncDisposable
             Environment.ProcessId);
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using CancellationTokenRegistration registration = stop.Register(stopped.SetResult);
-        var listen = new ListenAddresses(Setup.ConfigPath, Setup.Cluster, Node, Setup.CommandLine.HasLauncher) { OnWaiting = onWaiting };
-        Addresses = await listen.WaitAsync(stopped.Task, Logger) ?? throw new OperationCanceledException(stop);
+        Addresses = await CreateListenAddresses(onWaiting).WaitAsync(stopped.Task, Logger)
+            ?? throw new OperationCanceledException(stop);
         PlaintextRule.Require(Setup.ConfigPath, Setup.Cluster, Node, Addresses);
     }
+
+    /// <inheritdoc cref="ListenAddresses.WatchAsync"/>
+    public Task<IPAddress?> WatchAddressesAsync(CancellationToken stop) =>
+        CreateListenAddresses(onWaiting: null).WatchAsync(Addresses, stop);
 
     /// <summary>An interrupted command can leave an acceptance behind, which must not apply to a later fault.</summary>
     public void DiscardAcceptances() =>
@@ -131,6 +135,13 @@ internal sealed class NodeSession : IAsyncDisposable
     private static LoggerFilterOptions CreateLogFilter() => new LoggerFilterOptions { MinLevel = LogLevel.Information }
         .AddFilter("Microsoft", LogLevel.Warning)
         .AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
+
+    private ListenAddresses CreateListenAddresses(Action? onWaiting) =>
+        new(Setup.ConfigPath, Setup.Cluster, Node, Setup.CommandLine.HasLauncher)
+        {
+            OnWaiting = onWaiting,
+            IsWindowsService = Setup.CommandLine.IsService,
+        };
 
     private string Describe(int? port) => port is null ? "off" : $"{Node.Host}:{port}";
 }

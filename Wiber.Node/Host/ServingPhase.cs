@@ -86,6 +86,7 @@ internal sealed class ServingPhase(NodeSession session, Action<string> stopProce
         await StartServerAsync(server);
         node.Start(server.Services.GetRequiredService<TokenChanges>());
         onUp();
+        _ = RestartForNewAddressAsync(stopping.Token);
 
         if (await _end.Task is { } failure)
         {
@@ -100,6 +101,15 @@ internal sealed class ServingPhase(NodeSession session, Action<string> stopProce
         session.LastMembers = node.Loop.Status.Membership;
         await stopping.CancelAsync();
         await StopServerAsync(server);
+    }
+
+    /// <summary>The listeners are bound once, so only a restart adds an address.</summary>
+    private async Task RestartForNewAddressAsync(CancellationToken stopping)
+    {
+        if (await session.WatchAddressesAsync(stopping) is { } address && _end.TrySetResult(null))
+        {
+            session.Logger.LogInformation("[{Node}] restarting: to listen on the new address {Address}", Setup.Node.Id, address);
+        }
     }
 
     private IClockSource CreateClockSource()
