@@ -9,6 +9,7 @@ namespace Wiber.Client.Security;
 internal static class WindowsAcl
 {
     private const int BufferBytes = 4096;
+    private const InheritanceFlags ToContents = InheritanceFlags.ContainerInherit | InheritanceFlags.ObjectInherit;
 
     private static readonly WellKnownSidType[] AllUsers =
     [
@@ -49,7 +50,6 @@ internal static class WindowsAcl
             if (Directory.Exists(path))
             {
                 var directory = new DirectoryInfo(path);
-                const InheritanceFlags ToContents = InheritanceFlags.ContainerInherit | InheritanceFlags.ObjectInherit;
                 Restrict(directory.GetAccessControl(AccessControlSections.Access), ToContents, directory.SetAccessControl);
             }
             else
@@ -61,6 +61,49 @@ internal static class WindowsAcl
         catch (Exception error) when (error is NotSupportedException or InvalidOperationException or UnauthorizedAccessException)
         {
             // FAT has no ACLs, and a share may not let its users change them. Both must remain usable for backups.
+        }
+    }
+
+    /// <summary>
+    /// Creates or takes over a directory that administrators can change and users can only read. Explicit entries stay, such
+    /// as that of a service's account.
+    /// </summary>
+    /// <exception cref="SetupException">Another user owns the directory or an entry, and so can change its ACL.</exception>
+    public static void ReserveForAdministrators(string path)
+    {
+        var directory = new DirectoryInfo(path);
+        directory.Create(Reserve(new DirectorySecurity()));
+        RequireTrustedOwner(directory);
+        directory.SetAccessControl(Reserve(directory.GetAccessControl(AccessControlSections.Access)));
+
+        // No user can add an entry any more.
+        Array.ForEach(directory.GetFileSystemInfos(), RequireTrustedOwner);
+    }
+
+    private static DirectorySecurity Reserve(DirectorySecurity security)
+    {
+        security.SetOwner(new SecurityIdentifier(WellKnownSidType.BuiltinAdministratorsSid, null));
+        security.SetAccessRuleProtection(isProtected: true, preserveInheritance: false);
+        Allow(WellKnownSidType.BuiltinAdministratorsSid, FileSystemRights.FullControl);
+        Allow(WellKnownSidType.LocalSystemSid, FileSystemRights.FullControl);
+        Allow(WellKnownSidType.BuiltinUsersSid, FileSystemRights.ReadAndExecute);
+        return security;
+
+        void Allow(WellKnownSidType account, FileSystemRights rights) => security.SetAccessRule(new FileSystemAccessRule(
+            new SecurityIdentifier(account, null), rights, ToContents, PropagationFlags.None, AccessControlType.Allow));
+    }
+
+    private static void RequireTrustedOwner(FileSystemInfo entry)
+    {
+        FileSystemSecurity security = entry is DirectoryInfo directory
+            ? directory.GetAccessControl(AccessControlSections.Owner)
+            : ((FileInfo)entry).GetAccessControl(AccessControlSections.Owner);
+        if (security.GetOwner(typeof(SecurityIdentifier)) is SecurityIdentifier owner
+            && !owner.IsWellKnown(WellKnownSidType.LocalServiceSid) && !ListOwners().Contains(owner))
+        {
+            throw SetupException.InvalidInput(
+                $"{entry.FullName} belongs to the account {owner}, which could control the node; delete it, or check its "
+                + $"contents and permissions and run: takeown /A /F \"{entry.FullName}\"");
         }
     }
 

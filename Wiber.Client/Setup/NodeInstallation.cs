@@ -46,6 +46,13 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
         }
 
         HostBundle bundle = HostBundle.Read(request.BundlePath);
+        if (OperatingSystem.IsWindows() && Environment.IsPrivilegedProcess
+            && ConfigPath.Equals(SystemConfigPath, StringComparison.OrdinalIgnoreCase))
+        {
+            // Any user can create files under ProgramData, so this precedes the first read.
+            WindowsAcl.ReserveForAdministrators(Path.GetDirectoryName(ConfigPath)!);
+        }
+
         ClusterConfig? existing = File.Exists(ConfigPath) ? ClusterConfig.Load(ConfigPath) : null;
         bundle = WithLocalData(bundle, existing);
         ClusterConfig config = bundle.ParseConfig(ConfigPath);
