@@ -9,6 +9,9 @@ namespace Wiber.Tui.Workers;
 [SupportedOSPlatform("windows")]
 internal sealed class WindowsWorkers : IWorkerServices
 {
+    /// <summary>ERROR_SERVICE_LOGON_FAILED.</summary>
+    private const int LogonFailed = 1069;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     public string Root => Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.ProgramFiles), "Wiber", "services");
@@ -68,7 +71,13 @@ internal sealed class WindowsWorkers : IWorkerServices
             await Task.Delay(PollInterval, cancellationToken);
         }
 
-        return state == "running" ? null : start.ExitCode != 0 ? start.Text : new WorkerLog(files.Log).ReadEnd();
+        // Wiber does not grant the right, because a group policy that assigns it would revoke it again.
+        return state == "running" ? null
+            : start.ExitCode == LogonFailed
+                ? $"{account} cannot log on (error {LogonFailed}); grant it \"Log on as a service\" in secpol.msc or by group "
+                    + "policy, and check its password, or for a gMSA, that this computer may retrieve the password"
+            : start.ExitCode != 0 ? start.Text
+            : new WorkerLog(files.Log).ReadEnd();
     }
 
     public async Task StopAsync(WorkerFiles files, CancellationToken cancellationToken)
