@@ -56,7 +56,7 @@ public sealed class ReleaseTests : IDisposable
             "tar", "-tf", "release/wiber-1.2.3-osx-arm64.tar.gz", "wiber-1.2.3-osx-arm64/wiber", "wiber-1.2.3-osx-arm64/Modules/Wiber/Wiber.psd1");
         using ZipArchive windows = ZipFile.OpenRead(_home.PathOf("release", "wiber-1.2.3-win-x64.zip"));
         Assert.NotNull(windows.GetEntry("wiber.exe"));
-        Assert.NotNull(windows.GetEntry("Modules/Wiber/Wiber.Types.ps1xml"));
+        Assert.NotNull(windows.GetEntry("Modules/Wiber/1.2.3/Wiber.Types.ps1xml"));
         Assert.Null(windows.GetEntry("wiber"));
     }
 }
