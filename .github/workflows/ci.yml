@@ -27,10 +27,10 @@ jobs:
     steps:
       # Tests compare output with checked-in files, which have LF line endings.
       - run: git config --global core.autocrlf false
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # The version counts the commits.
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.0.x
       - name: Test
@@ -40,7 +40,7 @@ jobs:
       - name: Install and run the packages
         run: dotnet test tests/Wiber.PackageTests -c Release
       # Publish only those from Linux: archives that are packed on Windows lose the execute permission.
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: packages-${{ matrix.os }}
           path: out/packages
@@ -51,17 +51,17 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.0.x
       # For the SDK that runs on Wine, and for other tools from conda-forge.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       # As root, the script installs the programs that the tests need, and the tests can create network namespaces.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: always()
         with:
           name: test-results
