@@ -25,6 +25,9 @@ internal sealed class Connector(PolicyDriver driver, ConnectionOptions options, 
 
     private const int IdentityBytesMax = 4096;
 
+    /// <summary>A firewall can keep a closed port silent for longer than the whole setup may take.</summary>
+    private static readonly TimeSpan AddressTimeout = TimeSpan.FromSeconds(2);
+
     private readonly ConcurrentDictionary<Socket, (DnsEndPoint Host, IPAddress Address)> _sockets = new();
 
     /// <param name="lifetimeMs">For how long the pool reuses a connection.</param>
@@ -60,7 +63,7 @@ internal sealed class Connector(PolicyDriver driver, ConnectionOptions options, 
         {
             IPAddress[] addresses = await ResolveAsync(context.DnsEndPoint.Host, cancellationToken).ConfigureAwait(false);
             driver.Run(_ => setup.NoteResolved());
-            Socket socket = await OpenSocketAsync(addresses, context.DnsEndPoint.Port, cancellationToken).ConfigureAwait(false);
+            Socket socket = await OpenFirstAsync(addresses, context.DnsEndPoint.Port, cancellationToken).ConfigureAwait(false);
             stream = new MeteredStream(socket);
             if (isDirect && request is not null && target.HostNameType == UriHostNameType.Dns)
             {
@@ -105,13 +108,36 @@ internal sealed class Connector(PolicyDriver driver, ConnectionOptions options, 
             ? [literal]
             : await options.Resolve(host, cancellationToken).WaitAsync(cancellationToken).ConfigureAwait(false);
 
-    private static async Task<Socket> OpenSocketAsync(IPAddress[] addresses, int port, CancellationToken cancellationToken)
+    /// <summary>Tries the addresses in turn. The last one gets all the remaining time.</summary>
+    private async Task<Socket> OpenFirstAsync(IPAddress[] addresses, int port, CancellationToken cancellationToken)
+    {
+        addresses = Array.FindAll(addresses, each => Socket.OSSupportsIPv6 || each.AddressFamily == AddressFamily.InterNetwork);
+        for (; addresses.Length > 1; addresses = addresses[1..])
+        {
+            using var timeout = new CancellationTokenSource(AddressTimeout, driver.Time);
+            using CancellationTokenRegistration canceled = cancellationToken.Register(timeout.Cancel);
+            try
+            {
+                return await OpenSocketAsync(addresses[0], port, timeout.Token).ConfigureAwait(false);
+            }
+            catch (Exception error) when (error is SocketException or OperationCanceledException)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+            }
+        }
+
+        return addresses is [var last]
+            ? await OpenSocketAsync(last, port, cancellationToken).ConfigureAwait(false)
+            : throw new SocketException((int)SocketError.HostNotFound);
+    }
+
+    private static async Task<Socket> OpenSocketAsync(IPAddress address, int port, CancellationToken cancellationToken)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            SynRetries.DisableForLoopback(socket, addresses);
-            await socket.ConnectAsync(addresses, port, cancellationToken).ConfigureAwait(false);
+            SynRetries.DisableForLoopback(socket, address);
+            await socket.ConnectAsync(address, port, cancellationToken).ConfigureAwait(false);
             return socket;
         }
         catch

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Wiber.Client;
 using Wiber.Client.Transport;
+using Wiber.UnitTests.Client.Processes;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -96,6 +97,25 @@ public sealed class ConnectionSetupTests : IDisposable
         await sender.TryAsync(Request, new Uri($"http://node.test:{node.Uri.Port}"), _deadline.Token);
 
         Assert.Equal(AttemptOutcome.Unknown, (await hanging).Outcome);
+    }
+
+    [LinuxFact("other systems reject a connection to a full backlog, or lack 127.0.0.2")]
+    public async Task A_silent_address_does_not_hide_the_next_one()
+    {
+        await using FakeApiNode node = await FakeApiNode.StartAsync();
+        var silent = new IPEndPoint(IPAddress.Parse("127.0.0.2"), node.Uri.Port);
+        using var listener = new TcpListener(silent);
+        listener.Start(backlog: 0);
+        using var filler = new TcpClient();
+        await filler.ConnectAsync(silent, _deadline.Token);
+        using var sender = new RequestSender(
+            new WiberClientOptions { ConnectTimeout = TimeSpan.FromSeconds(30) },
+            new ConnectionOptions { Resolve = (_, _) => Task.FromResult<IPAddress[]>([silent.Address, IPAddress.Loopback]) });
+
+        Attempt attempt = await sender.TryAsync(
+            ApiRequest.Get("/", timeoutMs: 30_000), new Uri($"http://node.test:{node.Uri.Port}"), _deadline.Token);
+
+        Assert.Null(attempt.Error);
     }
 
     private RequestSender CreateSender(Func<IPAddress> resolve) => new(
