@@ -87,8 +87,7 @@ public static class DurableFile
 
     private static void Sync(string folder, params ReadOnlySpan<int> accepted)
     {
-        // NTFS journals names itself and offers no way to wait for it.
-        int error = OperatingSystem.IsWindows() ? 0 : UnixFiles.SyncFolder(folder);
+        int error = OperatingSystem.IsWindows() ? WindowsFiles.SyncFolder(folder) : UnixFiles.SyncFolder(folder);
         if (error != 0 && !accepted.Contains(error))
         {
             throw new IOException($"{folder}: cannot sync the folder: {Marshal.GetPInvokeErrorMessage(error)}");
