@@ -57,7 +57,8 @@ internal static class MessageSpans
         string name = $"{operation} {message.Topic}";
         TagList tags = TagsOf(operation, message.Topic, group);
         ActivityContext.TryParse(parent, state, isRemote: true, out ActivityContext context);
-        Activity? activity = source.StartActivity(name, ActivityKind.Consumer, context, tags);
+        ActivityKind kind = operation == "receive" ? ActivityKind.Client : ActivityKind.Consumer;
+        Activity? activity = source.StartActivity(name, kind, context, tags);
         if (activity is null && hasContext)
         {
             // As in ASP.NET Core, the context reaches the handler and its logs even if nothing collects spans.

@@ -70,6 +70,7 @@ public sealed class TelemetryTests(SingleNode node) : IClassFixture<SingleNode>,
         Assert.Equal(2, sends[1].GetTagItem("messaging.batch.message_count"));
         Assert.Equal(caller.SpanId, Assert.Single(sends[3].Links).Context.SpanId);
         Assert.Equal([sends[0].Id, sends[1].Id, sends[1].Id, sends[2].Id, caller.Id], SpansOf("receive").Select(span => span.ParentId));
+        Assert.All(SpansOf("receive"), span => Assert.Equal(ActivityKind.Client, span.Kind));
         Assert.Equal(5, Sum("messaging.client.sent.messages"));
         Assert.Equal(4, _measured.Count(each => each.Name == "messaging.client.operation.duration"));
         using Activity? processing = stored[0].StartActivity();
