@@ -6,13 +6,17 @@ using Wiber.Node.Storage;
 namespace Wiber.Node.Host;
 
 /// <summary>
-/// The node as a service of Windows, made by <c>wiber service install</c>. Its manager hears when the node is up, asks it to stop, and
-/// starts it again when it failed; a wrong cluster.toml is for a person to mend.
+/// Connects the node to the Windows service control manager, which restarts it after a failure but not after a usage error.
 /// </summary>
+/// <remarks>
+/// WindowsServiceLifetime of Microsoft.Extensions.Hosting.WindowsServices would lose three behaviors. It reports "running"
+/// before the node has opened its data, so a failed start looks successful. It requests no additional time for a slow stop. It
+/// reports a stop whenever its host ends, so the manager does not restart a failed node. A subclass would need all of this code.
+/// </remarks>
 [SupportedOSPlatform("windows")]
 internal sealed class WindowsService : ServiceBase
 {
-    /// <summary>How often the manager hears that it is to wait; it gives up after <see cref="SilenceMax"/>.</summary>
+    /// <summary>How often the service requests more time; the manager times out after <see cref="SilenceMax"/>.</summary>
     private static readonly TimeSpan SignOfLife = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(20);
@@ -33,7 +37,7 @@ internal sealed class WindowsService : ServiceBase
     /// <summary>Runs the node until the manager of services stops it, or it fails.</summary>
     public static int Run(NodeCommandLine commandLine)
     {
-        // A service has no one to tell why it does not start; `wiber service install` reads it here.
+        // A service has no standard error. `wiber service install` reads startup errors from this file.
         using StreamWriter? errors = commandLine.DataRoot is { } root ? OpenErrors(Path.Combine(root, commandLine.Id)) : null;
         if (errors is not null)
         {
@@ -116,7 +120,7 @@ internal sealed class WindowsService : ServiceBase
         }
         catch (Exception error)
         {
-            // What nobody expected ends other processes with a crash that tells of it.
+            // The manager would not record an unhandled exception.
             await Console.Error.WriteLineAsync(error.ToString());
             return Host.ExitCode.Failed;
         }
@@ -132,7 +136,7 @@ internal sealed class WindowsService : ServiceBase
         }
     }
 
-    /// <summary>Only a service that ends without a word is started again.</summary>
+    /// <summary>The manager restarts only a service that exits without reporting a stop.</summary>
     private static void EndIfFailed(int exitCode)
     {
         if (exitCode == Host.ExitCode.Failed)
