@@ -17,6 +17,7 @@ $pages = @{
     groups          = @{ Setup = { Add-DeadJob orders audit } }
     http            = @{ Blocks = 'DocumentedCurlTests' }
     installation    = @{ Nodes = 3; Fill = @{ ID = 'n1' } }
+    'job-recipes'   = @{ Blocks = 'Manual.Tests.ps1 and Queues.Tests.ps1' }
     jobs            = @{
         Blocks = 'Runs.Tests.ps1'
         Setup  = { New-WiberQueue split; New-WiberSchedule nightly '0 2 * * *' -Queue split -Payload a; Start-WiberSchedule nightly }

@@ -178,3 +178,64 @@ Describe 'The recipe for a schema change' {
         Get-Ledger | Should -Be '1999 EUR', '500 CHF', '29 EUR'
     }
 }
+
+Describe 'The job recipes' -Tag NotOnWine {
+    BeforeAll {
+        $ErrorActionPreference = 'Stop'
+        $null, $serverScript, $startEverywhere, $legacy = Get-GuideBlock job-recipes.md
+        Push-Location $TestDrive
+    }
+
+    AfterAll { Pop-Location }
+
+    It 'run a job once on every server, including one that is down' {
+        Set-Content Clear-Logs.ps1 "'cleared'"
+        $null = Invoke-Expression $serverScript
+        $null = Invoke-Expression ($serverScript -replace '\$\(.*\)', 'other-server')
+        Invoke-Expression $startEverywhere | Should -Be cleared, cleared
+
+        Unregister-WiberHandler cleanup.other-server
+        $jobs = Invoke-Expression ($startEverywhere -replace '\| Receive-WiberJob.*')
+        $null = $jobs | Where-Object Queue -NE cleanup.other-server | Wait-WiberJob -Timeout 60
+        (Get-WiberJob cleanup.other-server).State | Should -Be Waiting
+
+        $null = Invoke-Expression ($serverScript -replace '\$\(.*\)', 'other-server')
+        $jobs | Receive-WiberJob -Wait -Timeout 60 | Should -Be cleared, cleared
+    }
+
+    It 'run a script in another PowerShell, and fail its job on an error' {
+        Set-Content Update-Account.ps1 'param([string] $Name)', '$ErrorActionPreference = "Stop"', '(Get-Item $Name).Name'
+        Set-Content 'ana maria' ''
+        $program = (Get-Process -Id $PID).Path
+        $standIn = "& '$program'" + ((Split-Path $program -LeafBase) -eq 'dotnet' ? " '$(Join-Path $PSHOME 'pwsh.dll')'" : '')
+        $null = Invoke-Expression $legacy.Replace('powershell.exe', $standIn)
+        $null = Set-WiberQueue accounts -Attempts 1
+
+        Start-WiberJob accounts @{ Name = 'ana maria' } | Receive-WiberJob -Wait -Timeout 120 | Should -Be 'ana maria'
+        (Start-WiberJob accounts @{ Name = 'ben' } | Wait-WiberJob -Timeout 120).State | Should -Be Dead
+    }
+}
+
+Describe "The dashboard's service" -Tag NotOnWine {
+    It 'has a command that serves in the admin directory, while the cluster is still down' {
+        if (-not (Test-NetworkNamespace)) {
+            Set-ItResult -Skipped -Because 'the default ports need a network namespace'
+        }
+
+        $start = (Select-String '^ExecStart=/usr/bin/wiber (.*)' "$root/docs/guides/gateway.md").Matches[0].Groups[1].Value
+        $wiber = "'$((Get-CliCommand) -join "' '")'"
+        Set-Content "$TestDrive/dashboard.sh" @"
+            cd '$(New-Item "$TestDrive/admin" -ItemType Directory)'
+            unset WIBER_CONFIG
+            $wiber setup 127.0.0.1 2>&1
+            $wiber cert gateway --host localhost 2>&1
+            $wiber $start 2>&1 &
+            trap "kill `$!; wait" EXIT
+            curl -sf --retry 60 --retry-delay 1 --retry-connrefused --noproxy '*' --cacert tls/ca.pem \
+                --user "ana:`$(cat login.token)" https://localhost:8080/
+"@
+        $output = Invoke-PowerShell -NewNetwork "sh -e '$TestDrive/dashboard.sh'"
+        $LASTEXITCODE | Should -Be 0 -Because "$output"
+        "$output" | Should -Match '<title>'
+    }
+}

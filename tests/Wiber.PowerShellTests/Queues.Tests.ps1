@@ -391,7 +391,7 @@ Describe 'A job' {
 
 Describe 'The guide to nightly jobs' {
     BeforeAll {
-        $fanOut, $readPassword = (Get-GuideBlock jobs.md)[0, -1]
+        $fanOut, $readPassword = (Get-GuideBlock job-recipes.md)[0], (Get-GuideBlock jobs.md)[-1]
         $ErrorActionPreference = 'Stop'
         $PSDefaultParameterValues = $PSDefaultParameterValues.Clone()
         $PSDefaultParameterValues['*-WiberJob:Timeout'] = 120

@@ -88,7 +88,7 @@ Describe 'A run' {
 Describe 'The guide to nightly jobs' {
     BeforeAll {
         $cluster = Start-ScenarioCluster
-        $null, $workers, $install, $watch, $list, $retry, $null = Get-GuideBlock jobs.md
+        $workers, $install, $watch, $list, $retry, $null = Get-GuideBlock jobs.md
         $PSDefaultParameterValues['New-WiberQueue:Pause'] = '100ms'
 
         # A paused schedule cannot add a run if the test happens to run at two o'clock.
