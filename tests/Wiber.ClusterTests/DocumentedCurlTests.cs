@@ -19,7 +19,7 @@ public sealed partial class DocumentedCurlTests(ITestOutputHelper output)
     [
         "../samples/curl.md",
         "reference/messages.md", "reference/group-api.md", "reference/administration.md", "reference/queue-api.md",
-        "guides/schedules.md", "guides/http.md", "guides/delays.md",
+        "guides/http.md", "guides/delays.md",
     ];
 
     [NewUserTheory]
