@@ -5,7 +5,6 @@ return args switch
 {
     ["answers"] => await InNewFolderAsync(AnswersTrial.RunAsync),
     ["answers", var folder] => await AnswersTrial.RunAsync(folder),
-    ["pictures", var folder, var target] => await Pictures.TakeAsync(folder, target),
     ["serve", var folder] => await ServeAsync(folder),
     _ => Usage(),
 };
@@ -47,7 +46,6 @@ static int Usage()
         messages, messages of 1 MB, and 1,000 new messages a second. FOLDER keeps the messages for the next run.
 
           answers [FOLDER]    how long every action takes over a link of 20 Mbit/s, and how much comes while the page is only watched
-          pictures FOLDER TO  the pictures of docs/guides/gateway.md, taken into the folder TO
           serve FOLDER        the page, to look at it, until Ctrl+C
         """);
     return 2;

@@ -127,8 +127,6 @@ internal sealed class EverydayCluster : IAsyncDisposable
         }
     }
 
-    public Uri AddressOf(string node) => _config.FindNode(node)!.ClientUri;
-
     /// <summary>Has a browser know the password, as after a person has typed it.</summary>
     public Task LogInAsync(IPage page) => page.GotoAsync(
         new UriBuilder(Address) { UserName = "ana", Password = Token, Path = "/assets/icon.svg" }.Uri.AbsoluteUri);
