@@ -59,12 +59,15 @@ public sealed partial class WiberClient
         return [.. results.Select(result => new JobHandle(this, queue, result))];
     }
 
-    /// <summary>With <paramref name="replace"/>, an existing queue gets the policy, and the defaults for its omitted values.</summary>
+    /// <summary>
+    /// With <paramref name="replace"/>, an existing queue gets the policy, and the defaults for its omitted values.
+    /// </summary>
     internal async Task<QueueDescription> DeclareQueueAsync(
         string queue, QueuePolicy policy, bool runExisting, bool replace, CancellationToken cancellationToken)
     {
         string query = $"?from={(runExisting ? "earliest" : "latest")}{(replace ? "&replace=true" : "")}";
-        QueueDescription declared = await CallQueueAsync(HttpMethod.Put, queue, query, policy, cancellationToken).ConfigureAwait(false);
+        QueueDescription declared =
+            await CallQueueAsync(HttpMethod.Put, queue, query, policy, cancellationToken).ConfigureAwait(false);
         return declared.Warning is { } warning ? declared with { Warning = Reword(warning) } : declared;
     }
 

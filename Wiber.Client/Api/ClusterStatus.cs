@@ -217,7 +217,9 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Health { get; init; }
 
-    /// <summary>Gets whether the node is healthy, has all messages and has disk space for more, or null from an older node.</summary>
+    /// <summary>
+    /// Gets whether the node is healthy, has all messages and has disk space for more, or null from an older node.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? CountsAsMargin { get; init; }
 

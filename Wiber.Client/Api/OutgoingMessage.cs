@@ -196,7 +196,8 @@ public sealed record OutgoingMessage
             message.HeaderList ?? message.Headers?.Select(header => new MessageHeader(header.Key, header.Value)) ?? [];
 
         MessageHeader[] all =
-            [.. List(this).Where(each => each.Name != PayloadTypes.Header), .. List(source).Where(each => each.Name == PayloadTypes.Header)];
+            [.. List(this).Where(each => each.Name != PayloadTypes.Header),
+                .. List(source).Where(each => each.Name == PayloadTypes.Header)];
         return HeaderList is not null ? this with { HeaderList = all } : this with { Headers = all.Length == 0 ? null : MessageHeader.ToTexts(all) };
     }
 

@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace Wiber.Client.Api;
 
 /// <summary>
-/// The parts of errors and warnings that name commands. A node cannot know its caller's language, so it names those of the CLI and
-/// the module, and the client replaces them for a .NET application.
+/// The parts of errors and warnings that name commands. A node cannot know its caller's language, so it names those of the CLI
+/// and the module, and the client replaces them for a .NET application.
 /// </summary>
 internal static partial class Remedies
 {

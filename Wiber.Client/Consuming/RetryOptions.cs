@@ -113,6 +113,8 @@ public sealed class MessageFailedException(string reason) : Exception(reason)
             cause = inner;
         }
 
-        return error.Message.Contains(cause.Message, StringComparison.Ordinal) ? "" : $" ---> {cause.GetType().Name}: {cause.Message}";
+        return error.Message.Contains(cause.Message, StringComparison.Ordinal)
+            ? ""
+            : $" ---> {cause.GetType().Name}: {cause.Message}";
     }
 }

@@ -17,8 +17,12 @@ internal static class WindowsFiles
     /// <summary>ERROR_CRC, ERROR_WRITE_FAULT, ERROR_DEVICE_HARDWARE_ERROR and ERROR_IO_DEVICE.</summary>
     private static readonly int[] DeviceErrors = [23, 29, 483, 1117];
 
-    /// <summary>Flushes a directory, which persists its entries on NTFS (MS-FSA, "Server Requests Flushing Cached Data").</summary>
-    /// <returns>The error of the device, or 0. Shares and other file systems reject the flush with various other errors.</returns>
+    /// <summary>
+    /// Flushes a directory, which persists its entries on NTFS (MS-FSA, "Server Requests Flushing Cached Data").
+    /// </summary>
+    /// <returns>
+    /// The error of the device, or 0. Shares and other file systems reject the flush with various other errors.
+    /// </returns>
     public static int SyncFolder(string path)
     {
         using SafeFileHandle folder =

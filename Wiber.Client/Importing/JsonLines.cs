@@ -45,7 +45,8 @@ internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = 
         try
         {
             var fields = new JsonLineFields(line, stackalloc LineValue[JsonLineFields.Count]);
-            OutgoingMessage? message = FindFault(fields) is { } found ? Refuse(found + PlainRemedy, out fault) : Read(fields, out fault);
+            OutgoingMessage? message =
+                FindFault(fields) is { } found ? Refuse(found + PlainRemedy, out fault) : Read(fields, out fault);
             fault ??= message?.Payload.Length > MessageBatchLimits.PayloadBytesMax
                 ? $"a message whose payload exceeds the limit of {MessageBatchLimits.PayloadBytesMax} bytes"
                 : null;
@@ -225,7 +226,9 @@ internal sealed class PayloadLines(OutgoingMessage template, string binaryRemedy
         ? LineKind.Text
         : LineKind.Bytes;
 
-    /// <summary>Receives a warning about a blank line of text, which is then skipped. If it is null, the line is a message.</summary>
+    /// <summary>
+    /// Receives a warning about a blank line of text, which is then skipped. If it is null, the line is a message.
+    /// </summary>
     public Action<string>? OnBlank { get; init; }
 
     public OutgoingMessage? Read(ReadOnlyMemory<byte> line, out string? fault)

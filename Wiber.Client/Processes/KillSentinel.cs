@@ -6,11 +6,12 @@ using System.Text;
 namespace Wiber.Client.Processes;
 
 /// <summary>
-/// Kills the programs of running attempts when this process ends, as a job object does on Windows. A shell reads its targets from a
-/// pipe, and searches /proc for them and their descendants at end of file. It does nothing outside Linux. Thread-safe.
+/// Kills the programs of running attempts when this process ends, as a job object does on Windows. A shell reads its targets from
+/// a pipe, and searches /proc for them and their descendants at end of file. It does nothing outside Linux. Thread-safe.
 /// </summary>
 /// <remarks>
-/// PR_SET_PDEATHSIG follows the starting thread and omits grandchildren, and a program on a terminal has no process group of its own.
+/// PR_SET_PDEATHSIG follows the starting thread and omits grandchildren, and a program on a terminal has no process group of its
+/// own.
 /// </remarks>
 internal static class KillSentinel
 {

@@ -44,8 +44,11 @@ public static class Quantity
     /// <summary>Tries to parse a duration as milliseconds. A unit is required, except for 0.</summary>
     public static bool TryParseTime(string text, out long ms) => TryParse(text, Times, out ms) || (text == "0" && ms == 0);
 
-    /// <summary>Explains a duration with a capital M, which means minutes here and months elsewhere. Returns null for other text.</summary>
-    internal static string? FindAmbiguity(string? text) => text is [.. var number, 'M'] && TryParseTime(text, out long ms) && ms > 0
+    /// <summary>
+    /// Explains a duration with a capital M, which means minutes here and months elsewhere. Returns null for other text.
+    /// </summary>
+    internal static string? FindAmbiguity(string? text) =>
+        text is [.. var number, 'M'] && TryParseTime(text, out long ms) && ms > 0
         ? $"\"{text}\" could mean minutes or months; write {number}m for minutes, or {ms / 60_000 * 30}d for months of 30 days"
         : null;
 

@@ -25,7 +25,8 @@ public static class Spelling
     /// <summary>Whether two names differ only in case, in separators and in up to a number of letters.</summary>
     internal static bool Resembles(string name, string known, int typosMax = 0) =>
         Math.Abs(name.Length - known.Length) <= known.Length
-        && Distance(string.Concat(name.Where(char.IsLetterOrDigit)), string.Concat(known.Where(char.IsLetterOrDigit))) <= typosMax;
+        && Distance(
+            string.Concat(name.Where(char.IsLetterOrDigit)), string.Concat(known.Where(char.IsLetterOrDigit))) <= typosMax;
 
     /// <summary>Levenshtein distance by the two-row method (Wagner and Fischer, 1974), ignoring case.</summary>
     private static int Distance(string left, string right)

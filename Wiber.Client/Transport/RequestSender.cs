@@ -95,7 +95,8 @@ internal sealed partial class RequestSender : IDisposable
     }
 
     private Attempt Reword(Attempt attempt) =>
-        attempt.Error is { Status: >= 400 and < 500 } error && Remedies.For(_options, error.Detail) is var detail && detail != error.Detail
+        attempt.Error is { Status: >= 400 and < 500 } error && Remedies.For(_options, error.Detail) is var detail
+            && detail != error.Detail
             ? attempt with { Error = new WiberApiException(error.Code, error.Status, detail) }
             : attempt;
 

@@ -167,7 +167,9 @@ internal sealed record ReplicaOptions
     /// <summary>Whether the node waits for free disk space. It must not block.</summary>
     public Func<bool> IsDiskFull { get; init; } = () => false;
 
-    /// <summary>Whether the node, as the leader, has applied entries far more slowly than a majority. It must not block.</summary>
+    /// <summary>
+    /// Whether the node, as the leader, has applied entries far more slowly than a majority. It must not block.
+    /// </summary>
     public Func<bool> IsStoreSlow { get; init; } = () => false;
 
     /// <summary>Whether the node was removed or replaced. It must not block.</summary>

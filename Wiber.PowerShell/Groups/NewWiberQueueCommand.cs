@@ -9,7 +9,8 @@ namespace Wiber.PowerShell.Groups;
 /// <summary>Declares a job queue, and returns its policy.</summary>
 /// <remarks>
 /// The queue has a topic of the same name, and the cluster stores its policy. Declaring it again changes nothing, unless
-/// you specify -Force. To change single values, use Set-WiberQueue. Add workers with Register-WiberHandler, and jobs with Start-WiberJob.
+/// you specify -Force. To change single values, use Set-WiberQueue. Add workers with Register-WiberHandler, and jobs with
+/// Start-WiberJob.
 /// </remarks>
 /// <example>
 /// <code>New-WiberQueue reports</code>
@@ -36,7 +37,8 @@ public sealed class NewWiberQueueCommand : QueuePolicyCommand
     public SwitchParameter RunExisting { get; set; }
 
     /// <summary>
-    /// Replaces the policy of an existing queue. Omitted values return to their defaults, except for the retention. Jobs and a pause stay.
+    /// Replaces the policy of an existing queue. Omitted values return to their defaults, except for the retention. Jobs and a
+    /// pause stay.
     /// </summary>
     [Parameter]
     public SwitchParameter Force { get; set; }
@@ -47,7 +49,8 @@ public sealed class NewWiberQueueCommand : QueuePolicyCommand
         if (ShouldProcess($"queue {Queue}, cluster of {connection.ConfigOrAddresses}", Force ? "Create or replace" : "Create"))
         {
             QueuePolicy policy = Policy with { MaxRunning = IsSpecified(nameof(MaxRunning)) ? MaxRunning : null };
-            QueueDescription queue = Apply(token => connection.Client.DeclareQueueAsync(Queue, policy, RunExisting, Force, token));
+            QueueDescription queue =
+                Apply(token => connection.Client.DeclareQueueAsync(Queue, policy, RunExisting, Force, token));
             WriteObject(new WiberQueuePolicy(queue.Queue, queue.Policy, connection.ConfigOrAddresses));
         }
     });

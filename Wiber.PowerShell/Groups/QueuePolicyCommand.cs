@@ -51,7 +51,9 @@ public abstract class QueuePolicyCommand : ClusterCommand
     [Parameter]
     public SwitchParameter KeepOutput { get; set; }
 
-    /// <summary>Specifies the maximum number of running jobs across all workers, or 0 for no limit. A new queue has none.</summary>
+    /// <summary>
+    /// Specifies the maximum number of running jobs across all workers, or 0 for no limit. A new queue has none.
+    /// </summary>
     [Parameter]
     [ValidateRange(0, int.MaxValue)]
     [NotBlank]

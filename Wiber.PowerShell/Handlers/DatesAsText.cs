@@ -5,13 +5,14 @@ using Wiber.Client.Messages;
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>
-/// Finds where a script block converts a date of the payload to text. PowerShell then drops its time zone and its ISO 8601 format,
-/// on which a block that was written for strings relies.
+/// Finds where a script block converts a date of the payload to text. PowerShell then drops its time zone and its ISO 8601
+/// format, on which a block that was written for strings relies.
 /// </summary>
 internal sealed class DatesAsText(Ast block)
 {
     private readonly MemberExpressionAst[] _converted =
-        [.. block.FindAll(ast => IsInPayload(ast) && IsConverted(ast), searchNestedScriptBlocks: true).Cast<MemberExpressionAst>()];
+        [.. block.FindAll(ast => IsInPayload(ast) && IsConverted(ast), searchNestedScriptBlocks: true)
+            .Cast<MemberExpressionAst>()];
 
     /// <summary>Returns a warning, or null if no converted value of the message is a date.</summary>
     public string? Describe(Message message) =>
@@ -20,10 +21,12 @@ internal sealed class DatesAsText(Ast block)
             ? $"{date} is a date, which PowerShell converts to text without its time zone. For ISO 8601, use {date}.ToString()."
             : null;
 
-    private static bool IsPayload(MemberExpressionAst member) => $"{member.Member}".Equals("Payload", StringComparison.OrdinalIgnoreCase);
+    private static bool IsPayload(MemberExpressionAst member) =>
+        $"{member.Member}".Equals("Payload", StringComparison.OrdinalIgnoreCase);
 
     private static bool IsInPayload(Ast ast) =>
-        ast is MemberExpressionAst member and not InvokeMemberExpressionAst && (IsPayload(member) || IsInPayload(member.Expression));
+        ast is MemberExpressionAst member and not InvokeMemberExpressionAst
+            && (IsPayload(member) || IsInPayload(member.Expression));
 
     private static bool IsConverted(Ast ast) => ast.Parent switch
     {

@@ -29,7 +29,9 @@ internal sealed class ScriptFile
 
     /// <summary>Adds the call of the script to a pipeline.</summary>
     /// <returns>A warning about arguments that the script does not receive, or null.</returns>
-    /// <exception cref="MessageFailedException">The script would run with its defaults, or for real instead of as a dry run.</exception>
+    /// <exception cref="MessageFailedException">
+    /// The script would run with its defaults, or for real instead of as a dry run.
+    /// </exception>
     public string? AddCall(Shell shell, SessionState session, object? payload)
     {
         shell.AddCommand(_path, useLocalScope: true);
@@ -78,7 +80,8 @@ internal sealed class ScriptFile
 
         if (unused.Count > 0 && unbound.Count > 0 && unbound.Count == metadata.Parameters.Count)
         {
-            throw new MessageFailedException($"no property of the payload matches a parameter of {Name}: {string.Join(", ", unbound)}");
+            throw new MessageFailedException(
+                $"no property of the payload matches a parameter of {Name}: {string.Join(", ", unbound)}");
         }
 
         // A hashtable is a list of arguments. A row has further columns, so only one that resembles a parameter is a mistake.
@@ -100,7 +103,8 @@ internal sealed class ScriptFile
         {
             var type when type == typeof(string) => false,
             var type when type == typeof(object) => (value is not null || isRow) && HasDefault(parameter, script),
-            var type => value is not null || (type == parameter.ParameterType && type.IsValueType && Nullable.GetUnderlyingType(type) is null),
+            var type => value is not null
+                || (type == parameter.ParameterType && type.IsValueType && Nullable.GetUnderlyingType(type) is null),
         };
 
     private static bool HasDefault(ParameterMetadata parameter, ExternalScriptInfo script) =>
@@ -113,7 +117,8 @@ internal sealed class ScriptFile
         string text when type == typeof(SwitchParameter) || type == typeof(bool) =>
             bool.TryParse(text, out bool flag) ? flag : text is "0" or "1" ? text == "1" : value,
         PSObject when type == typeof(Hashtable) || type == typeof(IDictionary) => ToTable(value) ?? value,
-        PSObject typed when !type.IsInstanceOfType(typed.BaseObject) && (type == typeof(string) || typed.BaseObject is ValueType) =>
+        PSObject typed when !type.IsInstanceOfType(typed.BaseObject)
+            && (type == typeof(string) || typed.BaseObject is ValueType) =>
             SentText.Find(value) ?? value,
         object?[] items when type.GetElementType() is { } item => Array.ConvertAll(items, each => Convert(each, item)),
         _ => value,
@@ -135,7 +140,8 @@ internal sealed class ScriptFile
         {
             true or 1 => true,
             false or 0 => false,
-            _ => throw new MessageFailedException($"{name} must be true or false, but is {ObjectText.Of(value)}, so {Name} did not run"),
+            _ => throw new MessageFailedException(
+                $"{name} must be true or false, but is {ObjectText.Of(value)}, so {Name} did not run"),
         };
         if (isSupported)
         {

@@ -16,7 +16,8 @@ namespace Wiber.PowerShell.Jobs;
 /// <summary>Starts a job in a declared queue for each input object, and returns the jobs.</summary>
 /// <remarks>
 /// The whole object is the payload, whatever its properties are called. The handler receives objects, hashtables, numbers and
-/// dates as such, and text as text. Blank lines and empty rows in the pipeline start no job. Pipeline input is sent in batches, and a job is returned once it is on disk on a majority of nodes.
+/// dates as such, and text as text. Blank lines and empty rows in the pipeline start no job. Pipeline input is sent in batches,
+/// and a job is returned once it is on disk on a majority of nodes.
 ///
 /// Pipe the jobs to Receive-WiberJob -Wait, Wait-WiberJob, Get-WiberJob or Stop-WiberJob. A delayed job is Postponed until
 /// it is due, and Restart-WiberJob runs it early.
@@ -50,7 +51,8 @@ namespace Wiber.PowerShell.Jobs;
 public sealed class StartWiberJobCommand : ClusterCommand
 {
     private const int PreviewCharsMax = 60;
-    private const string MessageIsPayload = "A whole message is the payload. To send only its payload, add ForEach-Object Payload.";
+    private const string MessageIsPayload =
+        "A whole message is the payload. To send only its payload, add ForEach-Object Payload.";
     private const string TimeIsPast = "-At is in the past, so the job is due now. A time without a date means today.";
 
     private static readonly TimeSpan PastTolerance = TimeSpan.FromMinutes(1);
@@ -287,7 +289,8 @@ public sealed class StartWiberJobCommand : ClusterCommand
         return error switch
         {
             CommandException own => new CommandException(own.Failure, prefix + own.Message, own.Target, own.InnerException),
-            WiberApiException rejection => new WiberApiException(rejection.Code, rejection.Status, prefix + rejection.Detail, rejection),
+            WiberApiException rejection =>
+                new WiberApiException(rejection.Code, rejection.Status, prefix + rejection.Detail, rejection),
             _ => error,
         };
     }

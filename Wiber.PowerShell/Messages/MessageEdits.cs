@@ -115,7 +115,8 @@ internal static class MessageEdits
     {
         (null or DBNull, _) => received is null,
         ({ } plain, byte[] bytes) => PayloadWriter.FindBytes(plain)?.AsSpan().SequenceEqual(bytes) is true,
-        (PSCustomObject, PSObject { BaseObject: PSCustomObject } other) => AreEqual(Flatten(PSObject.AsPSObject(value)), Flatten(other)),
+        (PSCustomObject, PSObject { BaseObject: PSCustomObject } other) =>
+            AreEqual(Flatten(PSObject.AsPSObject(value)), Flatten(other)),
         (IDictionary table, IDictionary other) => AreEqual(table.Keys, other.Keys) && AreEqual(table.Values, other.Values),
         (ICollection list and not IDictionary, ICollection other and not IDictionary) =>
             list.Count == other.Count && list.Cast<object?>().Zip(other.Cast<object?>(), AreEqual).All(isEqual => isEqual),

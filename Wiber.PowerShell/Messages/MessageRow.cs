@@ -86,7 +86,8 @@ internal sealed class MessageRow
 
     /// <summary>Whether it is a row of any number of columns that have at most white space.</summary>
     public bool HasOnlyBlankCells => _cells?.Count > 0
-        && _cells.Values.All(cell => Argument.Base(cell.Value) switch { string text => string.IsNullOrWhiteSpace(text), var other => other is null });
+        && _cells.Values.All(cell =>
+            Argument.Base(cell.Value) switch { string text => string.IsNullOrWhiteSpace(text), var other => other is null });
 
     /// <summary>The name of a single column of text; null if there are more, or it is something else.</summary>
     public string? OnlyColumn => _cells?.Count == 1 && _cells.Values.Single() is { Value: null or string } only ? only.Name : null;

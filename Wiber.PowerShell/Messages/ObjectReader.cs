@@ -39,7 +39,8 @@ internal static class ObjectReader
         {
             // PowerShell compares dates without their time zones, so a date arrives in local time, as Get-Date returns it.
             nameof(DateTime) when DateTime.TryParse(text, culture, out DateTime time) => SentText.Attach(time, text),
-            nameof(DateTimeOffset) when DateTimeOffset.TryParse(text, culture, out DateTimeOffset time) => SentText.Attach(time, text),
+            nameof(DateTimeOffset) when DateTimeOffset.TryParse(text, culture, out DateTimeOffset time) =>
+                SentText.Attach(time, text),
             nameof(DateOnly) when DateOnly.TryParse(text, culture, out DateOnly date) => SentText.Attach(date, text),
             nameof(TimeOnly) when TimeOnly.TryParse(text, culture, out TimeOnly time) => SentText.Attach(time, text),
             nameof(TimeSpan) when TimeSpan.TryParse(text, culture, out TimeSpan duration) => duration,
@@ -51,11 +52,13 @@ internal static class ObjectReader
         };
     }
 
-    public static bool IsPropertyName(string name) => name.Length > 0 && !ReservedNames.Contains(name, StringComparer.OrdinalIgnoreCase);
+    public static bool IsPropertyName(string name) =>
+        name.Length > 0 && !ReservedNames.Contains(name, StringComparer.OrdinalIgnoreCase);
 
     private static object?[] ReadArray(JsonElement json, JsonElement types)
     {
-        JsonElement[] items = types.ValueKind == JsonValueKind.Array && types.GetArrayLength() > 0 ? [.. types.EnumerateArray()] : [default];
+        JsonElement[] items =
+            types.ValueKind == JsonValueKind.Array && types.GetArrayLength() > 0 ? [.. types.EnumerateArray()] : [default];
         return [.. json.EnumerateArray().Select((item, index) => Read(item, items[Math.Min(index, items.Length - 1)]))];
     }
 

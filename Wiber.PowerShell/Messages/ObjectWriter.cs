@@ -75,13 +75,15 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
         string? types = plain switch
         {
             IDictionary table => WriteMembers(writer, ReadTable(table), left - 1, isHashtable: true),
-            DataSet set => WriteMembers(writer, set.Tables.Cast<DataTable>().Select(each => (each.TableName, (object?)each)), left - 1),
+            DataSet set =>
+                WriteMembers(writer, set.Tables.Cast<DataTable>().Select(each => (each.TableName, (object?)each)), left - 1),
             DataTable table =>
                 WriteItems(writer, table.Rows.Cast<DataRow>().Where(row => row.RowState != DataRowState.Deleted), left - 1),
             DataRow row => WriteMembers(writer, ReadColumns(row.Table, index => row[index]), left - 1),
             DataRowView row => WriteMembers(writer, ReadColumns(row.Row.Table, index => row[index]), left - 1),
             IDataRecord row and not IEnumerable =>
-                WriteMembers(writer, Enumerable.Range(0, row.FieldCount).Select(i => (row.GetName(i), (object?)row[i])), left - 1),
+                WriteMembers(
+                    writer, Enumerable.Range(0, row.FieldCount).Select(i => (row.GetName(i), (object?)row[i])), left - 1),
             IEnumerable many => WriteItems(writer, many, left - 1),
             _ => WriteMembers(writer, ReadProperties(PSObject.AsPSObject(value)), left - 1),
         };

@@ -70,7 +70,9 @@ internal static class PayloadReader
     {
         try
         {
-            return message.FindHeader(PayloadTypes.Header) is { } types ? JsonSerializer.Deserialize<JsonElement>(types) : default;
+            return message.FindHeader(PayloadTypes.Header) is { } types
+                ? JsonSerializer.Deserialize<JsonElement>(types)
+                : default;
         }
         catch (JsonException)
         {

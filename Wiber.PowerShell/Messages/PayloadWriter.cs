@@ -45,7 +45,9 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
     /// </summary>
     public bool IsNull(object? value) => !asJson && Argument.Base(value) is DBNull;
 
-    /// <summary>Returns a payload, its media type or null for text, and for a job its <see cref="PayloadTypes"/> or null.</summary>
+    /// <summary>
+    /// Returns a payload, its media type or null for text, and for a job its <see cref="PayloadTypes"/> or null.
+    /// </summary>
     /// <exception cref="CommandException">It is nothing, no valid Unicode, or too large for a message.</exception>
     public (byte[] Payload, string? ContentType, string? Types) Write(object? value)
     {

@@ -11,7 +11,8 @@ public sealed class SentDateConverter : PSTypeConverter
         sourceValue is DateTimeOffset or DateOnly or TimeOnly && SentText.Find(sourceValue) is not null;
 
     /// <inheritdoc/>
-    public override object ConvertFrom(object sourceValue, Type destinationType, IFormatProvider formatProvider, bool ignoreCase) =>
+    public override object ConvertFrom(
+        object sourceValue, Type destinationType, IFormatProvider formatProvider, bool ignoreCase) =>
         DateTime.Parse(SentText.Find(sourceValue)!, CultureInfo.InvariantCulture);
 
     /// <inheritdoc/>

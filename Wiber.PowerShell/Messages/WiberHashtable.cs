@@ -6,7 +6,8 @@ using System.Management.Automation;
 namespace Wiber.PowerShell.Messages;
 
 /// <summary>
-/// A hashtable in a job's payload. Like a custom object, it keeps the order of its keys, and they are its only visible properties.
+/// A hashtable in a job's payload. Like a custom object, it keeps the order of its keys, and they are its only visible
+/// properties.
 /// </summary>
 public sealed class WiberHashtable : Hashtable, IEnumerable
 {
@@ -60,7 +61,8 @@ public sealed class WiberHashtable : Hashtable, IEnumerable
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
     /// <summary>Returns the text of a custom object, such as <c>@{Name=ana}</c>.</summary>
-    public override string ToString() => $"@{{{string.Join("; ", Keys.Cast<object>().Select(key => $"{key}={Describe(this[key])}"))}}}";
+    public override string ToString() =>
+        $"@{{{string.Join("; ", Keys.Cast<object>().Select(key => $"{key}={Describe(this[key])}"))}}}";
 
     /// <summary>A custom object omits its nested objects, so a cycle cannot recurse.</summary>
     private static string Describe(object? value) => value switch
@@ -99,7 +101,8 @@ public sealed class WiberHashtableAdapter : PSPropertyAdapter
 {
     /// <inheritdoc/>
     public override Collection<PSAdaptedProperty> GetProperties(object baseObject) =>
-        [.. ((Hashtable)baseObject).Keys.OfType<string>().Select(name => GetProperty(baseObject, name)).OfType<PSAdaptedProperty>()];
+        [.. ((Hashtable)baseObject).Keys.OfType<string>().Select(name => GetProperty(baseObject, name))
+            .OfType<PSAdaptedProperty>()];
 
     /// <inheritdoc/>
     public override PSAdaptedProperty? GetProperty(object baseObject, string propertyName) =>

@@ -34,21 +34,25 @@ internal static class UnknownArguments
         string[] known =
         [
             .. command.Parameters.Values
-                .Where(each => !Cmdlet.CommonParameters.Contains(each.Name) && !Cmdlet.OptionalCommonParameters.Contains(each.Name))
+                .Where(
+                    each => !Cmdlet.CommonParameters.Contains(each.Name) && !Cmdlet.OptionalCommonParameters.Contains(each.Name))
                 .Where(each => !each.Attributes.Any(attribute => attribute is ParameterAttribute { DontShow: true }))
                 .Select(each => $"-{each.Name}"),
         ];
-        string? name = arguments.Select(Argument.Base).OfType<string>().FirstOrDefault(each => each is ['-', >= 'A', ..])?.TrimEnd(':');
+        string? name =
+            arguments.Select(Argument.Base).OfType<string>().FirstOrDefault(each => each is ['-', >= 'A', ..])?.TrimEnd(':');
         string message = name is null
             ? $"{command.Name} has no position for the argument '{first}'. Its parameters are {string.Join(", ", known)}."
             : $"{command.Name} has no parameter {name}. {FindAdvice(name, known)}";
         string id = name is null ? "PositionalParameterNotFound" : "NamedParameterNotFound";
         cmdlet.ThrowTerminatingError(
-            new ErrorRecord(new ParameterBindingException(TerminalText.Escape(message)), id, ErrorCategory.InvalidArgument, null));
+            new ErrorRecord(
+                new ParameterBindingException(TerminalText.Escape(message)), id, ErrorCategory.InvalidArgument, null));
     }
 
     private static string FindAdvice(string name, string[] known) =>
-        Array.Find(Advice, each => each.Names.Contains(name[1..], StringComparer.OrdinalIgnoreCase)).Advice is { } advice ? $"{advice}."
+        Array.Find(Advice, each => each.Names.Contains(name[1..], StringComparer.OrdinalIgnoreCase))
+            .Advice is { } advice ? $"{advice}."
         : Spelling.FindNearest(name, known) is { } nearest ? $"Did you mean {nearest}?"
         : $"Its parameters are {string.Join(", ", known)}.";
 }

@@ -125,7 +125,8 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     internal override void ProcessInput() => Guard(Name, () =>
     {
         ClusterConnection connection = Connect();
-        _isPipedJob = Piped?.Current is not null && Piped.IsArgument(nameof(Payload)) && Await(token => IsQueueAsync(connection, token));
+        _isPipedJob =
+            Piped?.Current is not null && Piped.IsArgument(nameof(Payload)) && Await(token => IsQueueAsync(connection, token));
         OutgoingMessage message = Make("", AsJson, (MessageTemplate.PayloadParameter, Payload), (nameof(Key), Key))!;
         message = ReadPipedMessage() is { } piped ? Merge(piped, message) : message;
         string topic = Queue is { } queue ? Await(token => connection.Client.GetQueueAsync(queue, token)).Topic : Topic;

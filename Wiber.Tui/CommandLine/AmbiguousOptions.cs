@@ -3,7 +3,9 @@ using Wiber.Client.Text;
 
 namespace Wiber.Tui.CommandLine;
 
-/// <summary>Finds the options that the user may have meant differently. They are only warnings, because scripts rely on them.</summary>
+/// <summary>
+/// Finds the options that the user may have meant differently. They are only warnings, because scripts rely on them.
+/// </summary>
 internal static class AmbiguousOptions
 {
     public static IEnumerable<string> Find(CommandContext context)

@@ -37,7 +37,8 @@ internal sealed class PolicyArguments
     public PolicyArguments(Verb verb)
     {
         verb.DefinesJobs = true;
-        Array.ForEach<Option>([_attempts, _pause, _longestPause, _timeLimit, _retention, _keepOutput, _maxRunning], verb.Options.Add);
+        Array.ForEach<Option>(
+            [_attempts, _pause, _longestPause, _timeLimit, _retention, _keepOutput, _maxRunning], verb.Options.Add);
     }
 
     public QueuePolicy Read(ParseResult arguments) => new()

@@ -49,7 +49,8 @@ internal static class QueueVerb
         var runExisting = new Option<bool>("--run-existing") { Description = "Run the messages that the topic already has." };
         var force = new Option<bool>("--force")
         {
-            Description = "Replace the policy of an existing queue. Omitted values return to their defaults, except for the retention.",
+            Description =
+                "Replace the policy of an existing queue. Omitted values return to their defaults, except for the retention.",
         };
         verb.Options.Add(runExisting);
         verb.Options.Add(force);

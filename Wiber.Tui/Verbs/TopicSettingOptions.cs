@@ -14,7 +14,8 @@ internal sealed class TopicSettingOptions
     private readonly Option<long?> _age = Quantity(
         "--retention-age",
         "TIME",
-            "Delete messages older than this, such as 90s, 12h or 7d. 0 means no limit.", QuantityRule.Retention("--retention-age"));
+            "Delete messages older than this, such as 90s, 12h or 7d. 0 means no limit.",
+            QuantityRule.Retention("--retention-age"));
 
     private readonly Option<long?> _bytes = Quantity(
         "--retention-bytes",

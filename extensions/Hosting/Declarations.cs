@@ -34,17 +34,21 @@ internal sealed class Declarations
 
 internal sealed record QueueDeclaration(QueuePolicy Policy)
 {
-    /// <summary>Completes when the cluster has applied or rejected it. A worker waits for that, so that it starts with the policy.</summary>
+    /// <summary>
+    /// Completes when the cluster has applied or rejected it. A worker waits for that, so that it starts with the policy.
+    /// </summary>
     public TaskCompletionSource Decided { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 }
 
-internal sealed record ScheduleDeclaration(string Cron, string Queue, Func<WiberClient, OutgoingMessage> Write, ScheduleOptions Options);
+internal sealed record ScheduleDeclaration(
+    string Cron, string Queue, Func<WiberClient, OutgoingMessage> Write, ScheduleOptions Options);
 
 /// <summary>
 /// Applies each declaration once the cluster is reachable. It never applies one twice, because an old instance that reconnects
 /// would undo the change of a newer one.
 /// </summary>
-internal sealed class DeclarationService(Declarations declarations, WiberClient client, ILoggerFactory loggers) : BackgroundService
+internal sealed class DeclarationService(
+    Declarations declarations, WiberClient client, ILoggerFactory loggers) : BackgroundService
 {
     private static readonly TimeSpan OutageBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RejectionBackoff = TimeSpan.FromSeconds(30);
@@ -56,11 +60,13 @@ internal sealed class DeclarationService(Declarations declarations, WiberClient 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(
     [
         .. from each in declarations.Queues
+           let policy = each.Value.Policy
            select ApplyAsync(
-               $"queue {each.Key}", () => DeclareAsync(each.Key, each.Value.Policy, stoppingToken), each.Value.Decided, stoppingToken),
+               $"queue {each.Key}", () => DeclareAsync(each.Key, policy, stoppingToken), each.Value.Decided, stoppingToken),
         .. from each in declarations.Schedules
            let job = each.Value.Write(client)
-           select ApplyAsync($"schedule {each.Key}", () => DeclareAsync(each.Key, each.Value, job, stoppingToken), null, stoppingToken),
+           select ApplyAsync(
+               $"schedule {each.Key}", () => DeclareAsync(each.Key, each.Value, job, stoppingToken), null, stoppingToken),
     ]);
 
     private static string Describe(QueuePolicy policy) => JsonSerializer.Serialize(policy, WiberJsonContext.Default.QueuePolicy);
@@ -115,8 +121,8 @@ internal sealed class DeclarationService(Declarations declarations, WiberClient 
         await ReplaceAsync(subject, stored, async () =>
         {
             // A node of 0.6.0 can create a queue, but cannot replace its policy.
-            QueueDescription after = await client.DeclareQueueAsync(queue, policy, runExisting: false, before is not null, stopping)
-                .ConfigureAwait(false);
+            QueueDescription after = await client
+                .DeclareQueueAsync(queue, policy, runExisting: false, before is not null, stopping).ConfigureAwait(false);
             Log(subject, stored, Describe(after.Policy), after.Warning);
         }).ConfigureAwait(false);
     }
@@ -126,7 +132,8 @@ internal sealed class DeclarationService(Declarations declarations, WiberClient 
         await (declarations.Queues.GetValueOrDefault(schedule.Queue)?.Decided.Task ?? Task.CompletedTask).WaitAsync(stopping)
             .ConfigureAwait(false);
         string topic = (await client.GetQueueAsync(schedule.Queue, stopping).ConfigureAwait(false)).Topic;
-        Schedule? before = (await client.GetSchedulesAsync(stopping).ConfigureAwait(false)).FirstOrDefault(each => each.Name == name);
+        Schedule? before =
+            (await client.GetSchedulesAsync(stopping).ConfigureAwait(false)).FirstOrDefault(each => each.Name == name);
         var options = new ScheduleOptions
         {
             TimeZone = schedule.Options.TimeZone,
@@ -140,8 +147,10 @@ internal sealed class DeclarationService(Declarations declarations, WiberClient 
         (string subject, string? stored) = ($"schedule {name}", before is null ? null : Describe(before));
         await ReplaceAsync(subject, stored, async () =>
         {
-            Schedule after = await client.CreateScheduleAsync(name, schedule.Cron, topic, job, options, stopping).ConfigureAwait(false);
-            string payload = before is null || before.Message?.GetRawText() == after.Message?.GetRawText() ? "" : ", with another job";
+            Schedule after =
+                await client.CreateScheduleAsync(name, schedule.Cron, topic, job, options, stopping).ConfigureAwait(false);
+            string payload =
+                before is null || before.Message?.GetRawText() == after.Message?.GetRawText() ? "" : ", with another job";
             Log(subject, stored, Describe(after) + payload, after.Warning);
         }).ConfigureAwait(false);
     }

@@ -90,9 +90,12 @@ internal static class JobPayload
         return Task.CompletedTask;
     }
 
-    /// <summary>Returns the metadata of a job that was passed as an object, an interface or an abstract class, or else null.</summary>
+    /// <summary>
+    /// Returns the metadata of a job that was passed as an object, an interface or an abstract class, or else null.
+    /// </summary>
     private static JsonTypeInfo? FindActualType(object? job, JsonTypeInfo declared) =>
-        (declared.Type == typeof(object) || (declared is { Type.IsAbstract: true, Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null }))
+        (declared.Type == typeof(object)
+            || (declared is { Type.IsAbstract: true, Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null }))
         && job?.GetType() is { IsGenericType: false } type
         && declared.Options.TryGetTypeInfo(type, out JsonTypeInfo? actual)
             ? actual

@@ -5,7 +5,9 @@ using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Hosting;
 
-/// <summary>Starts jobs in declared queues, and reads their results. <see cref="WiberHostExtensions.AddWiber"/> registers it.</summary>
+/// <summary>
+/// Starts jobs in declared queues, and reads their results. <see cref="WiberHostExtensions.AddWiber"/> registers it.
+/// </summary>
 public sealed class JobStarter
 {
     private static readonly TimeSpan DeclarationTimeout = TimeSpan.FromSeconds(10);
@@ -27,7 +29,12 @@ public sealed class JobStarter
     /// <param name="cancellationToken">The token to cancel the operation. The job might still be stored.</param>
     /// <exception cref="WiberApiException">No such queue is declared, or the job was rejected or not acknowledged in time.</exception>
     public Task<JobHandle> StartAsync<T>(
-        string queue, T job, string? key = null, string? id = null, TimeSpan? delay = null, CancellationToken cancellationToken = default)
+        string queue,
+        T job,
+        string? key = null,
+        string? id = null,
+        TimeSpan? delay = null,
+        CancellationToken cancellationToken = default)
     {
         OutgoingMessage message = Write(new TopicMessage<T>(job) { Key = key, Id = id, Delay = delay });
         return CallAsync(queue, () => _client.StartJobAsync(queue, message, cancellationToken), cancellationToken);
@@ -42,7 +49,8 @@ public sealed class JobStarter
     /// <exception cref="InvalidOperationException">The job is done, but has no stored result.</exception>
     /// <exception cref="JsonException">The result is not of this type.</exception>
     /// <exception cref="WiberApiException">No such queue is declared, or a request was rejected or timed out.</exception>
-    public async Task<JobResult<TResult>?> GetResultAsync<TResult>(string queue, string id, CancellationToken cancellationToken = default)
+    public async Task<JobResult<TResult>?> GetResultAsync<TResult>(
+        string queue, string id, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(id);
         JsonTypeInfo<TResult> json = _types.JsonOf<TResult>();
@@ -64,7 +72,8 @@ public sealed class JobStarter
         JobOutput? output = await _client.GetJobOutputAsync(job, cancellationToken).ConfigureAwait(false);
         return output is not null && JobResultFormat.Read(output) is var (value, _)
             ? new(job.State, value.Deserialize(json), Error: null)
-            : throw new InvalidOperationException($"job \"{id}\" of queue {queue} is done, but has no result: " + (output?.Truncated == true
+            : throw new InvalidOperationException(
+                $"job \"{id}\" of queue {queue} is done, but has no result: " + (output?.Truncated == true
                 ? "it exceeded the quota of stored bytes"
                 : "register its handler with AddWiberWorkerWithResult, or read its output with WiberClient.GetJobOutputAsync"));
     }
@@ -90,7 +99,8 @@ public sealed class JobStarter
     {
         JsonTypeInfo<T> json = _types.JsonOf<T>();
         IEnumerable<OutgoingMessage> messages = jobs.Select(
-            job => JobPayload.Write(new TopicMessage<T>(job) { Key = key?.Invoke(job), Id = id?.Invoke(job) }, json, _client.Report));
+            job => JobPayload.Write(
+                new TopicMessage<T>(job) { Key = key?.Invoke(job), Id = id?.Invoke(job) }, json, _client.Report));
         return CallAsync(queue, () => _client.StartChildrenAsync(queue, parent, messages, cancellationToken), cancellationToken);
     }
 

@@ -26,7 +26,9 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
 
     public bool AcceptsAnyType { get; } = json.Kind is JsonTypeInfoKind.None or JsonTypeInfoKind.Dictionary;
 
-    /// <summary>Returns the value, or the default for a null payload. Plain text is read as a JSON string, such as a date.</summary>
+    /// <summary>
+    /// Returns the value, or the default for a null payload. Plain text is read as a JSON string, such as a date.
+    /// </summary>
     /// <exception cref="JsonException">The payload is not JSON of this type.</exception>
     public T? Read(Message message)
     {
@@ -55,8 +57,8 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
         try
         {
             // As plain text, null is a word.
-            T? job = Read(message)
-                ?? (!message.IsPayloadNull && PayloadForm.IsText(message.DeclaredType) && message.GetText() is T text ? text : default);
+            bool isText = !message.IsPayloadNull && PayloadForm.IsText(message.DeclaredType);
+            T? job = Read(message) ?? (isText && message.GetText() is T text ? text : default);
             problem = !message.IsPayloadNull && job is not null ? FindMismatch(message)
                 : receivesNull || Nullable.GetUnderlyingType(typeof(T)) is not null ? null
                 : "it is null; set WiberConsumerOptions.ReceiveNull to handle such jobs";
@@ -76,7 +78,9 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
     /// <summary>Whether a payload fits the type, and has no other properties.</summary>
     public bool Matches(Message message) => Fits(message) && (AcceptsAnyType || ListNames(message).All(_properties.Contains));
 
-    /// <summary>Whether a payload fits the type, and leaves no property at its default. A type without properties proves nothing.</summary>
+    /// <summary>
+    /// Whether a payload fits the type, and leaves no property at its default. A type without properties proves nothing.
+    /// </summary>
     public bool IsComplete(Message message)
     {
         if (!Fits(message))

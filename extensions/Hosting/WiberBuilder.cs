@@ -92,7 +92,9 @@ public sealed class WiberBuilder
     /// pause stay.
     /// </summary>
     /// <param name="queue">The queue name.</param>
-    /// <param name="policy">The values that differ from the defaults, or null. Without a retention, the queue keeps its own.</param>
+    /// <param name="policy">
+    /// The values that differ from the defaults, or null. Without a retention, the queue keeps its own.
+    /// </param>
     /// <exception cref="InvalidOperationException">The queue is already declared with another policy.</exception>
     public WiberBuilder AddQueue(string queue, QueuePolicy? policy = null)
     {

@@ -55,16 +55,18 @@ public static class WiberConsumerExtensions
     }
 
     /// <summary>
-    /// Registers the handler of a job type in a declared queue. The handlers of a queue share one worker, which runs by the queue's
-    /// policy while the host runs. A job fails if no handler has its type, or if its payload does not fit that type. To declare
-    /// the queue, call <see cref="WiberBuilder.AddQueue"/>. To start jobs, inject <see cref="JobStarter"/>.
+    /// Registers the handler of a job type in a declared queue. The handlers of a queue share one worker, which runs by the
+    /// queue's policy while the host runs. A job fails if no handler has its type, or if its payload does not fit that type. To
+    /// declare the queue, call <see cref="WiberBuilder.AddQueue"/>. To start jobs, inject <see cref="JobStarter"/>.
     /// </summary>
     /// <typeparam name="T">The job type, which is deserialized from JSON. A string also receives plain text.</typeparam>
     /// <param name="services">The service collection, after a call to <see cref="WiberHostExtensions.AddWiber"/>.</param>
     /// <param name="queue">The queue name. Until the queue is declared, the worker logs an error and retries.</param>
     /// <param name="handle">The job handler. A job succeeds if the handler returns, and fails if it throws.</param>
     /// <param name="options">The worker's own options, which apply to all handlers of the queue, or null.</param>
-    /// <exception cref="InvalidOperationException">Another handler of the queue has other options, or a type of the same name.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// Another handler of the queue has other options, or a type of the same name.
+    /// </exception>
     public static IServiceCollection AddWiberWorker<T>(
         this IServiceCollection services, string queue, Func<T, MessageContext, CancellationToken, Task> handle, WiberConsumerOptions? options = null)
     {
@@ -82,7 +84,9 @@ public static class WiberConsumerExtensions
     /// <param name="queue">The queue name.</param>
     /// <param name="handle">The job handler. A job succeeds if the handler returns, and fails if it throws.</param>
     /// <param name="options">The worker's own options, which apply to all handlers of the queue, or null.</param>
-    /// <exception cref="InvalidOperationException">Another handler of the queue has other options, or a type of the same name.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// Another handler of the queue has other options, or a type of the same name.
+    /// </exception>
     public static IServiceCollection AddWiberWorkerWithResult<T, TResult>(
         this IServiceCollection services,
         string queue,
@@ -94,7 +98,8 @@ public static class WiberConsumerExtensions
         {
             JsonTypeInfo<TResult> json = types.JsonOf<TResult>();
             return async (job, context, cancellationToken) => await JobPayload.StoreResultAsync(
-                context.Message.Job!, await handle(job, context, cancellationToken).ConfigureAwait(false), json).ConfigureAwait(false);
+                context.Message.Job!, await handle(job, context, cancellationToken).ConfigureAwait(false), json)
+                    .ConfigureAwait(false);
         });
         return AddHandler(services, queue, handler, options);
     }
@@ -108,7 +113,8 @@ public static class WiberConsumerExtensions
         options?.Require();
         TopicTypes types = FindTypes(services, nameof(AddWiberWorker));
         JobHandlers[] workers =
-            [.. services.Where(each => each.ServiceType == typeof(JobHandlers)).Select(each => (JobHandlers)each.ImplementationInstance!)
+            [.. services.Where(each => each.ServiceType == typeof(JobHandlers))
+                .Select(each => (JobHandlers)each.ImplementationInstance!)
                 .Where(each => each.Queue == queue)];
 
         // A second registration of a queue's only type is a second worker.
@@ -139,7 +145,8 @@ public static class WiberConsumerExtensions
             Ready = declaration?.Decided.Task ?? Task.CompletedTask,
         };
 
-        Func<Message, MessageHandler?> Bind(ILogger logger) => worker.Bind(types, declaration is not null ? null : (type, handler) =>
+        Func<Message, MessageHandler?> Bind(ILogger logger) =>
+            worker.Bind(types, declaration is not null ? null : (type, handler) =>
         {
             if (Interlocked.Exchange(ref hasWarned, 1) == 0)
             {
@@ -157,14 +164,17 @@ public static class WiberConsumerExtensions
         ?? throw new InvalidOperationException($"call AddWiber before {method}");
 
     private static void AddService(IServiceCollection services, Func<IServiceProvider, ConsumerDescription> describe) =>
-        services.AddSingleton<IHostedService>(provider => ActivatorUtilities.CreateInstance<ConsumerService>(provider, describe(provider)));
+        services.AddSingleton<IHostedService>(
+            provider => ActivatorUtilities.CreateInstance<ConsumerService>(provider, describe(provider)));
 }
 
 /// <summary>Describes a hosted consumer or worker.</summary>
 /// <param name="Topic">The topic.</param>
 /// <param name="Group">The group or queue.</param>
 /// <param name="Options">The options.</param>
-/// <param name="Bind">Returns the function that reads a message for its handler. That returns null to skip a null payload.</param>
+/// <param name="Bind">
+/// Returns the function that reads a message for its handler. That returns null to skip a null payload.
+/// </param>
 internal sealed record ConsumerDescription(
     string Topic, string Group, WiberConsumerOptions Options, Func<ILogger, Func<Message, MessageHandler?>> Bind)
 {

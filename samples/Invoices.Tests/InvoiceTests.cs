@@ -20,7 +20,8 @@ public sealed class InvoiceTests
         using HttpResponseMessage started = await client.PostAsync("/invoices/7", content: null, timeout.Token);
         string id = await started.EnsureSuccessStatusCode().Content.ReadAsStringAsync(timeout.Token);
         JobResult<string>? job;
-        while ((job = await client.GetFromJsonAsync<JobResult<string>>($"/jobs/{id}", timeout.Token)) is { State: "waiting" or "running" })
+        while ((job = await client.GetFromJsonAsync<JobResult<string>>($"/jobs/{id}", timeout.Token))
+            is { State: "waiting" or "running" })
         {
             await Task.Delay(50, timeout.Token);
         }

@@ -24,4 +24,5 @@ foreach (string handler in args[1..])
 await Console.In.ReadToEndAsync();
 await host.StopAsync();
 
-internal sealed record Values(string Name, long Big, bool Flag, DateTime When, TimeSpan Span, string Text, Dictionary<string, int> Map);
+internal sealed record Values(
+    string Name, long Big, bool Flag, DateTime When, TimeSpan Span, string Text, Dictionary<string, int> Map);

@@ -12,7 +12,8 @@ internal static class JobResultFormat
     public const string ContentType = "application/vnd.wiber.result+json";
 
     public static OutgoingMessage Write(ReadOnlySpan<byte> json, string? types) => OutgoingMessage.Binary(
-        (byte[])[.. "{\"result\":"u8, .. json, .. Encoding.UTF8.GetBytes(types is null ? "}" : $",\"types\":{types}}}")], ContentType);
+        (byte[])[.. "{\"result\":"u8, .. json,
+            .. Encoding.UTF8.GetBytes(types is null ? "}" : $",\"types\":{types}}}")], ContentType);
 
     /// <summary>Returns null for any other output. Without types, their element is undefined.</summary>
     public static (JsonElement Value, JsonElement Types)? Read(JobOutput output)

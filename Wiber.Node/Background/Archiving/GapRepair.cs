@@ -6,8 +6,8 @@ using Wiber.Node.Storage.Space;
 namespace Wiber.Node.Background.Archiving;
 
 /// <summary>
-/// Finds the live messages that intact files lack, and fetches them from other nodes. A follower of 0.5.0 or earlier could archive
-/// entries that it did not have as empty, and can still pass that on.
+/// Finds the live messages that intact files lack, and fetches them from other nodes. A follower of 0.5.0 or earlier could
+/// archive entries that it did not have as empty, and can still pass that on.
 /// </summary>
 internal sealed class GapRepair(ArchiverParts parts, RangeRewriter rewriter)
 {
@@ -51,7 +51,8 @@ internal sealed class GapRepair(ArchiverParts parts, RangeRewriter rewriter)
         // A gap that no node can fill must not block the others.
         ArchiveGap gap = view.Gaps[_failures % view.Gaps.Length];
         (LogIndex after, LogIndex through) = view.Align(gap.After, gap.Through);
-        parts.Logger.LogWarning("ARCHIVE -> messages of the entries {First} to {Last} are missing; fetching them", after.Next, through);
+        parts.Logger.LogWarning(
+            "ARCHIVE -> messages of the entries {First} to {Last} are missing; fetching them", after.Next, through);
         bool isFetched = _backoff.Note(rewriter.TryRewrite(after, through, SpacePurpose.Replicate), nowMs);
         (_failures, _checkedFetches) = isFetched ? (0, Unchecked) : (_failures + 1, _checkedFetches);
         return isFetched;

@@ -125,7 +125,8 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
         _slowStore.Update(isLeader ? status.ApplicableEnd.Index : null, parts.Broker.AppliedIndex, applied, majority);
 
         bool isUrgent = _slowStore.AwaitsReports || ((isLeader || self.Disk.IsLow)
-            && voters.Any(voter => voter.Disk is { IsExhausted: true } or { ReserveBytes: > 0, HeadroomBytes: < SmallGrantBytes }));
+            && voters.Any(
+                voter => voter.Disk is { IsExhausted: true } or { ReserveBytes: > 0, HeadroomBytes: < SmallGrantBytes }));
         _reports.Poll(status.Membership, nowMs, isUrgent ? IntervalMs / 2 : PollIntervalMs);
     }
 

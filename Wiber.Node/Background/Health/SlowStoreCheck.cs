@@ -3,8 +3,8 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Background.Health;
 
 /// <summary>
-/// Detects that the leader applies entries far more slowly than a majority of the voters, as with slow reads of its state store. It
-/// times one committed entry at a time. It counts rounds, so a paused process does not blame its disk.
+/// Detects that the leader applies entries far more slowly than a majority of the voters, as with slow reads of its state store.
+/// It times one committed entry at a time. It counts rounds, so a paused process does not blame its disk.
 /// </summary>
 internal sealed class SlowStoreCheck
 {
@@ -25,7 +25,9 @@ internal sealed class SlowStoreCheck
     /// <summary>Whether the verdict depends on how soon the other voters report the entry as applied.</summary>
     public bool AwaitsReports => _rounds > 0 && _majorityRounds is null;
 
-    /// <param name="applicable">The last entry that is committed and durable here, or null if this node is not the leader.</param>
+    /// <param name="applicable">
+    /// The last entry that is committed and durable here, or null if this node is not the leader.
+    /// </param>
     /// <param name="applied">The last entry that this node has applied.</param>
     /// <param name="others">The last entries that the other voters have reported as applied.</param>
     /// <param name="majority">The size of a majority.</param>

@@ -96,7 +96,8 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
         }
 
         // The limit is last, because it would create the queue of a rejected declaration.
-        if (TopicFailure is null && Status == GroupStatus.Steered && MaxRunning is { } count && count != broker.Groups.FindMaxRunning(queue))
+        if (TopicFailure is null && Status == GroupStatus.Steered && MaxRunning is { } count
+            && count != broker.Groups.FindMaxRunning(queue))
         {
             var limit = new QueueStep.Propose(new LimitQueue(queue, count));
             yield return limit;

@@ -68,7 +68,8 @@ internal sealed class RecordWrite(MessageBroker broker, ExchangeJobs command, IR
         yield return open;
         if (open.Topic!.Config.Compaction is null)
         {
-            yield return new QueueStep.Reject($"the output topic \"{topic}\" is not compacted; change it with: wiber topics alter {topic} --compact");
+            yield return new QueueStep.Reject(
+                $"the output topic \"{topic}\" is not compacted; change it with: wiber topics alter {topic} --compact");
         }
 
         (long used, long max) = open.Quota ?? (0, long.MaxValue);

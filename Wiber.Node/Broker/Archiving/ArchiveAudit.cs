@@ -17,7 +17,7 @@ internal sealed class ArchiveAudit(ILogReader log)
         (LogIndex after, long next) = (LogIndex.Zero, 0);
         foreach (ArchiveFile file in _archive.Files)
         {
-            for (int slot = file.Seek(key, LogIndex.Zero, 0); slot < file.Blocks.Length && file.Blocks[slot].Partition == key; slot++)
+            for (int slot = file.Seek(key, LogIndex.Zero, 0), end = file.Seek(key, LogIndex.MaxValue, 0); slot < end; slot++)
             {
                 ArchiveBlock block = file.Blocks[slot];
                 if (partition.CountRetained(next, block.FirstOffset) > 0)
@@ -41,7 +41,9 @@ internal sealed class ArchiveAudit(ILogReader log)
         PartitionBounds bounds = partition.Bounds;
         try
         {
-            return bounds.LastIndex <= _archive.Through ? bounds.HighWatermark : LogOffsets.Find(log, partition, _archive.Through.Next);
+            return bounds.LastIndex <= _archive.Through
+                ? bounds.HighWatermark
+                : LogOffsets.Find(log, partition, _archive.Through.Next);
         }
         catch (StorageException)
         {

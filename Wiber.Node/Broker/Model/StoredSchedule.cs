@@ -177,8 +177,8 @@ internal sealed record ScheduleDefinition(string Cron, string TimeZone, MissedRu
     }
 
     /// <summary>
-    /// Ignores the order of headers and JSON properties, because a hash table has another one in each process, and the types of the
-    /// payload, which older clients do not send.
+    /// Ignores the order of headers and JSON properties, because a hash table has another one in each process, and the types of
+    /// the payload, which older clients do not send.
     /// </summary>
     private static bool AreEquivalent(in MessageView left, in MessageView right) =>
         (left.Fields | MessageFields.Headers) == (right.Fields | MessageFields.Headers)

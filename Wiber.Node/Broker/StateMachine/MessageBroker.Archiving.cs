@@ -92,7 +92,9 @@ internal sealed partial class MessageBroker
             ? new LostOffsets(partition.TopicName, partition.Partition, first, end - 1, count)
             : null;
 
-    /// <summary>Compares the archive with the state, which must have applied its entries and the removals that it reflects.</summary>
+    /// <summary>
+    /// Compares the archive with the state, which must have applied its entries and the removals that it reflects.
+    /// </summary>
     public ArchiveGap[] FindGaps() =>
         [.. _state.Topics.ToArray().SelectMany(topic => topic.Partitions).SelectMany(new ArchiveAudit(_log).FindIn)];
 

@@ -329,7 +329,8 @@ internal sealed partial class PartitionState
         return new RemovedMessages(count, _holes.RemoveBefore(firstOffset));
     }
 
-    private PartitionBounds FindBounds() => new(_row.FirstOffset, Stable, _row.LastIndex) { UnstableCount = _row.EndOffset - Stable };
+    private PartitionBounds FindBounds() =>
+        new(_row.FirstOffset, Stable, _row.LastIndex) { UnstableCount = _row.EndOffset - Stable };
 
     private bool IsItemDue(LogEntry entry, IPartitionContext state) =>
         _index.IsEmpty

@@ -14,7 +14,9 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
     /// <inheritdoc cref="ArchiveMarks"/>
     public ArchiveMarks Marks { get; init; }
 
-    /// <summary>The live messages that the files are known to lack. They are not saved, because every start finds them again.</summary>
+    /// <summary>
+    /// The live messages that the files are known to lack. They are not saved, because every start finds them again.
+    /// </summary>
     public ImmutableArray<ArchiveGap> Gaps { get; init; } = [];
 
     /// <summary>Whether nothing up to <see cref="Through"/> is known to be missing or corrupt.</summary>

@@ -110,7 +110,8 @@ internal sealed partial class SimulatedNode
     {
         _world.Tally.Add("archive files written", view.Files.Except(before.Files).Count());
         _world.Tally.Add("archive files deleted", before.Files.Except(view.Files).Count());
-        Check.That(_checker.IsForked || view.Gaps.IsEmpty, $"{Name} reports a gap in its archive: {string.Join(", ", view.Gaps)}");
+        Check.That(
+            _checker.IsForked || view.Gaps.IsEmpty, $"{Name} reports a gap in its archive: {string.Join(", ", view.Gaps)}");
         _world.Trace.Mix(view.Through.Value);
         _world.Trace.Line(Name, $"archive through {view.Through}: {string.Join(", ", view.Files.Select(file => file.Listed))}");
         if (_world.Chance(20))

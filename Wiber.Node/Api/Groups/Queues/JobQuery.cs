@@ -87,7 +87,9 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
                 $"schedule \"{name}\" has no recorded run yet; for an earlier run, specify its message id, {name}@TIME"));
     }
 
-    /// <summary>The requested period. It is compared with the times that jobs show, also while their timestamps are ahead.</summary>
+    /// <summary>
+    /// The requested period. It is compared with the times that jobs show, also while their timestamps are ahead.
+    /// </summary>
     private sealed record ShownPeriod(long? SinceUs, long? UntilUs, ClockSynchronizer Clocks)
     {
         public bool Contains(long? publishedUs, long? failedUs) =>

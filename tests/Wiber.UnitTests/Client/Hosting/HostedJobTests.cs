@@ -46,7 +46,8 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     [Fact]
     public async Task Each_type_of_a_shared_queue_reaches_its_own_handler_even_with_the_same_properties()
     {
-        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Invoice>(_queue, RecordAsync).AddWiberWorker<Refund>(_queue, RecordAsync));
+        await StartAsync(
+            wiber => Declare(wiber).AddWiberWorker<Invoice>(_queue, RecordAsync).AddWiberWorker<Refund>(_queue, RecordAsync));
 
         await WaitAsync(await Jobs.StartAsync<object>(_queue, new Refund(1)));
         await WaitAsync(await Jobs.StartAsync(_queue, new Invoice(2)));
@@ -54,14 +55,16 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
         QueueJob ambiguous = await RunAsync("""{"number":4}""");
 
         Assert.Equal([new Refund(1), new Invoice(2)], _handled);
-        Assert.Contains("no handler for the job type Cleanup, only for Invoice, Refund", unknown.LastError, StringComparison.Ordinal);
+        Assert.Contains(
+            "no handler for the job type Cleanup, only for Invoice, Refund", unknown.LastError, StringComparison.Ordinal);
         Assert.Contains("wiber-job-type", ambiguous.LastError, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_job_without_a_type_reaches_the_one_handler_that_has_its_properties()
     {
-        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Invoice>(_queue, RecordAsync).AddWiberWorker<Cleanup>(_queue, RecordAsync));
+        await StartAsync(
+            wiber => Declare(wiber).AddWiberWorker<Invoice>(_queue, RecordAsync).AddWiberWorker<Cleanup>(_queue, RecordAsync));
 
         await RunAsync("""{"Folder":"tmp","OlderThanDays":3}""");
 
@@ -159,11 +162,13 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     [Fact]
     public void Handlers_of_one_queue_cannot_have_different_options()
     {
-        IServiceCollection services = new ServiceCollection().AddWiber().Services.AddWiberWorker<Invoice>("q", RecordAsync, new() { Parallel = 2 });
+        IServiceCollection services =
+            new ServiceCollection().AddWiber().Services.AddWiberWorker<Invoice>("q", RecordAsync, new() { Parallel = 2 });
 
         services.AddWiberWorker<Refund>("q", RecordAsync);
 
-        Assert.Throws<InvalidOperationException>(() => services.AddWiberWorker<Cleanup>("q", RecordAsync, new() { Parallel = 3 }));
+        Assert.Throws<InvalidOperationException>(
+            () => services.AddWiberWorker<Cleanup>("q", RecordAsync, new() { Parallel = 3 }));
         Assert.Throws<InvalidOperationException>(() => services.AddWiberWorker<Refund>("q", RecordAsync));
     }
 
@@ -173,7 +178,8 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     public async Task A_result_is_read_by_the_id_of_its_job(bool keepsOutput)
     {
         await StartAsync(wiber => wiber.AddQueue(_queue, new() { Attempts = 3, PauseMs = 0, KeepOutput = keepsOutput }).Services
-            .AddWiberWorkerWithResult<Invoice, Cleanup>(_queue, (job, _, _) => Task.FromResult(new Cleanup(new('x', job.Number), 7))));
+            .AddWiberWorkerWithResult<Invoice, Cleanup>(
+                _queue, (job, _, _) => Task.FromResult(new Cleanup(new('x', job.Number), 7))));
 
         JobHandle generated = await Jobs.StartAsync(_queue, new Invoice(2));
         await WaitAsync(generated);
@@ -205,7 +211,8 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
         await StartAsync(wiber => Declare(wiber).AddWiberWorker<Invoice>(_queue, (_, context, _) =>
         {
             context.Message.WriteOutput(new string('x', 600_000));
-            throw new InvalidOperationException("See the inner exception.", new FormatException("between", Record.Exception(Save)));
+            throw new InvalidOperationException(
+                "See the inner exception.", new FormatException("between", Record.Exception(Save)));
         }));
 
         JobHandle job = await Jobs.StartAsync(_queue, new Invoice(1));
@@ -214,7 +221,8 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
             "InvalidOperationException: See the inner exception. ---> IOException: UNIQUE constraint failed",
             (await WaitAsync(job)).LastError,
             StringComparison.Ordinal);
-        Assert.Matches("(?s)xSystem.InvalidOperationException.*between.*UNIQUE.* at .*Save", (await job.GetOutputAsync())!.GetText()[^5_000..]);
+        Assert.Matches("(?s)xSystem.InvalidOperationException.*between.*UNIQUE.* at .*Save",
+            (await job.GetOutputAsync())!.GetText()[^5_000..]);
     }
 
     [Fact]
@@ -232,7 +240,8 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
 
         QueueDescription queue = await _client.GetQueueAsync(_queue);
         Schedule schedule = (await _client.GetSchedulesAsync()).Single(each => each.Name == _queue);
-        Assert.Equal((10, 5_000, null, true), (queue.Policy.Attempts, queue.Policy.TimeLimitMs, queue.Policy.MaxRunning, queue.Paused));
+        Assert.Equal(
+            (10, 5_000, null, true), (queue.Policy.Attempts, queue.Policy.TimeLimitMs, queue.Policy.MaxRunning, queue.Paused));
         Assert.Equal(("0 3 * * *", true), (schedule.Cron, schedule.Paused));
         Assert.True(HasLogged($"Changed queue {_queue}"));
 
@@ -260,12 +269,14 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     {
         var reports = new ConcurrentQueue<string>();
         using var client = new WiberClient([node.Http.BaseAddress!], new() { Report = reports.Enqueue });
-        WiberApiException unknown = await Assert.ThrowsAsync<WiberApiException>(() => client.StartJobAsync("no-such-queue-here", "x"));
+        WiberApiException unknown =
+            await Assert.ThrowsAsync<WiberApiException>(() => client.StartJobAsync("no-such-queue-here", "x"));
         await client.CreateQueueAsync(_queue);
         await client.CreateScheduleAsync(_queue, "0 2 * * *", _queue, "x");
 
         QueueDescription kept = await client.CreateQueueAsync(_queue, new() { Attempts = 1 });
-        WiberApiException exists = await Assert.ThrowsAsync<WiberApiException>(() => client.CreateScheduleAsync(_queue, "0 3 * * *", _queue, "x"));
+        WiberApiException exists =
+            await Assert.ThrowsAsync<WiberApiException>(() => client.CreateScheduleAsync(_queue, "0 3 * * *", _queue, "x"));
 
         Assert.Equal(10, kept.Policy.Attempts);
         Assert.Contains("AlterQueueAsync", Assert.Single(reports), StringComparison.Ordinal);
