@@ -17,7 +17,7 @@ internal sealed class ArchiveAudit(ILogReader log)
         (LogIndex after, long next) = (LogIndex.Zero, 0);
         foreach (ArchiveFile file in _archive.Files)
         {
-            for (int slot = file.Seek(key, LogIndex.Zero, 0), end = file.Seek(key, LogIndex.MaxValue, 0); slot < end; slot++)
+            for (int slot = file.Seek(key, LogIndex.Zero, 0), stop = file.Seek(key, LogIndex.MaxValue, 0); slot < stop; slot++)
             {
                 ArchiveBlock block = file.Blocks[slot];
                 if (partition.CountRetained(next, block.FirstOffset) > 0)
