@@ -4,7 +4,7 @@
     Creates all pictures in docs/images from a real cluster, which runs a good and a bad night of docs/guides/jobs.md.
 
 .DESCRIPTION
-    Needs Linux, tmux and Chromium, and takes about three minutes. It fails, and changes no picture, if a view lacks the text that
+    Needs Linux, tmux and Chromium, and takes about four minutes. It fails, and changes no picture, if a view lacks the text that
     its picture must show, or if the manual shows another set of pictures. Look at each picture before you commit it.
 #>
 #Requires -Version 7.4
@@ -81,7 +81,8 @@ $pictures = (New-Item "$folder/pictures" -ItemType Directory).FullName
 $ownConfig, $processes, $cluster, $load = $env:WIBER_CONFIG, @(), $null, $null
 Push-Location $folder
 try {
-    $cluster = Start-WiberCluster -Ephemeral -Timeout 60 -PassThru
+    # Its long election timeout keeps a busy machine from filling the logs with elections.
+    $cluster = Start-ScenarioCluster
     $env:WIBER_CONFIG = $cluster.Config
     $program, [string[]] $arguments = $cli
     $port = [Wiber.Client.Processes.FreePorts]::Pick(1)[0]
@@ -106,7 +107,7 @@ try {
     Set-Content bad ''
     Invoke-Night
 
-    # A steady load, so that the charts of the last minute are not empty.
+    # A steady load, so that the rates and the monitor's charts are not empty.
     $load = Start-Pipeline $cluster.Config 'for ($order = 1; ; $order++) { Send-WiberMessage orders $order; Start-Sleep -Milliseconds 20 }'
     Wait-Until { Get-WiberTopic order* } -For 'the load'
     $options = '--headless --no-sandbox --disable-gpu --disable-background-networking --hide-scrollbars --remote-debugging-port=0'
@@ -119,18 +120,22 @@ try {
     $page = (Invoke-RestMethod "http://$debugger/json/list" -NoProxy).Where({ $_.type -eq 'page' })[0].webSocketDebuggerUrl
     $null = $socket.ConnectAsync($page, [Threading.CancellationToken]::None).GetAwaiter().GetResult()
 
-    Open-View overview 900 '3 jobs are dead'
-    Save-View gateway.png
-    Open-View 'queues/import?state=dead' 900 'no account for c1500'
+    Open-View 'queues/import?state=dead' 755 'no account for c1500'
     Save-View gateway-jobs.png
-    Open-View schedules 560 '(?s)Recent runs.*3 dead'
+    Open-View schedules 510 '(?s)Recent runs.*3 dead'
     Save-View gateway-schedules.png
     Save-Monitor monitor.svg '3 jobs are dead'
 
+    # The overview comes late, so that its charts have some history.
+    Start-Sleep 60
+    Open-View overview 690 '3 jobs are dead'
+    Save-View gateway.png
+
     $load.Shell.Stop()
-    Open-View consensus 900 'Consensus'
+    Open-View consensus 845 'Raft messages'
     Get-WiberNode | Where-Object Role -EQ Leader | Disconnect-WiberNode
     Start-Sleep 4
+    Open-View consensus 845 '(?s)healthy\s+2 of 3.*pre-vote'
     Save-View gateway-consensus.png
 
     $pages = @(Get-Item "$root/README.md") + (Get-ChildItem "$root/docs" -Recurse -Filter *.md)
