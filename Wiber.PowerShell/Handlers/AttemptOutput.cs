@@ -74,7 +74,7 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
                 _echo = shown.Message;
                 break;
             case InformationRecord information:
-                Write(OutputKind.Information, information.MessageData);
+                Write(OutputKind.Information, information.MessageData, tags: [.. information.Tags]);
                 _echo = ObjectText.Of(information);
                 break;
             case ProgressRecord progress:
@@ -141,12 +141,14 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
         $"{(progress.PercentComplete < 0 ? "" : $"{progress.PercentComplete}% ")}{progress.Activity}: {progress.StatusDescription}";
 
     /// <summary>PowerShell has already transcribed everything except objects.</summary>
-    private void Write(OutputKind kind, object? value, string prefix = "", bool endsLine = true, bool isTranscribed = true)
+    private void Write(
+        OutputKind kind, object? value, string prefix = "", bool endsLine = true, bool isTranscribed = true,
+        string[]? tags = null)
     {
         // The script block may change the object later.
         if (_kept is { AcceptsRecords: true })
         {
-            _kept.AddRecord(new OutputRecord(kind, value).Serialize());
+            _kept.AddRecord(new OutputRecord(kind, value, tags).Serialize());
         }
 
         if (value is null)

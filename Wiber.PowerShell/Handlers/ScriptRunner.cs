@@ -13,8 +13,17 @@ internal sealed class ScriptRunner : IDisposable
     private HandlerRunspace? _runspace;
 
     /// <param name="open">Opens the runspace for the first attempt.</param>
-    public ScriptRunner(Func<HandlerRunspace> open) =>
-        new Thread(() => Run(open), StackBytes) { IsBackground = true, Name = "Wiber handler" }.Start();
+    public ScriptRunner(Func<HandlerRunspace> open)
+    {
+        var thread = new Thread(() => Run(open), StackBytes) { IsBackground = true, Name = "Wiber handler" };
+        if (OperatingSystem.IsWindows())
+        {
+            // As in pwsh, because WPF and many COM objects need it.
+            _ = thread.TrySetApartmentState(ApartmentState.STA);
+        }
+
+        thread.Start();
+    }
 
     public bool IsOpen => _runspace is { IsOpen: true };
 

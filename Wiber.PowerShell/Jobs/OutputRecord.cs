@@ -1,4 +1,5 @@
 using System.Management.Automation;
+using System.Text;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Parameters;
@@ -21,15 +22,30 @@ internal enum OutputKind
 }
 
 /// <summary>One value that a script block wrote. It is stored as the character of its stream, followed by CLIXML.</summary>
-internal readonly record struct OutputRecord(OutputKind Kind, object? Value)
+/// <remarks>The tags of an information record follow in base64, in an XML comment that readers of 0.6.0 ignore.</remarks>
+internal readonly record struct OutputRecord(OutputKind Kind, object? Value, string[]? Tags = null)
 {
+    private const string TagsStart = "<!--";
+    private const string TagsEnd = "-->";
+
     /// <exception cref="System.Xml.XmlException">The record is not CLIXML.</exception>
-    public static OutputRecord Parse(string stored) => new((OutputKind)stored[0], PSSerializer.Deserialize(stored[1..]));
+    /// <exception cref="FormatException">A tag is not base64.</exception>
+    public static OutputRecord Parse(string stored)
+    {
+        int start = stored.EndsWith(TagsEnd, StringComparison.Ordinal)
+            ? stored[..^TagsEnd.Length].LastIndexOf(TagsStart, StringComparison.Ordinal)
+            : -1;
+        string[] tags = start < 0 ? [] : stored[(start + TagsStart.Length)..^TagsEnd.Length].Split(',');
+        return new OutputRecord(
+            (OutputKind)stored[0],
+            PSSerializer.Deserialize(stored[1..]),
+            Array.ConvertAll(tags, tag => Encoding.UTF8.GetString(Convert.FromBase64String(tag))));
+    }
 
     /// <summary>A value that cannot be serialized is kept as text, because its job has not failed.</summary>
     public string Serialize() => (char)Kind + (Kind != OutputKind.Success && Value is ErrorRecord error
         ? TrySerialize(Flatten(error, error.TargetObject)) ?? TrySerialize(Flatten(error, ToXmlText(error.TargetObject)))
-        : TrySerialize(Value) ?? TrySerialize(ToXmlText(Value)));
+        : TrySerialize(Value) ?? TrySerialize(ToXmlText(Value))) + SerializeTags();
 
     /// <summary>Rebuilds a parsed error. Workers of 0.5.0 stored only its message.</summary>
     public ErrorRecord ToError(WiberJob job)
@@ -69,7 +85,8 @@ internal readonly record struct OutputRecord(OutputKind Kind, object? Value)
                 cmdlet.WriteInformation(new HostInformationMessage { Message = Escape(Value) }, ["PSHOST"]);
                 break;
             default:
-                cmdlet.WriteInformation(Argument.Base(Value) is string ? Escape(Value) : Value, []);
+                cmdlet.WriteInformation(
+                    Argument.Base(Value) is string ? Escape(Value) : Value, Array.ConvertAll(Tags ?? [], Escape));
                 break;
         }
     }
@@ -89,6 +106,10 @@ internal readonly record struct OutputRecord(OutputKind Kind, object? Value)
         flat.Properties.Add(new PSNoteProperty("Target", target));
         return flat;
     }
+
+    private string SerializeTags() => Tags is [_, ..]
+        ? TagsStart + string.Join(',', Tags.Select(tag => Convert.ToBase64String(Encoding.UTF8.GetBytes($"{tag}")))) + TagsEnd
+        : "";
 
     private static string? TrySerialize(object? value)
     {

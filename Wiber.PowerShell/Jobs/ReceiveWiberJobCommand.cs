@@ -100,7 +100,7 @@ public sealed class ReceiveWiberJobCommand : JobCommand
         {
             cause = Replay(output, job);
         }
-        catch (Exception error) when (error is XmlException or CryptographicException or InvalidDataException or FormatException)
+        catch (Exception error) when (error is InvalidDataException or FormatException)
         {
             Fail(Incomplete, $"cannot deserialize the output of job {job}: {error.Message}");
         }
@@ -120,6 +120,21 @@ public sealed class ReceiveWiberJobCommand : JobCommand
             Tell(new CommandException(failure, message, innerException: inner), failure, job);
     }
 
+    /// <summary>On Windows, only the worker's account can read a SecureString. The other records are still readable.</summary>
+    private OutputRecord? ParseOrReport(string stored, WiberJob job)
+    {
+        try
+        {
+            return OutputRecord.Parse(stored);
+        }
+        catch (Exception error) when (error is XmlException or CryptographicException or FormatException)
+        {
+            string message = $"cannot deserialize a record in the output of job {job}: {error.Message}";
+            Tell(new CommandException(Incomplete, message), Incomplete, job);
+            return null;
+        }
+    }
+
     /// <summary>Writes stored output to the streams. The output of a program becomes lines, or a byte array.</summary>
     /// <returns>The error that ended the script block, or null.</returns>
     private RuntimeException? Replay(JobOutput output, WiberJob job)
@@ -134,8 +149,13 @@ public sealed class ReceiveWiberJobCommand : JobCommand
         }
         else if (output.HasObjects)
         {
-            foreach (OutputRecord record in KeptOutput.ReadRecords(output.Payload).Select(OutputRecord.Parse))
+            foreach (string stored in KeptOutput.ReadRecords(output.Payload))
             {
+                if (ParseOrReport(stored, job) is not { } record)
+                {
+                    continue;
+                }
+
                 if (record.Kind == OutputKind.TerminatingError)
                 {
                     ErrorRecord error = record.ToError(job);

@@ -132,6 +132,21 @@ Describe 'Kept output' {
         Get-Text | Should -Be "12`nbusy`n"
     }
 
+    It 'keeps the tags of information records' {
+        $tagged, $plain = Invoke-Job { Write-Information 7 -Tags audit, 'a,b-->'; Write-Information '<!--x-->' } |
+            Receive-WiberJob -ErrorAction Stop 6>&1
+        $tagged.MessageData | Should -BeOfType int
+        $tagged.Tags | Should -Be audit, 'a,b-->'
+        "$plain $($plain.Tags.Count)" | Should -Be '<!--x--> 0'
+    }
+
+    It 'continues after a record that cannot be read' {
+        $records = '<Objs', [Management.Automation.PSSerializer]::Serialize('later') -replace '^', "`01"
+        $failure, $later = New-StoredJob (-join $records) application/vnd.wiber.powershell |
+            Receive-WiberJob -ErrorAction Continue 2>&1
+        "$($failure.FullyQualifiedErrorId) $later" | Should -BeLike 'IncompleteJobOutput,* later'
+    }
+
     It 'is rejected if it is corrupt, or if its chunks together expand past the limit' {
         $buffer = [IO.MemoryStream]::new()
         $deflate = [IO.Compression.DeflateStream]::new($buffer, [IO.Compression.CompressionLevel]::Optimal)
@@ -140,6 +155,35 @@ Describe 'Kept output' {
         foreach ($payload in "`0Z?", "`0Z////", ("`0Z$([Convert]::ToBase64String($buffer.ToArray()))" * 33)) {
             $job = New-StoredJob $payload application/vnd.wiber.powershell.compressed
             { $job | Receive-WiberJob -ErrorAction Stop } | Should -Throw -ErrorId 'IncompleteJobOutput,*'
+        }
+    }
+}
+
+Describe 'A script block' {
+    It 'runs in a single-threaded apartment on Windows' -Skip:(-not $IsWindows) {
+        Invoke-Job { "$([Threading.Thread]::CurrentThread.GetApartmentState())" } | Receive-WiberJob | Should -Be STA
+    }
+
+    It 'of a killed worker loses its programs, but not those of a finished job' -Skip:(-not $IsLinux) {
+        Set-Content lock.sh 'exec 9> $1; flock 9; (while [ -e $1 ]; do sleep 0.1; done) & wait'
+        $worker = Start-Job -ArgumentList (Get-ModulePath), $cluster.Config -WorkingDirectory $TestDrive {
+            Import-Module $args[0]
+            Register-WiberHandler doomed -Queue doomed -Config $args[1] {
+                Start-Process sh 'lock.sh', $_.Payload -RedirectStandardOutput out -RedirectStandardError err
+                Start-Sleep 2
+                if ($_.Payload -eq 'running') { New-Item killed; Stop-Process $PID -Force }
+            }
+            Start-Sleep 300
+        }
+        try {
+            'finished', 'running' | Send-WiberMessage doomed -Key same
+            Wait-Until { Test-Path killed } -For 'the worker that is killed'
+            $free = 'running', 'finished' | ForEach-Object { flock -w ($_ -eq 'running' ? 20 : 0) $_ echo $_ }
+            $free | Should -Be running
+        }
+        finally {
+            Remove-Item finished, running -ErrorAction Ignore
+            Remove-Job $worker -Force
         }
     }
 }
