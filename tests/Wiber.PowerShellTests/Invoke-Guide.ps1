@@ -52,7 +52,7 @@ $pages = @{
 # creates the situation which the page describes. Any other command runs as printed.
 $rules = [ordered]@{
     ': sudo '                                                 = 'changes the machine'
-    '^installation: (Unblock-File|.*ProgramFiles)'            = 'changes the machine'
+    '^installation: (Unblock-File|.*ProgramFiles|.*\$key)'    = 'changes the machine'
     '^windows-servers: '                                      = 'needs three Windows servers'
     ': wiber (service|worker|install|backup schedule)'        = 'needs the service manager'
     '-Wiber(Service|Worker)|egister-WiberBackup'              = 'needs the service manager'
