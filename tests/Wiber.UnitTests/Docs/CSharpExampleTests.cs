@@ -52,7 +52,14 @@ public sealed partial class CSharpExampleTests
             public static void Use(long offset, ReadOnlySpan<byte> payload) { }
 
             public record Order(string Id);
-            public class Billing { public Task ChargeAsync(Order order, CancellationToken stop) => null; }
+            public record Cleanup(int Days);
+            public class Billing
+            {
+                public Task ChargeAsync(Order order, CancellationToken stop) => null;
+                public Task CleanAsync(Cleanup job, CancellationToken stop) => null;
+                public Task<string> SendAsync(Order order, CancellationToken stop) => null;
+            }
+
             public class ShopJson { public static System.Text.Json.Serialization.JsonSerializerContext Default; }
         }
         """);
