@@ -39,7 +39,7 @@ internal sealed class IdRead(ILogReader log, TopicRead read, IReadOnlyList<Parti
     /// <summary>The partitions that an entry may belong to. The archive knows only which blocks span its index.</summary>
     private IEnumerable<PartitionState> FindPartitions(LogIndex index)
     {
-        if (index > last)
+        if (index > last || index == LogIndex.Zero)
         {
             return [];
         }

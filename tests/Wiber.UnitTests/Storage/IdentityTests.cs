@@ -45,11 +45,15 @@ public sealed class IdentityTests
     }
 
     [Theory]
-    [InlineData(3, 1)]
-    [InlineData(1, 3)]
-    public void A_segment_of_another_format_is_refused_with_both_versions(byte flipped, int version)
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_segment_of_another_format_is_refused_with_both_versions(byte version)
     {
-        _disk.Flip(StorageLayout.SegmentPath(new LogIndex(1)), 8, flipped);
+        string path = StorageLayout.SegmentPath(new LogIndex(1));
+        byte[] content = _disk.ReadAll(path);
+        content[8] = version;
+        BinaryPrimitives.WriteUInt32LittleEndian(content.AsSpan(60), Crc32C.Compute(content.AsSpan(0, 60)));
+        _disk.WriteAll(path, content);
         AssertRefused(Options, "00000000000000000001.log", $"format version {version}", "supported: version 2");
     }
 

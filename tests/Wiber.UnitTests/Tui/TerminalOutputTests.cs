@@ -32,7 +32,7 @@ public sealed class TerminalOutputTests(SingleNode node) : IClassFixture<SingleN
 
         // These either escape their text, or write only paths and validated topic names.
         Assert.Equal(
-            ["CommitGuard", "EphemeralClusters", "ModuleCleanup", "OutputRecord", "WiberCommand", "WorkerSession"],
+            ["CommitGuard", "EphemeralClusters", "ModuleCleanup", "OutputRecord", "UnknownArguments", "WiberCommand", "WorkerSession"],
             FindDirectWriters(typeof(WiberCommand)));
     }
 

@@ -1,8 +1,10 @@
+using System.Runtime.CompilerServices;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
@@ -288,17 +290,24 @@ public sealed class TopicReadTests
     [InlineData(3)]
     public void The_first_message_of_a_partition_that_comes_during_a_read_of_the_last_ones_is_still_to_come(int? partition)
     {
-        var log = new InterruptedLog(_log);
-        var broker = new MessageBroker(new MemoryBrokerStore(), log);
+        var store = new MemoryBrokerStore();
+        var broker = new MessageBroker(store, _log);
         broker.ApplyAll(_log);
-        log.Interruption = () => broker.Apply(_log.AppendBatch(FilterModel.Topic, 3, 0, 0, new TestMessage("first")));
+        LogIndex last = broker.AppliedIndex;
+        broker.Apply(_log.AppendBatch(FilterModel.Topic, 3, 0, 0, new TestMessage("first")));
+        TopicRead read = ReadPages.To(MessageFilter.None, 10, partition);
+        IReadOnlyList<PartitionState> all = StateOf(broker).Topics.Find(FilterModel.Topic)!.Partitions;
+        var run = new BackwardRead(_log, store, read, partition is { } only ? [all[only]] : all, LogPlace.End, last);
 
-        TopicReadResult last = broker.ReadLast(ReadPages.To(MessageFilter.None, 10, partition), LogPlace.End);
+        Assert.True(run.TryRun());
 
-        Assert.Null(log.Interruption);
-        Assert.Empty(last.Messages);
-        Assert.Single(broker.Read(ReadPages.To(MessageFilter.None, 10, partition), last.Next).Messages);
+        Assert.Empty(run.Messages);
+        Assert.Single(broker.Read(read, run.Next).Messages);
     }
+
+    /// <summary>A read touches nothing that a test can replace between choosing its last entry and taking the bounds.</summary>
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_state")]
+    private static extern ref AppliedState StateOf(MessageBroker broker);
 
     private ApplyOutcome Delete(ModelMessage message) =>
         _broker.Apply(_log.AppendCommand(new DeleteMessage(0, message.Partition, message.Offset)));
@@ -373,25 +382,4 @@ public sealed class TopicReadTests
 
     private string[] Expect(ModelFilter filter) =>
         [.. _model.Messages.Where(filter.Matches).Select(message => message.Describe())];
-
-    /// <summary>A log in which something is applied while a read is under way.</summary>
-    private sealed class InterruptedLog(TestLog log) : ILogReader
-    {
-        public Action? Interruption { get; set; }
-
-        public LogIndex PreviousIndex
-        {
-            get
-            {
-                (Action? interruption, Interruption) = (Interruption, null);
-                interruption?.Invoke();
-                return log.PreviousIndex;
-            }
-        }
-
-        public ArchiveView Archive => log.Archive;
-
-        public SelectedEntries? Read(LogIndex from, LogIndex to, TagRange tags, int bytesMax, Func<int, byte[]>? allocate = null) =>
-            log.Read(from, to, tags, bytesMax, allocate);
-    }
 }

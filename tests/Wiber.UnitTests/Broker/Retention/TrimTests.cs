@@ -7,6 +7,7 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
 using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Retention;
@@ -320,7 +321,7 @@ public sealed class TrimTests
 
     /// <summary>A node that took over a snapshot may have less of the log than its state speaks of.</summary>
     [Fact]
-    public void What_is_not_in_the_log_counts_as_removed()
+    public void A_read_fails_for_retained_messages_that_the_log_lacks()
     {
         for (int entry = 0; entry < 2000; entry++)
         {
@@ -328,15 +329,10 @@ public sealed class TrimTests
         }
 
         _log.RemovePrefix(new LogIndex(FirstEntry + 700 - 1));
-        ReadResult read = _broker.Read("t", 0, 0, 10, 1000);
-        Assert.InRange(read.FirstOffset, 700, 700 + BrokerLimits.EntriesPerIndexItem);
-        Assert.Equal($"{read.FirstOffset}", read.Payloads()[0]);
-        Assert.Equal(read.FirstOffset, _broker.FindOffsetByTime("t", 0, 0));
 
-        _log.RemovePrefix(new LogIndex(3000));
-        Assert.Empty(_broker.Read("t", 0, 0, 10, 1000).Messages);
-        Assert.Equal(2000, _broker.Read("t", 0, 0, 10, 1000).NextOffset);
-        Assert.Equal(2000, _broker.FindOffsetByTime("t", 0, 0));
+        Assert.Throws<ArchiveCorruptException>(() => _broker.Read("t", 0, 0, 10, 1000));
+        Assert.Throws<ArchiveCorruptException>(() => _broker.FindOffsetByTime("t", 0, 0));
+        Assert.Equal("1000", _broker.Read("t", 0, 1000, 10, 1000).Payloads()[0]);
     }
 
     private void AssertFirstOffsets(Dictionary<string, List<LogIndex>> places, LogIndex last)

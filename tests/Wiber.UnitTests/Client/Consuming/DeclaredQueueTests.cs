@@ -79,7 +79,7 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
         await TestCluster.WaitUntilAsync(
             async () => (dead = await (await _admin.StartJobAsync("render", "next")).WaitAsync(_deadline.Token)).State == "dead", "the policy");
         Assert.Equal((2, 2), (dead!.Attempts, dead.LastAttempt?.Number));
-        Assert.StartsWith("time limit of 50ms exceeded; change it with Set-WiberQueue", dead.LastError, StringComparison.Ordinal);
+        Assert.StartsWith("time limit of 50ms exceeded; change the queue's QueuePolicy", dead.LastError, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -34,7 +34,7 @@ public sealed class PauseNoticeTests(SingleNode node) : IClassFixture<SingleNode
         await _client.PauseGroupAsync("waited");
 
         Assert.Equal(
-            "queue waited is paused, so no job starts until you run wiber groups resume waited (Resume-WiberQueue in PowerShell)",
+            "queue waited is paused, so no job starts until you call ResumeGroupAsync",
             await warnings.Reader.ReadAsync(_deadline.Token));
         TimeoutException timeout = await Assert.ThrowsAnyAsync<TimeoutException>(() => new JobControl(_client, "waited", _ => { })
             .WaitAsync(default(JobFilter), TimeSpan.FromSeconds(5), _deadline.Token));
