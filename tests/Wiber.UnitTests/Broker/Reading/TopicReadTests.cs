@@ -6,8 +6,6 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
-using Wiber.Node.Storage;
-using Wiber.Node.Storage.Archive;
 using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Reading;
