@@ -15,7 +15,9 @@ Describe 'The module' {
         $exported = (Get-Command -Module Wiber -CommandType Cmdlet).Name | Sort-Object
         $exported | Should -Be ($manifest.ExportedCmdlets.Keys | Sort-Object)
         (Get-Command -Module Wiber | Where-Object CommandType -NE Cmdlet).Name |
-            Should -Be @('Disable-WiberSchedule', 'Enable-WiberSchedule'; $exported -like '*ConsumerGroup' -replace 'ConsumerGroup', 'Queue')
+            Should -Be (@(
+                    'Disable-WiberSchedule', 'Enable-WiberSchedule', 'Remove-WiberJob'
+                    $exported -like '*ConsumerGroup' -replace 'ConsumerGroup', 'Queue') | Sort-Object)
         (Get-Command *Queue* -Module Wiber -CommandType Alias).Where({ $_.ResolvedCommand.ResolveParameter('Queue') }) | Should -HaveCount 7
         Remove-Module Wiber
     }

@@ -358,17 +358,18 @@ Describe 'Topics' {
         Get-WiberTopic wid* | Should -BeNullOrEmpty
     }
 
-    It 'take a small age without a unit as seconds, with a warning' {
+    It 'take an age without a unit as seconds, with a warning' {
         $made = 'brief-a', 'brief-b' | New-WiberTopic -Retention 7 -WarningVariable warned -WarningAction SilentlyContinue
         $made.Retention.TotalSeconds | Should -Be 7, 7
         $warned | Should -HaveCount 1
         "$warned" | Should -BeLike 'Retention is 7s,*seconds*'
         Set-WiberTopic brief-a -Retention 30 -Force 3>&1 | Should -BeLike 'Retention is 30s,*'
         'Topic,Retention', 'brief-a,14' | ConvertFrom-Csv | Set-WiberTopic -Force 3>&1 | Should -BeLike 'Retention is 14s,*'
+        Set-WiberTopic brief-a -Retention 3600 -Force 3>&1 | Should -BeLike 'Retention is 1h,*'
         Set-WiberTopic brief-b -Compact -TombstoneRetention 2 -CompactionLag 1 -Force 3>&1 | Should -HaveCount 2
 
         Set-WiberTopic brief-a -Retention 7d -Force 3>&1 | Should -BeNullOrEmpty
-        foreach ($age in '7s', 0, 3600, [timespan]::FromSeconds(7)) {
+        foreach ($age in '7s', 0, [timespan]::FromSeconds(7)) {
             Set-WiberTopic brief-a -Retention $age -Force 3>&1 | Should -BeNullOrEmpty
         }
 
