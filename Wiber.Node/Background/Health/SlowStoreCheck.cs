@@ -8,7 +8,7 @@ namespace Wiber.Node.Background.Health;
 /// </summary>
 internal sealed class SlowStoreCheck
 {
-    /// <summary>About 3 s. Under a heavy load, a healthy state store can delay the state machine for seconds too.</summary>
+    /// <summary>2 to 3 s, because reports start rounds too. Under a heavy load, a healthy state store can also take seconds.</summary>
     private const int SlowRoundsMin = 15;
 
     /// <summary>The caches of equal nodes differ, and the leader also serves the reads.</summary>
