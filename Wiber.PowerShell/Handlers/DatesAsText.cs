@@ -18,8 +18,17 @@ internal sealed class DatesAsText(Ast block)
     public string? Describe(Message message) =>
         _converted.Length > 0 && message.FindHeader(PayloadTypes.Header) is { } types
         && Array.Find(_converted, member => IsDate(member, types)) is { } date
-            ? $"{date} is a date, which PowerShell converts to text without its time zone. For ISO 8601, use {date}.ToString()."
+            ? Describe(date)
             : null;
+
+    /// <summary>Returns a warning if a script converts the parameter that receives a date to text, or else null.</summary>
+    public static string? DescribeParameter(Ast script, string name) => script.Find(
+        ast => ast is VariableExpressionAst variable && IsConverted(ast)
+            && variable.VariablePath.UserPath.Equals(name, StringComparison.OrdinalIgnoreCase),
+        searchNestedScriptBlocks: true) is { } date ? Describe(date) : null;
+
+    private static string Describe(Ast date) =>
+        $"{date} is a date, which PowerShell converts to text without its time zone. For ISO 8601, use {date}.ToString().";
 
     private static bool IsPayload(MemberExpressionAst member) =>
         $"{member.Member}".Equals("Payload", StringComparison.OrdinalIgnoreCase);

@@ -58,6 +58,7 @@ internal sealed class ScriptFile
         var metadata = new CommandMetadata(script);
         var unused = new HashSet<string>(properties.Keys.Cast<string>(), StringComparer.OrdinalIgnoreCase);
         var unbound = new List<string>();
+        string? dateWarning = null;
         foreach (ParameterMetadata parameter in metadata.Parameters.Values)
         {
             if (parameter.Aliases.Prepend(parameter.Name).FirstOrDefault(unused.Remove) is not { } name)
@@ -67,6 +68,10 @@ internal sealed class ScriptFile
             else if (!KeepsDefault(properties[name], parameter, script, isRow: payload is not IDictionary))
             {
                 shell.AddParameter(parameter.Name, Convert(properties[name], parameter.ParameterType));
+                dateWarning ??= parameter.ParameterType == typeof(object)
+                    && properties[name] is PSObject { BaseObject: DateTime or DateTimeOffset or DateOnly }
+                        ? DatesAsText.DescribeParameter(script.ScriptBlock.Ast, parameter.Name)
+                        : null;
             }
         }
 
@@ -88,7 +93,7 @@ internal sealed class ScriptFile
         bool IsMistake(string name) =>
             payload is IDictionary || unbound.Exists(known => Spelling.Resembles(name, known, known.Length / LettersPerTypo));
 
-        return metadata.Parameters.Count == 0 ? null : Describe([.. unused.Where(IsMistake)], unbound);
+        return metadata.Parameters.Count == 0 ? null : Describe([.. unused.Where(IsMistake)], unbound) ?? dateWarning;
     }
 
     private static IDictionary? ToTable(object? value) => value is PSObject { BaseObject: PSCustomObject } custom

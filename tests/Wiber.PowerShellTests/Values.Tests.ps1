@@ -148,6 +148,14 @@ Describe 'A job' {
         @($warned -match 'ToString').Count | Should -Be $Warnings
     }
 
+    It 'warns if its script parses an untyped date parameter' {
+        Set-Content job.ps1 'param($Day) [datetime]::Parse($Day)'
+        $null = Register-WiberHandler $queue -FilePath job.ps1
+        $null = Start-WiberJob $queue @{ Day = [datetime] '2020-01-02' } |
+            Receive-WiberJob -Wait -Timeout 60 -WarningVariable warned 3>$null
+        "$warned" | Should -Match 'Day.ToString'
+    }
+
     It 'keeps the escapes of an address' {
         $null = Register-WiberHandler $queue { "$($_.Payload.a) $($_.Payload.a.Host)" }
         Send-WiberMessage $queue @{ a = 'https://example.com/a%20b' } -Headers @{ 'wiber-types' = '{"a":"Uri"}' } -PassThru |
