@@ -22,10 +22,8 @@ internal sealed class DatesAsText(Ast block)
             : null;
 
     /// <summary>Returns a warning if a script converts the parameter that receives a date to text, or else null.</summary>
-    public static string? DescribeParameter(Ast script, string name) => script.Find(
-        ast => ast is VariableExpressionAst variable && IsConverted(ast)
-            && variable.VariablePath.UserPath.Equals(name, StringComparison.OrdinalIgnoreCase),
-        searchNestedScriptBlocks: true) is { } date ? Describe(date) : null;
+    public static string? DescribeParameter(Ast script, string name) =>
+        FindConversion(script, name, after: 0) is { } date ? Describe(date) : null;
 
     private static string Describe(Ast date) =>
         $"{date} is a date, which PowerShell converts to text without its time zone. For ISO 8601, use {date}.ToString().";
@@ -39,13 +37,27 @@ internal sealed class DatesAsText(Ast block)
 
     private static bool IsConverted(Ast ast) => ast.Parent switch
     {
-        CommandExpressionAst or PipelineAst { PipelineElements.Count: 1 } or StatementBlockAst or SubExpressionAst =>
-            IsConverted(ast.Parent),
+        CommandExpressionAst or PipelineAst { PipelineElements.Count: 1 } or StatementBlockAst or SubExpressionAst
+            or ParenExpressionAst => IsConverted(ast.Parent),
         ExpandableStringExpressionAst => true,
         ConvertExpressionAst cast => cast.StaticType == typeof(string),
         InvokeMemberExpressionAst { Static: true } call => $"{call.Member}".Contains("Parse", StringComparison.OrdinalIgnoreCase),
+        BinaryExpressionAst { Operator: TokenKind.Plus } sum => sum.Left.StaticType == typeof(string),
+        BinaryExpressionAst operation =>
+            operation.Operator is TokenKind.Isplit or TokenKind.Ireplace or TokenKind.Imatch or TokenKind.Ilike,
+        CommandAst command => "Join-Path".Equals(command.GetCommandName(), StringComparison.OrdinalIgnoreCase),
+        AssignmentStatementAst { Left: VariableExpressionAst variable } assignment when assignment.Right == ast =>
+            FindConversion(FindScope(assignment), variable.VariablePath.UserPath, assignment.Extent.EndOffset) is not null,
         _ => false,
     };
+
+    private static Ast FindScope(Ast ast) => ast is ScriptBlockAst ? ast : FindScope(ast.Parent);
+
+    /// <summary>It searches only after an offset, so that it cannot follow assignments in a circle.</summary>
+    private static Ast? FindConversion(Ast scope, string name, int after) => scope.Find(
+        ast => ast is VariableExpressionAst variable && ast.Extent.StartOffset >= after
+            && variable.VariablePath.UserPath.Equals(name, StringComparison.OrdinalIgnoreCase) && IsConverted(ast),
+        searchNestedScriptBlocks: true);
 
     private static bool IsDate(MemberExpressionAst member, string types) => IsPayload(member)
         ? types.StartsWith("\"Date", StringComparison.Ordinal)

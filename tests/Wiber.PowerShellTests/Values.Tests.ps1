@@ -140,6 +140,10 @@ Describe 'A job' {
     It 'warns if its handler converts a date to text: <Block>' -ForEach @(
         @{ Block = { "from $($_.Payload.Day)" }; Warnings = 1 }
         @{ Block = { [datetime]::Parse($_.Payload.day) }; Warnings = 1 }
+        @{ Block = { $day = $_.Payload.Day; $same = $day; [datetime]::Parse($same) }; Warnings = 1 }
+        @{ Block = { Join-Path reports $_.Payload.Day }; Warnings = 1 }
+        @{ Block = { 'from ' + ($_.Payload.Day) }; Warnings = 1 }
+        @{ Block = { $day = $_.Payload.Day; $day = $day; $day + [timespan] '1' }; Warnings = 0 }
         @{ Block = { "$($_.Payload.Name) $($_.Payload.Day.Year) $($_.Payload.Day.ToString())" }; Warnings = 0 }
     ) {
         $null = Register-WiberHandler $queue $Block
