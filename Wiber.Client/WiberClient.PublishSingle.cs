@@ -85,6 +85,7 @@ public sealed partial class WiberClient
                 && SingleMessage.TryEncode(topic, message, identity, s_single ??= new MessageBatchWriter())
                 && connection.TryPublish(s_single, topic, acks, partition is not null, start, cancellationToken) is { } trying)
             {
+                ClientTelemetry.NoteServer(connection.Node);
                 first = (connection.Node, await trying.ConfigureAwait(false));
             }
         }

@@ -53,6 +53,15 @@ internal static class ClientTelemetry
         }
     }
 
+    /// <summary>Names the node of an attempt in the span of its publish, if there is one. The last attempt decides.</summary>
+    public static void NoteServer(Uri node)
+    {
+        if (IsInSendSpan)
+        {
+            Activity.Current!.SetTag("server.address", node.IdnHost).SetTag("server.port", node.Port);
+        }
+    }
+
     /// <summary>Records a message that is returned to the caller instead of passed to a handler.</summary>
     public static Message Receive(Message message, string? group = null)
     {

@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Security;
+using Wiber.Client.Telemetry;
 using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
@@ -113,6 +114,7 @@ internal sealed partial class RequestSender : IDisposable
                 ObjectDisposedException.ThrowIf(_owner._isDisposed, typeof(WiberClient));
                 await DiscoverAsync(call, cancellationToken).ConfigureAwait(false);
                 (Uri node, string? token) = (call.Node, _token.Value);
+                ClientTelemetry.NoteServer(node);
                 Attempt attempt = Reword(first ?? await send(call, cancellationToken).ConfigureAwait(false));
                 isUnconfirmed |= attempt.Outcome == AttemptOutcome.Unknown;
                 if (attempt.Outcome != AttemptOutcome.Answered)

@@ -67,6 +67,7 @@ public sealed class TelemetryTests(SingleNode node) : IClassFixture<SingleNode>,
 
         Activity[] sends = SpansOf("send");
         Assert.Equal([caller.Id, caller.Id, caller.Id, null], sends.Select(span => span.ParentId));
+        Assert.All(sends, span => Assert.Equal(node.Http.BaseAddress!.Host, span.GetTagItem("server.address")));
         Assert.Equal(2, sends[1].GetTagItem("messaging.batch.message_count"));
         Assert.Equal(caller.SpanId, Assert.Single(sends[3].Links).Context.SpanId);
         Assert.Equal([sends[0].Id, sends[1].Id, sends[1].Id, sends[2].Id, caller.Id], SpansOf("receive").Select(span => span.ParentId));
