@@ -35,6 +35,7 @@ internal sealed class Archiver
         _log = new LogArchiver(parts, _rewriter);
         _release = new LogRelease(parts);
         _cleaner = new ArchiveCleaner(parts, _rewriter);
+        parts.Archive.RequireAudit();
     }
 
     /// <inheritdoc cref="LogRelease.Removable"/>

@@ -11,11 +11,9 @@ namespace Wiber.Node.Background.Archiving;
 /// </summary>
 internal sealed class GapRepair(ArchiverParts parts, RangeRewriter rewriter)
 {
-    private const long Unchecked = -1;
-
     private readonly Backoff _backoff = new(parts.Options.BackoffMs);
-    private long _checkedFetches = Unchecked;
     private int _failures;
+    private bool _hasFetched;
 
     /// <summary>For any thread.</summary>
     public IEnumerable<LostOffsets> MissingOffsets => parts.Archive.View.Gaps
@@ -25,22 +23,19 @@ internal sealed class GapRepair(ArchiverParts parts, RangeRewriter rewriter)
     public bool Run(long nowMs)
     {
         ArchiveView view = parts.Archive.View;
-        bool isStale = _checkedFetches != rewriter.Fetches || MissingOffsets.Count() < view.Gaps.Length;
+        bool isStale = view.NeedsAudit || MissingOffsets.Count() < view.Gaps.Length;
         if (isStale && parts.Broker.AppliedIndex >= view.Through && view.Through >= parts.Log.PreviousIndex
             && !view.Files.Any(file => file.IsLost))
         {
-            _checkedFetches = rewriter.Fetches;
             ArchiveGap[] found = parts.Broker.FindGaps();
-            if (!found.SequenceEqual(view.Gaps))
-            {
-                parts.Archive.SetGaps(found);
-                view = parts.Archive.View;
-            }
-            else if (_failures == 0 && found.Length > 0)
+            if (_hasFetched && found.SequenceEqual(view.Gaps))
             {
                 // The node that supplied the range lacks the same messages, and has not noticed yet.
                 _backoff.Note(isSuccess: false, nowMs);
             }
+
+            parts.Archive.SetGaps(found);
+            (view, _hasFetched) = (parts.Archive.View, false);
         }
 
         if (view.Gaps.IsEmpty || !_backoff.IsDue(nowMs))
@@ -53,8 +48,8 @@ internal sealed class GapRepair(ArchiverParts parts, RangeRewriter rewriter)
         (LogIndex after, LogIndex through) = view.Align(gap.After, gap.Through);
         parts.Logger.LogWarning(
             "ARCHIVE -> messages of the entries {First} to {Last} are missing; fetching them", after.Next, through);
-        bool isFetched = _backoff.Note(rewriter.TryRewrite(after, through, SpacePurpose.Replicate), nowMs);
-        (_failures, _checkedFetches) = isFetched ? (0, Unchecked) : (_failures + 1, _checkedFetches);
-        return isFetched;
+        _hasFetched = _backoff.Note(rewriter.TryRewrite(after, through, SpacePurpose.Replicate), nowMs);
+        _failures = _hasFetched ? 0 : _failures + 1;
+        return _hasFetched;
     }
 }

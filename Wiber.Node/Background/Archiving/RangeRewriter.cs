@@ -22,9 +22,6 @@ internal sealed class RangeRewriter(ArchiverParts parts)
     /// <summary>The bytes that other nodes have supplied for the file that is being written. For any thread.</summary>
     public long FetchedBytes => Volatile.Read(ref _fetchedBytes);
 
-    /// <summary>The number of times that another node has responded with a copy.</summary>
-    public long Fetches { get; private set; }
-
     /// <summary>Returns false, and changes nothing, if the disk is full or no node can supply some of the messages.</summary>
     /// <param name="after">The range starts after this entry.</param>
     /// <param name="through">The last entry of the range.</param>
@@ -117,7 +114,6 @@ internal sealed class RangeRewriter(ArchiverParts parts)
         CopyPosition position = request.From;
         while (parts.Fetch(request with { From = position }) is { } page)
         {
-            Fetches++;
             _fetchedAt = LogIndex.Max(_fetchedAt, page.OmittedAt);
             foreach ((ArchiveBlock block, ReadOnlyMemory<byte> stored) in page.Blocks)
             {

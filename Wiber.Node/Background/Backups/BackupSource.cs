@@ -42,6 +42,12 @@ internal sealed class BackupSource(
                 + "or retry later");
         }
 
+        if (!allowsCorruption && archive.View.NeedsAudit && broker.FindGaps() is [_, ..])
+        {
+            throw new BackupException(
+                $"node {identity.Node} cannot create a backup yet: its archive lacks messages; back up another node");
+        }
+
         // What retention removes at this moment was asked for before the hold.
         storage.WaitForRemovals();
         LogTrim? trim = broker.HasArchive ? broker.Trim : null;

@@ -7,16 +7,16 @@ using Wiber.Node.Storage.Archive;
 namespace Wiber.Node.Broker.Archiving;
 
 /// <summary>Finds the retained offsets of archived entries that are in no block. It reads only the files' indexes.</summary>
-internal sealed class ArchiveAudit(ILogReader log)
+internal sealed class ArchiveAudit(ILogReader log, ArchiveView archive)
 {
-    private readonly ArchiveView _archive = log.Archive;
-
     public IEnumerable<ArchiveGap> FindIn(PartitionState partition)
     {
         ArchivedPartition key = partition.ArchiveKey;
         (LogIndex after, long next) = (LogIndex.Zero, 0);
-        foreach (ArchiveFile file in _archive.Files)
+        foreach (ArchiveFile file in archive.Files)
         {
+            // A lost file fails its own reads, and its offsets are unknown.
+            next = file.IsLost ? long.MaxValue : next;
             for (int slot = file.Seek(key, LogIndex.Zero, 0), stop = file.Seek(key, LogIndex.MaxValue, 0); slot < stop; slot++)
             {
                 ArchiveBlock block = file.Blocks[slot];
@@ -25,13 +25,20 @@ internal sealed class ArchiveAudit(ILogReader log)
                     yield return new ArchiveGap(key, next, block.FirstOffset, after, block.FirstIndex.Previous);
                 }
 
+                // A merge can have put both sides of a gap into one block.
+                if (partition.CountRetained(block.FirstOffset, block.EndOffset) > block.MessageCount)
+                {
+                    yield return new ArchiveGap(
+                        key, block.FirstOffset, block.EndOffset, block.FirstIndex.Previous, block.LastIndex);
+                }
+
                 (after, next) = (block.LastIndex, block.EndOffset);
             }
         }
 
-        if (after < _archive.Through && FindArchivedEnd(partition) is { } end && partition.CountRetained(next, end) > 0)
+        if (after < archive.Through && FindArchivedEnd(partition) is { } end && partition.CountRetained(next, end) > 0)
         {
-            yield return new ArchiveGap(key, next, end, after, _archive.Through);
+            yield return new ArchiveGap(key, next, end, after, archive.Through);
         }
     }
 
@@ -41,9 +48,9 @@ internal sealed class ArchiveAudit(ILogReader log)
         PartitionBounds bounds = partition.Bounds;
         try
         {
-            return bounds.LastIndex <= _archive.Through
+            return bounds.LastIndex <= archive.Through
                 ? bounds.HighWatermark
-                : LogOffsets.Find(log, partition, _archive.Through.Next);
+                : LogOffsets.Find(log, partition, archive.Through.Next);
         }
         catch (StorageException)
         {

@@ -1,5 +1,6 @@
 using System.Text;
 using Wiber.Client.Messages;
+using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
@@ -126,12 +127,18 @@ internal sealed class LogScanner
                 return false;
             }
 
-            _archived ??= new ArchiveScanner(archive, LogIndex.Min(_archivedThrough, _last), block => ReadBlock(archive, block), _skip);
+            _archived ??= new ArchiveScanner(
+                Audit(archive), LogIndex.Min(_archivedThrough, _last), block => ReadBlock(archive, block), _skip);
             _archived.Add(cursor);
         }
 
         return true;
     }
+
+    /// <summary>Until the node has audited the whole archive, each scan audits its own partitions.</summary>
+    private ArchiveView Audit(ArchiveView archive) => archive.NeedsAudit
+        ? archive with { Gaps = [.. _cursors.SelectMany(cursor => new ArchiveAudit(_log, archive).FindIn(cursor.Partition))] }
+        : archive;
 
     /// <summary>Several cursors have several blocks open at once, which the caller's single buffer cannot hold.</summary>
     private IReadOnlyList<ArchivedEntry> ReadBlock(ArchiveView archive, BlockLocation block) =>

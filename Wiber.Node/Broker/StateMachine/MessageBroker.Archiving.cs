@@ -96,7 +96,8 @@ internal sealed partial class MessageBroker
     /// Compares the archive with the state, which must have applied its entries and the removals that it reflects.
     /// </summary>
     public ArchiveGap[] FindGaps() =>
-        [.. _state.Topics.ToArray().SelectMany(topic => topic.Partitions).SelectMany(new ArchiveAudit(_log).FindIn)];
+        [.. _state.Topics.ToArray().SelectMany(topic => topic.Partitions)
+            .SelectMany(new ArchiveAudit(_log, _log.Archive).FindIn)];
 
     /// <summary>The last entry whose effects a read can have seen. It waits for an entry that is being applied.</summary>
     public LogIndex FindVisibleIndex()

@@ -145,6 +145,7 @@ internal sealed class ArchiveStore : IDisposable
             Through = LogIndex.Max(view.Through, through),
             Files = [.. view.Files[..first], .. added, .. view.Files[end..]],
             Marks = view.Marks.Raise(marks),
+            NeedsAudit = view.NeedsAudit || marks.FetchedAt > LogIndex.Zero || !view.Gaps.IsEmpty,
         };
         writer.Publish(() => Save(next));
         Interlocked.Add(ref _writtenBytes, bytes);
@@ -160,7 +161,10 @@ internal sealed class ArchiveStore : IDisposable
         Switch(next);
     }
 
-    public void SetGaps(IEnumerable<ArchiveGap> gaps) => Switch(_view with { Gaps = [.. gaps] });
+    public void SetGaps(IEnumerable<ArchiveGap> gaps) => Switch(_view with { Gaps = [.. gaps], NeedsAudit = false });
+
+    /// <inheritdoc cref="ArchiveView.NeedsAudit"/>
+    public void RequireAudit() => _view = _view with { NeedsAudit = true };
 
     /// <summary>Rewrites the manifest if it differs from the saved one; returns whether it did. For any thread.</summary>
     /// <exception cref="FileAccessException">The manifest is locked, or cannot be read now.</exception>

@@ -19,6 +19,9 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
     /// </summary>
     public ImmutableArray<ArchiveGap> Gaps { get; init; } = [];
 
+    /// <summary>Whether <see cref="Gaps"/> may be incomplete: after a start or a fetch, until the next audit.</summary>
+    public bool NeedsAudit { get; init; }
+
     /// <summary>Whether nothing up to <see cref="Through"/> is known to be missing or corrupt.</summary>
     public bool IsIntact => Gaps.IsEmpty && Files.All(file => file.Corruption is null);
 

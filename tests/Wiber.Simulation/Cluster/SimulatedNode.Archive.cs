@@ -153,6 +153,7 @@ internal sealed partial class SimulatedNode
             Check.That(
                 HasCorruptArchive || (_archiveRecord.MayLackFiles && Archiver.Status.LacksRange)
                     || (_isDamaged && Log.HasSuspects) || View.Through < _refetchesThrough
+                    || (View.NeedsAudit && Broker.AppliedIndex < View.Marks.OmittedAt)
                     || (!Broker.HasArchive && View.Through < Log.PreviousIndex),
                 $"{Name} cannot read its archive: {exception.Message}");
             _world.Tally.Add("reads that found a corrupt archive");
