@@ -64,6 +64,7 @@
         'Remove-WiberSchedule'
         'Remove-WiberTopic'
         'Reset-WiberConsumerGroup'
+        'Reset-WiberTimestamp'
         'Restart-WiberCluster'
         'Restart-WiberJob'
         'Restart-WiberNode'

@@ -54,7 +54,8 @@ internal sealed class ClockCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 cluster.Name,
                 $"new messages are stamped {Quantity.RoughTime(aheadMs)} ahead of the clock until "
                     + $"{DateTimeOffset.UtcNow.AddMilliseconds(aheadMs * CatchUpFactor):yyyy-MM-dd HH:mm} UTC, because a clock was ahead earlier",
-                "Until then, reads by time are off, and backoffs take 11% longer. Messages still expire by their true age. "
+                $"If the clocks are correct now, run `{advice.RewindTimestamps}`. "
+                    + "Until then, reads by time are off, and backoffs take 11% longer. "
                     + "Delayed messages that were published while the clock was ahead are late: cancel them, and publish them again.");
         }
 

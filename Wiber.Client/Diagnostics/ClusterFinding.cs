@@ -106,5 +106,7 @@ public interface IClusterAdvice
 
     internal string ResetGroup(string topic) => $"wiber groups reset GROUP --topic {ShellQuote.Sh(topic)} --partition N --to OFFSET";
 
+    internal string RewindTimestamps => "wiber time rewind";
+
     internal string RenewToken(string token) => $"wiber token rotate {ShellQuote.Sh(token)} --expires-in 90d";
 }

@@ -145,6 +145,7 @@ internal sealed class ClientRoutes(IServiceProvider services, RequestKinds kinds
         routes.MapGet("/v1/status", WithoutQuery(status.HandleAsync));
         routes.MapGet("/v1/time", WithoutQuery(time.HandleAsync));
         routes.MapPost("/v1/time/sync", WithoutQuery(time.HandleSyncAsync));
+        routes.MapPost("/v1/time/rewind", ToLeader(WithoutQuery(services.Create<RewindEndpoint>().HandleAsync)));
         routes.MapGet("/v1/time/stats", WithoutQuery(time.HandleStatisticsAsync));
         routes.MapGet("/v1/peer-messages", messages.HandleAsync);
         routes.MapGet("/v1/certificate", WithoutQuery(certificate.HandleGetAsync));

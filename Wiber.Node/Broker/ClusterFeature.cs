@@ -87,6 +87,9 @@ internal readonly record struct ClusterFeature(int Since, string Name = "")
     /// <summary>A job that cannot run, or has ended without success, has a row in the state store, and keeps its position.</summary>
     public static ClusterFeature JobRows => new(ClusterVersion.JobRows, "job rows");
 
+    /// <summary>See <see cref="Model.TimeRewinds"/>.</summary>
+    public static ClusterFeature TimeRewinds => new(ClusterVersion.JobRows, "timestamp rewinds");
+
     /// <summary>Any text is a valid group name, as in Kafka.</summary>
     public static ClusterFeature FreeFormGroupNames => new(ClusterVersion.Archive, "free-form group names");
 

@@ -100,6 +100,8 @@ internal sealed class ModuleAdvice : IClusterAdvice
     string IClusterAdvice.ResetGroup(string topic) =>
         $"Reset-WiberConsumerGroup GROUP -Topic {ShellQuote.PowerShell(topic)} -Partition N -To OFFSET";
 
+    string IClusterAdvice.RewindTimestamps => "Reset-WiberTimestamp";
+
     string IClusterAdvice.RenewToken(string token) => $"Update-WiberToken {ShellQuote.PowerShell(token)} -ExpiresIn 90d";
 }
 

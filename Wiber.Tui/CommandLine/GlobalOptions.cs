@@ -95,7 +95,7 @@ internal static class Confirmation
         using var answer = new StreamReader(context.Streams.Input, leaveOpen: true);
         if (answer.ReadLine()?.Trim().ToLowerInvariant() is not ("y" or "yes"))
         {
-            throw new CommandException(ExitCode.Failed, "cancelled; nothing was deleted");
+            throw new CommandException(ExitCode.Failed, "cancelled; nothing was changed");
         }
     }
 

@@ -131,7 +131,7 @@ internal static class TimeText
             // Timestamps that are ahead lose a tenth of the elapsed time.
             DateTimeOffset until = first.Time.AddMicroseconds(first.TimestampsAheadUs * 10);
             yield return $"timestamps of new messages are {Quantity.RoughTime(first.TimestampsAheadUs / 1000)} ahead of the clock, until "
-                + $"{until.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC (docs/reference/time.md)";
+                + $"{until.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC; wiber time rewind corrects them";
         }
 
         foreach (NodeTime node in cluster.Nodes.Where(node => node.OutsideUs > 0))

@@ -1,6 +1,8 @@
+using System.CommandLine;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 
@@ -39,6 +41,30 @@ internal static class TimeVerb
         verb.Subcommands.Add(show);
         verb.Subcommands.Add(sync);
         verb.Subcommands.Add(CreateStatistics(runner));
+        verb.Subcommands.Add(CreateRewind(runner));
+        return verb;
+    }
+
+    private static Verb CreateRewind(CommandRunner runner)
+    {
+        var verb = new Verb("rewind", "Rewind timestamps that a wrong date has left ahead of the clocks.", """
+            Correct the clocks first, because a rewind cannot be undone. New messages then have the current time, and stored
+            messages keep their offsets, order and timestamps. The command requires the admin role.
+            With --json: {"rewoundUs"}.
+            """);
+        var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask for confirmation." };
+        verb.Options.Add(yes);
+        runner.Bind(verb, async context =>
+        {
+            using WiberClient client = await context.ConnectAsync();
+            string action = await client.DescribeRewindAsync(context.CancellationToken);
+            Confirmation.Require(context, context.Arguments.GetValue(yes), $"{action}?");
+            long us = (long)(await client.RewindTimestampsAsync(context.CancellationToken)).TotalMicroseconds;
+            context.Output.WriteLine(context.IsJson ? $$"""{"rewoundUs":{{us}}}"""
+                : us > 0 ? $"rewound timestamps by {Quantity.RoughTime(us / 1_000)}"
+                : "timestamps are not ahead");
+            return ExitCode.Done;
+        });
         return verb;
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Testing;
@@ -97,6 +98,39 @@ public sealed class ClockTests
         Assert.True(Stopwatch.GetElapsedTime(sent).TotalMilliseconds >= AgeMs);
         await cluster.WaitForEqualHashesAsync();
         Assert.Equal(0, (await cluster.Client.GetTopicAsync("kept")).Partitions[0].FirstOffset);
+    }
+
+    [Fact]
+    public async Task A_rewind_returns_to_current_timestamps_and_keeps_offsets_and_order()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(argumentsOf: _ => ["--test-clock-offset-ms", "864000000"]);
+        WiberClient client = cluster.Client;
+        await client.CreateTopicAsync(new NewTopic { Topic = "short", RetentionMs = 1_000 });
+        await client.CreateTopicAsync(new NewTopic { Topic = "kept", RetentionMs = 3_600_000 });
+        PublishAnswer ahead = await client.PublishAsync("kept", OutgoingMessage.Text("ahead"));
+        await StopAllAsync(cluster);
+        await StartWithRightClocksAsync(cluster);
+        DateTimeOffset before = DateTimeOffset.UtcNow.AddSeconds(-1);
+
+        Assert.Equal(10, (await client.RewindTimestampsAsync(default)).TotalDays, tolerance: 0.1);
+
+        Assert.Equal(TimeSpan.Zero, await client.RewindTimestampsAsync(default));
+        await StopAllAsync(cluster);
+        await StartWithRightClocksAsync(cluster);
+        PublishAnswer current = await client.PublishAsync("kept", OutgoingMessage.Text("current"));
+        await client.PublishAsync("short", OutgoingMessage.Text("expires"));
+        await TestCluster.WaitUntilAsync(
+            async () => (await client.GetTopicAsync("short")).Partitions[0].FirstOffset == 1, "a new message to expire");
+        await cluster.WaitForEqualHashesAsync();
+        foreach (string node in cluster.NodeIds)
+        {
+            IReadOnlyList<Message> messages = await cluster.ReadAllAsync(node, "kept");
+            Assert.Equal([(0L, "ahead"), (1L, "current")], messages.Select(message => (message.Offset, message.GetText())));
+            Assert.Equal([ahead.Timestamp, current.Timestamp], messages.Select(message => message.Timestamp));
+        }
+
+        Assert.InRange(current.Timestamp!.Value, before, DateTimeOffset.UtcNow.AddSeconds(1));
+        Assert.All(await cluster.GetStatusesAsync(), status => Assert.Equal(0, status.Clock!.TimestampsAheadUs));
     }
 
     [Fact]

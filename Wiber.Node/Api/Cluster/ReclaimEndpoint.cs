@@ -28,5 +28,6 @@ internal sealed class ReclaimEndpoint(MessageBroker broker, Leadership leadershi
             cancellationToken: context.RequestAborted);
     }
 
-    private Timestamp FindExpired(long ageMs) => new((expiryClock.Read(ageMs).TimeUs ?? 0) - (ageMs * 1_000));
+    private Timestamp FindExpired(long ageMs) =>
+        new(broker.Rewinds.ToLog((expiryClock.Read(ageMs).TimeUs ?? 0) - (ageMs * 1_000)));
 }

@@ -256,7 +256,7 @@ internal sealed class GroupsEndpoint(
         if (wanted.Time is { } time)
         {
             long timestampUs = (time.UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
-            return broker.FindOffsetByTime(topic, partition.Partition, timestampUs) ?? partition.EndOffset;
+            return broker.FindOffsetByTime(topic, partition.Partition, broker.Rewinds.ToLog(timestampUs)) ?? partition.EndOffset;
         }
 
         return (wanted.Offset, wanted.To) switch

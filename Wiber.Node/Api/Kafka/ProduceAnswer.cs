@@ -261,7 +261,7 @@ internal sealed class ProduceAnswer(
             {
                 answer.BaseOffset = outcome[0].Offset;
                 answer.LogStartOffset = broker.FindBounds(outcome.Topic, outcome.Partition)?.FirstOffset ?? -1;
-                answer.LogAppendTimeMs = part.HasLogTimestamps ? outcome.Entry.Header.TimestampUs / 1_000 : -1;
+                answer.LogAppendTimeMs = part.HasLogTimestamps ? outcome.TimestampUs / 1_000 : -1;
             }
             else if (result.Outcome is { IsStored: true } later
                 && later[0].Offset != answer.BaseOffset + ((long)i * MessageBatchLimits.MessagesMax))

@@ -105,14 +105,14 @@ internal sealed class OrderedWindow
         }
         else if (!WasDelivered(message, key))
         {
-            _buffer.Advance(message.TimestampUs);
+            _buffer.Advance(message.LogTimeUs);
             if (_buffer.HasDue)
             {
                 return false;
             }
 
             bool isLate = key <= _buffer.Last;
-            _buffer.Add(isLate ? new Held<StoredMessage>(key, message.TimestampUs, 0, message) : Hold(message, key));
+            _buffer.Add(isLate ? new Held<StoredMessage>(key, message.LogTimeUs, 0, message) : Hold(message, key));
         }
 
         _position[partition] = message.Offset + 1;
@@ -186,7 +186,7 @@ internal sealed class OrderedWindow
         }
 
         offsets.Add(message.Offset);
-        return new Held<StoredMessage>(key, message.TimestampUs, bytes, message.Copy());
+        return new Held<StoredMessage>(key, message.LogTimeUs, bytes, message.Copy());
     }
 }
 

@@ -75,7 +75,7 @@ internal static class BatchAnswer
     {
         long? timestampUs = outcome.IsStored && outcome.StoredCount == 0
             ? FindOriginalTime(broker, outcome)
-            : outcome.Entry.Header.TimestampUs;
+            : outcome.TimestampUs;
         JsonText.WriteTime(json, "timestamp"u8, timestampUs);
     }
 

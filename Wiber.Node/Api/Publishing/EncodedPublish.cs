@@ -103,7 +103,7 @@ internal static class EncodedPublish
             json.WriteNumber("logIndex"u8, outcome.IdIndex.Value);
         }
 
-        JsonText.WriteTime(json, "timestamp"u8, outcome?.Entry.Header.TimestampUs);
+        JsonText.WriteTime(json, "timestamp"u8, outcome?.TimestampUs);
         json.WriteEndObject();
     }
 }

@@ -34,7 +34,7 @@ internal sealed class Originals(MessageBroker broker)
     /// <summary>
     /// The time at which a message was stored. For a duplicate it is that of the original, or null if that is gone.
     /// </summary>
-    public long? FindTime(ApplyOutcome outcome, MessageOutcome message) => !message.Duplicate ? outcome.Entry.Header.TimestampUs
+    public long? FindTime(ApplyOutcome outcome, MessageOutcome message) => !message.Duplicate ? outcome.TimestampUs
         : _stored.TryGetValue((outcome.Topic, message.Partition, message.Offset), out var original) ? original.TimeUs
         : null;
 

@@ -112,7 +112,7 @@ internal sealed class PublishConnection(
         }
         else if (result is { Status: ProposalStatus.Applied, Outcome: { } applied } && PublishProblems.Of(applied) is null)
         {
-            AnswerStored(message, applied, applied.Entry.Header.TimestampUs);
+            AnswerStored(message, applied, applied.TimestampUs);
         }
         else if (result.Status == ProposalStatus.Accepted)
         {

@@ -251,7 +251,7 @@ internal static class PublishAnswer
     public static void WriteOne(Utf8JsonWriter json, ApplyOutcome outcome)
     {
         json.WriteStartObject();
-        WriteFields(json, outcome, outcome[0], ReadIds(outcome, delays: null)[0], outcome.Entry.Header.TimestampUs);
+        WriteFields(json, outcome, outcome[0], ReadIds(outcome, delays: null)[0], outcome.TimestampUs);
         json.WriteEndObject();
     }
 

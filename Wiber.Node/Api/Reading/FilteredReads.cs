@@ -86,7 +86,7 @@ internal sealed class FilteredReads(MessageBroker broker, string topic, Filtered
             }
 
             if (read.Wants(partition, stored.Offset)
-                && read.Filter.MatchesTime(stored.TimestampUs)
+                && read.Filter.MatchesTime(stored.ClusterTimeUs)
                 && read.Filter.Matches(message, stored.Entry.Index, stored.Position))
             {
                 ready.Add(read.Index);

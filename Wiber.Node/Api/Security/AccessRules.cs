@@ -134,6 +134,7 @@ internal static class AccessRules
             "POST /v1/leader",
             "POST /v1/reclaim",
             "POST /v1/time/sync",
+            "POST /v1/time/rewind",
             "POST /v1/reload",
             "GET /v1/backup",
             "PUT /v1/backup/schedule",

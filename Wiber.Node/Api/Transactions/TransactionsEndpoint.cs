@@ -58,7 +58,7 @@ internal sealed class TransactionsEndpoint(MessageBroker broker, Leadership lead
     {
         TransactionalId = open.Id,
         Number = (long)open.BeganAt.Value,
-        Started = DateTimeOffset.UnixEpoch.AddTicks(open.BeganUs * TimeSpan.TicksPerMicrosecond),
+        Started = DateTimeOffset.UnixEpoch.AddTicks(broker.Rewinds.ToCluster(open.BeganUs) * TimeSpan.TicksPerMicrosecond),
         TimeoutMs = open.TimeoutMs,
         Partitions =
         [

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Wiber.Client.Configuration;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Clock;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -59,7 +60,14 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     public Timestamp Timestamp => _times.Now;
 
     /// <summary>How far timestamps are ahead of cluster time, or 0 if the clocks' skew explains it.</summary>
-    public long AheadUs => Timestamp.Us - Clock.Read().TimeUs is var aheadUs && aheadUs > _skewUsMax ? aheadUs : 0;
+    public long AheadUs => ToCluster(Timestamp).Us - Clock.Read().TimeUs is var aheadUs && aheadUs > _skewUsMax ? aheadUs : 0;
+
+    /// <summary>
+    /// Whether a majority of the wall clocks confirms cluster time. A rewind cannot be undone, so it needs that.
+    /// </summary>
+    public bool CanRewind => Clock.CalendarStepUs is > -CalendarRule.StepUsMin and < CalendarRule.StepUsMin;
+
+    public Func<TimeRewinds> Rewinds { private get; init; } = () => default;
 
     public ElapsedTime Elapsed => ElapsedTime.Of(Clock.Source);
 
@@ -76,11 +84,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         {
             lock (_sync)
             {
-                // Read first, so that a pause of this thread does not look like a lead.
-                Timestamp timestamp = Timestamp;
-                ClockStatus status = _discipline.Describe(Now());
-                long aheadUs = timestamp.Us - status.TimeUs;
-                return status with { NtpServers = _ntp.Servers, TimestampsAheadUs = aheadUs > _skewUsMax ? aheadUs : 0 };
+                return _discipline.Describe(Now()) with { NtpServers = _ntp.Servers, TimestampsAheadUs = AheadUs };
             }
         }
     }
@@ -97,10 +101,19 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     }
 
     /// <summary>Converts a pending deadline for display. The result is exactly the deadline while the clocks agree.</summary>
-    public CalendarTime ToCalendar(Timestamp deadline) => new(deadline.Us - AheadUs + (Clock.CalendarStepUs ?? 0));
+    public CalendarTime ToCalendar(Timestamp deadline) => new(ToCluster(deadline).Us - AheadUs + (Clock.CalendarStepUs ?? 0));
 
     /// <summary>Converts the time of a past event for display. Its timestamp is in the future while timestamps are ahead.</summary>
-    public CalendarTime FindDate(Timestamp past) => past.Us - Clock.Read().TimeUs > _skewUsMax ? ToCalendar(past) : Clock.FindDate(past);
+    public CalendarTime FindDate(Timestamp past) =>
+        ToCluster(past).Us - Clock.Read().TimeUs > _skewUsMax ? ToCalendar(past) : Clock.FindDate(ToCluster(past));
+
+    /// <summary>Estimates the inverse of <see cref="FindDate"/>.</summary>
+    public Timestamp FindTimestamp(CalendarTime date)
+    {
+        TimeRewinds rewinds = Rewinds();
+        long differenceUs = FindDate(new Timestamp(rewinds.ToLog(date.Us))).Us - date.Us;
+        return new Timestamp(rewinds.ToLog(date.Us - differenceUs));
+    }
 
     /// <summary>Responds to another node's measurement. If that node's wall clock has jumped, this node measures too.</summary>
     public PeerTime Respond(bool hasWallJumped)
@@ -179,6 +192,8 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         return ClockMoment.Of(Clock.Source);
     }
 
+    private Timestamp ToCluster(Timestamp logTime) => new(Rewinds().ToCluster(logTime.Us));
+
     private IEnumerable<Member> Others() => _peers.Members.Members.Where(member => member.Id != _self);
 
     private ClusterView View()
@@ -189,7 +204,7 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
             role?.Term.Value ?? 0,
             [.. _peers.Members.Voters.Select(voter => voter.Value)])
         {
-            Latest = new Timestamp(_times.LatestUs),
+            Latest = ToCluster(new Timestamp(_times.LatestUs)),
         };
     }
 

@@ -51,8 +51,8 @@ internal sealed class SkipWatch(MessageBroker broker) : IJob
     /// <summary>
     /// Whether an occurrence has passed since the last run. After a restart, a nightly schedule skips again only the next night.
     /// </summary>
-    private static bool HasJustSkipped(StoredSchedule schedule) =>
-        schedule.SkippedCount > 0 && CronCalendar.Find(schedule.Definition)?.FindNext(schedule.LastUs) < schedule.NextUs;
+    private bool HasJustSkipped(StoredSchedule schedule) => schedule.SkippedCount > 0
+        && CronCalendar.Find(schedule.Definition)?.FindNext(broker.Rewinds.ToCluster(schedule.LastUs)) < schedule.NextUs;
 
     /// <param name="SkippedBefore">The schedule's count before the first skip.</param>
     /// <param name="SinceMs">The time of that skip.</param>

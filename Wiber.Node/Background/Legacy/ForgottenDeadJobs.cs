@@ -109,7 +109,7 @@ internal sealed class ForgottenDeadJobs(MessageBroker broker, Func<bool> isLeade
                 new JobId(new TopicPartition(topic, partition), offset),
                 letter.Offset,
                 ParseNumber(headers.GetValueOrDefault(DeadLetterHeaders.Attempts)),
-                letter.TimestampUs,
+                letter.LogTimeUs,
                 JobNote.Shorten(headers.GetValueOrDefault(DeadLetterHeaders.Reason, "")))
             : null;
     }

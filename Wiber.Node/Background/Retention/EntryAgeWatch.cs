@@ -54,13 +54,13 @@ internal sealed class EntryAgeWatch : IJob
     public Timestamp FindExpired(long ageMs)
     {
         ExpiryReading now = Clock.Read(ageMs);
-        return new Timestamp(_ages.FindExpired(ageMs, now.TimeUs, now.RunningUs));
+        return new Timestamp(_ages.FindExpired(ageMs, now.TimeUs, now.RunningUs, _broker.Rewinds));
     }
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         long nowUs = Clock.Read().RunningUs;
-        long aheadUs = _clusterTime().TimeUs + AheadUsMin;
+        long aheadUs = _broker.Rewinds.ToLog(_clusterTime().TimeUs + AheadUsMin);
         if (_times.LatestUs > aheadUs && TimeOf(_broker.AppliedIndex) is { } latestUs && latestUs > aheadUs)
         {
             _ages.Note(latestUs, nowUs);

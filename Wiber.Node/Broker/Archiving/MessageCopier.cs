@@ -46,7 +46,7 @@ internal sealed class MessageCopier(ILogReader log, BlockSink sink, long bytesMa
     {
         if (messages.Skipped is not null || !messages.IsWhole)
         {
-            Proposal erased = Proposal.Of(entry.Kind, StoredBatch.Of(entry, batch, messages).Body.Span);
+            Proposal erased = Proposal.Of(entry.Kind, StoredBatch.Of(entry, batch, messages, rewinds: default).Body.Span);
             erased.Time = entry.Header.Time;
             entry = LogEntry.Seal(erased, entry.Index, entry.Term, entry.Header.Group, entry.Header.Chain);
         }

@@ -9,6 +9,8 @@ namespace Wiber.Node.Broker.Groups;
 /// <summary>What consumer groups know of the broker's topics.</summary>
 internal sealed class TopicPartitions(TopicTable topics, IPartitionContext? state) : ITopicPartitions
 {
+    public TimeRewinds Rewinds => state?.Rewinds ?? default;
+
     public TopicShape? FindTopic(string name) =>
         topics.Find(name) is { } topic ? new TopicShape(topic.Number, topic.Partitions.Count) : null;
 

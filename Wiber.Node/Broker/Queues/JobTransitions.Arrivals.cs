@@ -85,7 +85,7 @@ internal sealed partial class JobTransitions
     private void Add(JobId id, JobRun run, JobSpan? row)
     {
         var state = new JobState(0, run.Key, run.Kibibytes);
-        if (row is null && run.DueUs > Step.TimestampUs)
+        if (row is null && run.DueUs > Step.Topics.Rewinds.ToCluster(Step.TimestampUs))
         {
             // The queue did not read the partition when the job was stored, or replays a job that ran early.
             AddRow(new JobSpan(id, state with { Phase = JobPhase.Delayed, TimeUs = run.DueUs }));

@@ -57,7 +57,7 @@ internal sealed class BackwardRead
             Next[partition.Partition] = bounds.LastIndex > applied ? bounds.FirstOffset : bounds.EndOffset;
         }
 
-        BlockProbe probe = read.Filter.ToProbe();
+        BlockProbe probe = read.Filter.ToProbe(read.Rewinds);
         if (!probe.IsIdle)
         {
             _skippers = partitions.ToDictionary(

@@ -1,5 +1,6 @@
 using Wiber.Client;
 using Wiber.Client.Messages;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
@@ -11,7 +12,8 @@ namespace Wiber.Node.Broker.Reading;
 /// <param name="cursor">From where.</param>
 /// <param name="bytesMax">Bounds the batches together with their places; one batch is given even if it is larger.</param>
 /// <param name="memory">Where the batches will lie.</param>
-internal sealed class BatchRead(ILogReader log, PartitionCursor cursor, int bytesMax, RentedMemory memory)
+/// <param name="rewinds">Converts their timestamps.</param>
+internal sealed class BatchRead(ILogReader log, PartitionCursor cursor, int bytesMax, RentedMemory memory, TimeRewinds rewinds)
 {
     private const int BatchesMax = BrokerLimits.ReadMessagesMax;
 
@@ -52,7 +54,7 @@ internal sealed class BatchRead(ILogReader log, PartitionCursor cursor, int byte
                 return IsComplete || _batches.Count > 0;
             }
 
-            var batch = StoredBatch.Of(_scanner.Entry, _scanner.OpenBatch(), _scanner.Messages);
+            var batch = StoredBatch.Of(_scanner.Entry, _scanner.OpenBatch(), _scanner.Messages, rewinds);
             if (_batches.Count > 0 && batch.Bytes > bytesLeft)
             {
                 return true;
@@ -106,9 +108,10 @@ internal sealed record StoredBatch(BatchPlace Place, ReadOnlyMemory<byte> Body, 
     /// <param name="entry">The entry.</param>
     /// <param name="batch">Its batch.</param>
     /// <param name="messages">What of it can be read.</param>
-    public static StoredBatch Of(LogEntry entry, in MessageBatchReader batch, in PartitionEntry messages)
+    /// <param name="rewinds">Converts its timestamp.</param>
+    public static StoredBatch Of(LogEntry entry, in MessageBatchReader batch, in PartitionEntry messages, TimeRewinds rewinds)
     {
-        BatchPlace place = FindPlace(entry, batch, messages);
+        BatchPlace place = FindPlace(entry, batch, messages, rewinds);
         bool isConditional = batch.ExpectedOffset is not null;
         if (place.Stored.IsEmpty && place.Removed.IsEmpty && !isConditional)
         {
@@ -143,7 +146,8 @@ internal sealed record StoredBatch(BatchPlace Place, ReadOnlyMemory<byte> Body, 
         BatchFrame.WriteHeader(target[(BatchFrame.HeaderBytes + place.Length)..], Body.Length, Checksum);
     }
 
-    private static BatchPlace FindPlace(LogEntry entry, in MessageBatchReader batch, in PartitionEntry messages)
+    private static BatchPlace FindPlace(
+        LogEntry entry, in MessageBatchReader batch, in PartitionEntry messages, TimeRewinds rewinds)
     {
         byte[] stored = [];
         byte[] removed = [];
@@ -158,7 +162,7 @@ internal sealed record StoredBatch(BatchPlace Place, ReadOnlyMemory<byte> Body, 
         {
             Partition = batch.Partition,
             BaseOffset = messages.BaseOffset,
-            TimestampUs = entry.Header.TimestampUs,
+            TimestampUs = rewinds.ToTimestamp(entry.Header.TimestampUs),
             ClockBound = entry.Header.Time.ClockBound,
             HybridTime = entry.Header.HybridTime,
             Term = entry.Term.Value,

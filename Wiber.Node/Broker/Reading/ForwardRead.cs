@@ -40,7 +40,7 @@ internal sealed class ForwardRead
             only.Want(only.Next, until: only.Next + read.MessagesMax);
         }
 
-        BlockProbe probe = read.Filter.ToProbe();
+        BlockProbe probe = read.Filter.ToProbe(read.Rewinds);
         if (!probe.IsIdle)
         {
             _skippers = cursors.ToDictionary(

@@ -91,7 +91,7 @@ internal sealed class MessageFilter
         : null;
 
     /// <summary>What a block of messages must hold for one of them to match.</summary>
-    public BlockProbe ToProbe()
+    public BlockProbe ToProbe(TimeRewinds rewinds)
     {
         var hashes = new List<uint>();
         void Add(MessageFields field, byte[]? value)
@@ -106,7 +106,7 @@ internal sealed class MessageFilter
         Add(MessageFields.Recipient, Recipient);
         Add(MessageFields.Key, Key);
         hashes.AddRange(Headers.Select(header => FieldHash.OfHeader(header.Name, header.Value)));
-        return new BlockProbe([.. hashes], FromUs, UntilUs);
+        return new BlockProbe([.. hashes], rewinds.ToLog(FromUs), rewinds.ToLog(UntilUs));
     }
 
     private static bool Is(byte[]? wanted, in MessageView message, MessageFields field, ReadOnlySpan<byte> value) =>
@@ -167,7 +167,7 @@ internal sealed class EntryMatcher(TopicRead read, ReadBudget budget)
         MessageFilter filter = read.Filter;
         CurrentValues? snapshot = read.Snapshot;
         LogEntry entry = scanner.Entry;
-        if (!filter.MatchesTime(entry.Header.TimestampUs))
+        if (!filter.MatchesTime(read.Rewinds.ToCluster(entry.Header.TimestampUs)))
         {
             return true;
         }
@@ -224,7 +224,7 @@ internal sealed class EntryMatcher(TopicRead read, ReadBudget budget)
     private StoredMessage ToMessage(LogEntry entry, long offset, in MessageBatchReader batch)
     {
         (int start, int bytes) = batch.CurrentRange.GetOffsetAndLength(entry.Body.Length);
-        return new StoredMessage(Hold(entry), offset, batch.Position, start, bytes);
+        return new StoredMessage(Hold(entry), offset, batch.Position, start, bytes) { Rewinds = read.Rewinds };
     }
 
     /// <summary>

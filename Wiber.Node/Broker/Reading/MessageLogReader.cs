@@ -13,7 +13,10 @@ namespace Wiber.Node.Broker.Reading;
 /// The last entry applied. A read looks no further than where that was when it began, so that its partitions are all of one
 /// moment.
 /// </param>
-internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<LogIndex> applied)
+/// <param name="trimmed">The last entry that the current state no longer needs.</param>
+/// <param name="rewinds">The rewinds of the current state.</param>
+internal sealed class MessageLogReader(
+    ILogReader log, IBrokerStore store, Func<LogIndex> applied, Func<LogIndex> trimmed, Func<TimeRewinds> rewinds)
 {
     // A read begins again when what it was about to read is removed under it. That is rare; twice in a row is chance enough.
     private const int AttemptsMax = 5;
@@ -34,7 +37,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
             LogIndex last = cursors.Length == 1
                 ? cursors[0].Bounds.LastIndex
                 : LogIndex.Min(whole, cursors.Max(cursor => cursor.Bounds.LastIndex));
-            var run = new ForwardRead(log, store, read, cursors, last);
+            var run = new ForwardRead(log, store, WithRewinds(read), cursors, last);
             if (run.TryRun())
             {
                 Array.ForEach(cursors, cursor => cursor.LeaveHint());
@@ -57,7 +60,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
         {
             PartitionCursor cursor = FindCursor(partition, fromOffset);
             var memory = new RentedMemory();
-            var run = new BatchRead(log, cursor, bytesMax, memory);
+            var run = new BatchRead(log, cursor, bytesMax, memory, rewinds());
             bool isDone = run.TryRun();
             memory.ReturnLast();
             if (isDone)
@@ -79,7 +82,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
             LogIndex last = FindLast(partitions);
-            var run = new BackwardRead(log, store, read, partitions, before, last);
+            var run = new BackwardRead(log, store, WithRewinds(read), partitions, before, last);
             if (run.TryRun())
             {
                 TopicReadResult found = Found(FindCursors(partitions, partition => run.Next[partition]));
@@ -142,7 +145,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
         };
     }
 
-    /// <summary>The first message of a time or later; the end of the partition if there is none.</summary>
+    /// <summary>The first message of a log time or later; the end of the partition if there is none.</summary>
     public long FindOffsetByTime(PartitionState partition, long timestampUs)
     {
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
@@ -176,7 +179,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
         {
             PartitionCursor[] ends = FindCursors(partitions, _ => long.MaxValue);
             LogIndex last = ends.Max(end => end.Bounds.LastIndex);
-            var run = new IdRead(log, read, partitions, last);
+            var run = new IdRead(log, WithRewinds(read), partitions, last);
             if (run.TryRun(findId()))
             {
                 return Found(ends) with { Messages = run.Messages, Through = last };
@@ -187,17 +190,23 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
         return Found(FindCursors(partitions, _ => 0)) with { IsComplete = false };
     }
 
-    /// <summary>Without any archive, a scan cannot tell lost messages from ones that were just removed, and merely ends early.</summary>
+    /// <summary>
+    /// Without an archive, a scan ends early whether entries are missing or were just trimmed. Only the current state can tell,
+    /// because a snapshot may have replaced the partitions of this read.
+    /// </summary>
     private void ThrowIfArchiveIsMissing()
     {
         LogIndex previous = log.PreviousIndex;
-        if (log.Archive.Through < previous)
+        if (log.Archive.Through < previous && trimmed() < previous)
         {
             throw new ArchiveCorruptException(
                 $"log entries up to {previous} are missing from the archive, which stores this node's older messages; "
                 + "the node fetches them from other nodes");
         }
     }
+
+    /// <summary>Call it after the read has fixed its last entry, so that the rewinds include all before that entry.</summary>
+    private TopicRead WithRewinds(TopicRead read) => rewinds() is { All.IsEmpty: false } all ? read with { Rewinds = all } : read;
 
     private PartitionCursor[] FindCursors(IReadOnlyList<PartitionState> partitions, Func<int, long> from)
     {

@@ -166,8 +166,10 @@ internal readonly record struct OrderKey(long TimeUs, ulong HybridTime) : ICompa
     public static OrderKey Of(StoredMessage stored, long windowUs)
     {
         MessageView message = stored.Open();
-        long timeUs = CorrectedTime.Of(stored, message).TimestampUs;
-        return new OrderKey(Math.Min(timeUs, stored.TimestampUs + windowUs), stored.HybridTime);
+
+        // Keys are in log time, so that a cursor stays valid across a rewind.
+        long timeUs = message.CorrectedTimestampUs is { } sentUs ? stored.Rewinds.ToLog(sentUs) : stored.LogTimeUs;
+        return new OrderKey(Math.Min(timeUs, stored.LogTimeUs + windowUs), stored.HybridTime);
     }
 
     public static bool operator <(OrderKey left, OrderKey right) => left.CompareTo(right) < 0;

@@ -26,8 +26,16 @@ internal readonly record struct StoredMessage(LogEntry Entry, long Offset, int P
     /// <summary>Its place in the order of the log.</summary>
     public LogPlace Place => new(Entry.Index, Position);
 
-    /// <summary>The leader's time when it took the message, microseconds since 1970.</summary>
-    public long TimestampUs => Entry.Header.TimestampUs;
+    /// <summary>The leader's time when it took the message, as users see it; microseconds since 1970.</summary>
+    public long TimestampUs => Rewinds.ToTimestamp(LogTimeUs);
+
+    /// <summary>The time that the replicated state uses.</summary>
+    public long LogTimeUs => Entry.Header.TimestampUs;
+
+    /// <summary>The time by which reads select it.</summary>
+    public long ClusterTimeUs => Rewinds.ToCluster(LogTimeUs);
+
+    public TimeRewinds Rewinds { get; init; }
 
     /// <summary>How far the leader's clock may have been off then, in microseconds; nothing if it did not know.</summary>
     public long? BoundUs => Entry.Header.Time.BoundUs;

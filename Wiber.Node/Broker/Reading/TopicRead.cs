@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Reading;
@@ -21,6 +22,9 @@ internal sealed record TopicRead
 
     /// <summary>Set by the broker; see <see cref="StateMachine.MessageBroker.SkipsTransactions"/>.</summary>
     public bool SkipsTransactions { get; init; }
+
+    /// <summary>Set by the broker.</summary>
+    public TimeRewinds Rewinds { get; init; }
 
     /// <summary>Buffers for an unfiltered forward read. If it is set, the messages are valid only until it is disposed.</summary>
     public RentedMemory? Memory { get; init; }

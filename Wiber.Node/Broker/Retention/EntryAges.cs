@@ -1,3 +1,5 @@
+using Wiber.Node.Broker.Model;
+
 namespace Wiber.Node.Broker.Retention;
 
 /// <summary>A time that entries had when the node had run for so long.</summary>
@@ -52,12 +54,13 @@ internal sealed class EntryAges
     /// <param name="ageMs">Milliseconds.</param>
     /// <param name="clockUs">Cluster time, microseconds since 1970; null while that is not known.</param>
     /// <param name="nowUs">The monotonic clock.</param>
-    public long FindExpired(long ageMs, long? clockUs, long nowUs)
+    /// <param name="rewinds">Converts cluster time to log time.</param>
+    public long FindExpired(long ageMs, long? clockUs, long nowUs, TimeRewinds rewinds = default)
     {
         long ageUs = ageMs * UsPerMs;
         int younger = _seen.FindIndex(each => nowUs - each.SeenUs < ageUs);
         int last = (younger < 0 ? _seen.Count : younger) - 1;
-        return Math.Max(last < 0 ? long.MinValue : _seen[last].TimestampUs, clockUs - ageUs ?? long.MinValue);
+        return Math.Max(last < 0 ? long.MinValue : _seen[last].TimestampUs, rewinds.ToLog(clockUs - ageUs ?? long.MinValue));
     }
 
     /// <summary>Forgets what is of no use any more, for no entry is left that is so old.</summary>

@@ -57,7 +57,7 @@ internal sealed class KeyExpiry(
         try
         {
             return findOffsetByTime(partition.TopicName, partition.Partition, expiredUs + 1) is { } offset
-                ? (offset, findMessage(partition.TopicName, partition.Partition, offset)?.TimestampUs ?? expiredUs)
+                ? (offset, findMessage(partition.TopicName, partition.Partition, offset)?.LogTimeUs ?? expiredUs)
                 : null;
         }
         catch (ArchiveCorruptException)

@@ -42,6 +42,7 @@ internal sealed class AppliedState : IPartitionContext
         _clusterVersion = stored.ClusterVersion;
         _horizon = stored.Horizon;
         ReclaimRequestedAt = stored.ReclaimRequestedAt;
+        Rewinds = stored.Rewinds;
         LogBytes = stored.LogBytes;
         Topics = BrokerRestore.Run(stored);
         Transactions = new TransactionTable(Topics, stored.Transactions);
@@ -135,6 +136,9 @@ internal sealed class AppliedState : IPartitionContext
         set => Volatile.Write(ref _reclaimRequestedAt, value.Value);
     }
 
+    /// <summary>For any thread: the value is one reference.</summary>
+    public TimeRewinds Rewinds { get; set; }
+
     /// <summary>What may not be known of producers that number their messages.</summary>
     public ProducerHorizon Horizon
     {
@@ -219,7 +223,7 @@ internal sealed class AppliedState : IPartitionContext
         Ids.Freeze(Changes.MessageIds);
         Keys.Freeze(Changes.Compaction.Keys);
         _frozen = _applied;
-        return delta with { ReclaimRequestedAt = ReclaimRequestedAt };
+        return delta with { ReclaimRequestedAt = ReclaimRequestedAt, Rewinds = Rewinds };
     }
 
     /// <summary>What <see cref="TryFreeze"/> gave is in the store.</summary>
@@ -249,6 +253,7 @@ internal sealed class EntryApplier(AppliedState state)
             EntryKind.Command => _commands.Apply(entry),
             _ => ApplyOutcome.Advanced(entry),
         };
+        outcome.Rewinds = state.Rewinds;
         state.Advance(entry, outcome);
         return outcome;
     }

@@ -40,6 +40,11 @@ internal sealed class ApplyOutcome
     /// <summary>The entry that was applied; it holds the messages.</summary>
     public LogEntry Entry { get; }
 
+    /// <summary>The entry's timestamp, as users see it.</summary>
+    public long TimestampUs => Rewinds.ToTimestamp(Entry.Header.TimestampUs);
+
+    public TimeRewinds Rewinds { private get; set; }
+
     public ApplyStatus Status { get; }
 
     /// <summary>Empty when the entry was not about a topic.</summary>

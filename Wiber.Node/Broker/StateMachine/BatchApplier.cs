@@ -207,7 +207,8 @@ internal sealed partial class BatchApplier(AppliedState state)
             state.Keys.Add(partition, step.Entry, batch, skipped, state);
         }
 
-        partition.NoteTimestampLead(summary.ClientTimestampUsMax - step.Entry.Header.TimestampUs, storedCount, state);
+        partition.NoteTimestampLead(
+            summary.ClientTimestampUsMax - state.Rewinds.ToCluster(step.Entry.Header.TimestampUs), storedCount, state);
         partition.Append(step.Entry, storedCount, skipped, state);
         if (storedCount > 0)
         {

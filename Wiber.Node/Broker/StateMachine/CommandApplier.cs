@@ -47,6 +47,7 @@ internal sealed class CommandApplier(AppliedState state)
             RaiseVersion raise => Apply(entry, raise),
             ReserveProducerIds => ApplyOutcome.OfCommand(entry, ApplyStatus.ProducerIdsReserved, ""),
             Reclaim => ApplyReclaim(entry),
+            RewindTime rewind => Apply(entry, rewind),
             _ => throw new InvariantException($"internal error: no handler applies the command {command.GetType().Name}"),
         };
     }
@@ -136,6 +137,12 @@ internal sealed class CommandApplier(AppliedState state)
     private ApplyOutcome Apply(LogEntry entry, ReportSilence command)
     {
         state.Groups.Silence = command.Members;
+        return ApplyOutcome.Advanced(entry);
+    }
+
+    private ApplyOutcome Apply(LogEntry entry, RewindTime command)
+    {
+        state.Rewinds = state.Rewinds.Add(entry.Header.TimestampUs, command.ToUs);
         return ApplyOutcome.Advanced(entry);
     }
 

@@ -62,7 +62,7 @@ internal sealed partial class MessageBroker
         bool isMatch = result.Messages is [var latest]
             && isInRange(latest)
             && !latest.Open().IsPayloadNull
-            && read.Filter.MatchesTime(latest.Entry.Header.TimestampUs)
+            && read.Filter.MatchesTime(latest.ClusterTimeUs)
             && read.Filter.Matches(latest.Open(), latest.Entry.Index, latest.Position);
         return result with { Messages = isMatch ? result.Messages : [], Before = null, IsComplete = true };
     }

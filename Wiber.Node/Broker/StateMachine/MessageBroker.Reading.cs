@@ -124,8 +124,8 @@ internal sealed partial class MessageBroker
     }
 
     /// <summary>
-    /// The offset of the first message whose time is <paramref name="timestampUs"/> (microseconds since 1970) or later, or the
-    /// end of the partition; nothing if there is no such partition.
+    /// The offset of the first message whose log time is <paramref name="timestampUs"/> (microseconds since 1970) or later, or
+    /// the end of the partition; nothing if there is no such partition.
     /// </summary>
     public long? FindOffsetByTime(string topic, int partition, long timestampUs) =>
         TryFind(topic, partition, out PartitionState? state, out _) ? _reader.FindOffsetByTime(state!, timestampUs) : null;
@@ -135,7 +135,7 @@ internal sealed partial class MessageBroker
     /// topic's.
     /// </summary>
     public TopicCursor FindByTime(string topic, int? partition, long timestampUs) =>
-        FindEach(topic, partition, each => _reader.FindOffsetByTime(each, timestampUs));
+        FindEach(topic, partition, each => _reader.FindOffsetByTime(each, Rewinds.ToLog(timestampUs)));
 
     /// <summary>
     /// Whether this node has applied all that a reader had seen of a topic who was given this cursor. If it never does, the cursor is

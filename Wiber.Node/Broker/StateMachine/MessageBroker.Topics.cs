@@ -59,8 +59,9 @@ internal sealed partial class MessageBroker
         }
 
         TimestampLead lead = state!.TimestampLead;
-        long start = _reader.FindOffsetByTime(state, timestampUs - PartitionState.TimestampLeadUsMin);
-        long leadStart = lead.Us == 0 ? 0 : Math.Max(lead.From, _reader.FindOffsetByTime(state, timestampUs - lead.Us));
+        long start = _reader.FindOffsetByTime(state, Rewinds.ToLog(timestampUs - PartitionState.TimestampLeadUsMin));
+        long leadStart =
+            lead.Us == 0 ? 0 : Math.Max(lead.From, _reader.FindOffsetByTime(state, Rewinds.ToLog(timestampUs - lead.Us)));
         return [(leadStart, Math.Min(lead.To, start)), (start, long.MaxValue)];
     }
 }

@@ -47,7 +47,7 @@ internal sealed partial class MessageBroker
         Groups = new ConsumerGroups { Bounds = jobBounds ?? JobBounds.Default };
         _store = store;
         _log = log;
-        _reader = new MessageLogReader(log, store, () => AppliedIndex);
+        _reader = new MessageLogReader(log, store, () => AppliedIndex, () => Trim.LastRemoved, () => Rewinds);
         _keyExpiry = new KeyExpiry(FindOffsetByTime, FindMessage);
         Restore(store.Load());
     }
@@ -59,6 +59,9 @@ internal sealed partial class MessageBroker
 
     /// <summary>How much of the log is no longer needed, as of the last entry applied.</summary>
     public LogTrim Trim => _state.Trim;
+
+    /// <inheritdoc cref="TimeRewinds"/>
+    public TimeRewinds Rewinds => _state.Rewinds;
 
     /// <summary>The bytes of all applied entries, including those that were removed from the log.</summary>
     public long LogBytes => _state.LogBytes;

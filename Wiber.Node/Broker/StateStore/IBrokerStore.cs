@@ -163,6 +163,8 @@ internal sealed record BrokerState(
 
     /// <summary>The last <see cref="Commands.Reclaim"/>; 0 if there was none.</summary>
     public LogIndex ReclaimRequestedAt { get; init; }
+
+    public TimeRewinds Rewinds { get; init; }
 }
 
 /// <summary>
@@ -232,4 +234,6 @@ internal sealed record BrokerDelta(
 
     /// <inheritdoc cref="BrokerState.ReclaimRequestedAt"/>
     public LogIndex ReclaimRequestedAt { get; init; }
+
+    public TimeRewinds Rewinds { get; init; }
 }

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.Topics;
 
@@ -14,6 +15,8 @@ internal interface IPartitionContext
     public BrokerChanges Changes { get; }
 
     public long LogBytes { get; }
+
+    public TimeRewinds Rewinds { get; }
 
     public bool Has(ClusterFeature feature);
 }

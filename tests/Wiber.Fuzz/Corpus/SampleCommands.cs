@@ -41,6 +41,7 @@ internal static class SampleCommands
         new RaiseVersion(ClusterVersion.Newest, new LogIndex(7)),
         new ReserveProducerIds(),
         new Reclaim(),
+        new RewindTime(7),
         new ExpireProducers(2, 1),
         new CompactPartitions([new CompactionStep(1, 0, 40, 20), new CompactionStep(2, 3, 7, 0)]),
         new CompleteRebalance("billing", 3, new ClassicGroup("consumer", "range", "k1", true, [KafkaMember])),

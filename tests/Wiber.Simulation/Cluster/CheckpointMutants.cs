@@ -17,6 +17,7 @@ internal static class CheckpointMutants
         Mutant.GroupOffsetsNotStored =>
             delta with { Groups = delta.Groups with { Changed = delta.Groups.Changed with { Offsets = [] } } },
         Mutant.ReclaimNotStored => delta with { ReclaimRequestedAt = default },
+        Mutant.RewindsNotStored => delta with { Rewinds = default },
         Mutant.KeysNotStored => Change(delta, changes => changes.Keys.Clear()),
         Mutant.LatestBitsNotStored => Change(delta, changes => changes.Blocks.ToList().ForEach(
             row => changes.Note(row.Topic, row.Partition, row.Block with { Latest = 0, Tombstones = 0 }))),

@@ -2,6 +2,7 @@ using Wiber.Node.Background.Leases;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -40,6 +41,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
     private const long LatencyUs = Second / 2;
 
     private readonly Dictionary<ulong, long> _delayed = [];
+    private readonly Dictionary<long, long> _stamps = [];
     private ExchangeJobs _poll = null!;
     private int _messages;
     private int _runs;
@@ -69,7 +71,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
         long[] stepsUs = runsAll ? [3 * Second, 20 * Second, 90 * Second] : [20 * Second, 7_200 * Second, 10 * Day, 365 * Day];
         var faults = new ClockFaults(world, nodes, stepsUs);
         JobId job = SetUp(runsAll ? MissedRuns.All : world.Random.Next(2) == 0 ? MissedRuns.Once : MissedRuns.None);
-        long stampUs = Publish(Kept).Entry.Header.TimestampUs;
+        long stampUs = PublishKept();
         while (NowUs < (long)ticks * World.TickUs && !IsHistoryNearlyFull)
         {
             _brief ??= (Publish(Brief).BaseOffset, NowUs);
@@ -77,7 +79,9 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
             CheckBackoff(job, faults);
             WaitFor(() => NowUs >= _settledUs, "the clocks settle");
             CheckSchedule();
+            CheckStoredTimes();
             stampUs = CheckTimestamp(stampUs, faults.HasReset);
+            stampUs = world.Random.Next(2) == 0 ? Rewind() ?? stampUs : stampUs;
         }
 
         WaitFor(() => _brief is null, "a postponed deletion happens");
@@ -112,7 +116,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
         (long sentUs, Term term) = (NowUs, Term);
         Exchange(_poll with { Backoff = new RetryBackoff(backoffMs, backoffMs), Failures = [new FailedAttempt(job, 0)] });
         _formerOffsetUs = MedianUs - NowUs;
-        long stampOffsetUs = nodes.Min(node => node.Timestamp.Us) - NowUs;
+        long stampOffsetUs = nodes.Min(node => node.Broker.Rewinds.ToCluster(node.Timestamp.Us)) - NowUs;
         faults.Inject(Leader);
         _settledUs = NowUs + faults.SuspendedUs + FollowUs;
 
@@ -155,7 +159,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
     private long CheckTimestamp(long previousUs, bool hasReset)
     {
         long medianUs = MedianUs;
-        long stampUs = Publish(Kept).Entry.Header.TimestampUs;
+        long stampUs = PublishKept();
         if (medianUs - previousUs < 29 * Day)
         {
             Check.That(medianUs - stampUs <= Second + ErrorUs, $"a new message is stamped {medianUs - stampUs} us ago");
@@ -163,6 +167,48 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
 
         Check.That(hasReset || stampUs - previousUs < 31 * Day, $"timestamps followed a step of {stampUs - previousUs} us");
         return stampUs;
+    }
+
+    /// <summary>Rewinds timestamps that are ahead, as an operator does, and returns that of a new message.</summary>
+    private long? Rewind()
+    {
+        if (Leader?.Synchronizer is not { CanRewind: true, AheadUs: > 0 } clocks)
+        {
+            return null;
+        }
+
+        Commit(new RewindTime(clocks.Clock.Read().TimeUs));
+        long medianUs = MedianUs;
+        long stampUs = PublishKept();
+        Check.That(
+            stampUs >= medianUs - Second - ErrorUs && stampUs <= MedianUs + Second + ErrorUs,
+            $"after a rewind, a new message is stamped {stampUs - MedianUs} us ahead");
+        world.Tally.Add("timestamps rewound");
+        return stampUs;
+    }
+
+    /// <summary>
+    /// Every node returns the timestamps that the publishes reported, and a seek finds the first message of a time.
+    /// </summary>
+    private void CheckStoredTimes()
+    {
+        foreach (SimulatedNode node in nodes.Where(node => node.IsUp))
+        {
+            IReadOnlyList<StoredMessage> kept = node.Broker.Read(Kept, 0, 0, 1_000, int.MaxValue).Messages;
+            Check.That(
+                kept.All(message => _stamps.GetValueOrDefault(message.Offset, message.TimestampUs) == message.TimestampUs),
+                $"after a rewind, {node.Name} returns another timestamp than the publish reported");
+            Check.That(
+                kept.GroupBy(message => message.ClusterTimeUs)
+                    .All(same => node.Broker.FindByTime(Kept, 0, same.Key)[0] == same.First().Offset),
+                $"after a rewind, a seek on {node.Name} misses the first message of its time");
+        }
+    }
+
+    private long PublishKept()
+    {
+        ApplyOutcome outcome = Publish(Kept);
+        return _stamps[outcome.BaseOffset] = outcome.TimestampUs;
     }
 
     /// <summary>Gaps take no simulated time, so a message with a retention age of up to an hour must stay for that whole age.</summary>

@@ -293,6 +293,9 @@ public enum Mutant
     /// <summary>Timestamps do not follow a step of the wall clocks.</summary>
     TimestampsIgnoreSleep,
 
+    /// <summary>A checkpoint omits the rewinds of timestamps.</summary>
+    RewindsNotStored,
+
     /// <summary>Checkpoints omit owners and quotas.</summary>
     OwnersNotStored,
 

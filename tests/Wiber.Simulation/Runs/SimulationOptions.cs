@@ -11,7 +11,7 @@ public sealed record SimulationOptions(int Seed, int Ticks, int Nodes = 0, Mutan
     public bool IsClockDrill
     {
         get => field || Mutant is Mutant.TimestampsStopWhileAhead or Mutant.CalendarIgnoresSteps or Mutant.CalendarFollowsOneClock
-            or Mutant.RetentionFollowsSteps or Mutant.TimestampsIgnoreSleep;
+            or Mutant.RetentionFollowsSteps or Mutant.TimestampsIgnoreSleep or Mutant.RewindsNotStored;
         init;
     }
 

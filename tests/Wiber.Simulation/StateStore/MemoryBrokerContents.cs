@@ -48,6 +48,8 @@ internal sealed class MemoryBrokerContents
 
     public LogIndex ReclaimRequestedAt { get; set; }
 
+    public TimeRewinds Rewinds { get; set; }
+
     public SortedDictionary<string, StoredSchedule> Schedules { get; } = new(StringComparer.Ordinal);
 
     public SortedDictionary<(int Topic, int Partition, long Block), LiveBlockRow> LiveBlocks { get; } = [];
@@ -128,6 +130,7 @@ internal sealed class MemoryBrokerContents
         ApplyFilters(delta);
         ApplyCompaction(delta.Compaction);
         ReclaimRequestedAt = delta.ReclaimRequestedAt;
+        Rewinds = delta.Rewinds;
         foreach ((string name, StoredSchedule? schedule) in delta.Schedules)
         {
             Schedules.Remove(name);
@@ -163,6 +166,7 @@ internal sealed class MemoryBrokerContents
         Owners = [.. Owners.Values],
         Transactions = [.. Transactions.Values],
         ReclaimRequestedAt = ReclaimRequestedAt,
+        Rewinds = Rewinds,
         Schedules = [.. Schedules.Values],
     };
 

@@ -22,6 +22,7 @@ internal static class MemoryCompactionCodec
         WriteRows(contents.Partitions.Values.Select(row => row.Unindexed is { } tail ? [tail.From, tail.HeldFrom] : Array.Empty<long>()));
         writer.WriteRows(contents.Topics.Values.Where(row => row.Config.DeletesFinished).Select(row => row.Topic));
         writer.Write(contents.ReclaimRequestedAt.Value);
+        writer.WriteRows(contents.Rewinds.All);
         writer.Write((long)contents.LiveBlocks.Count);
         writer.Write((long)contents.Keys.Count);
         contents.LiveBlocks.Values.ToList().ForEach(writer.WriteRow);
@@ -65,6 +66,7 @@ internal static class MemoryCompactionCodec
         }
 
         contents.ReclaimRequestedAt = new LogIndex(reader.ReadUInt64());
+        contents.Rewinds = new TimeRewinds([.. reader.ReadRows<TimeRewind>()]);
         (long blocks, long keys) = (reader.ReadInt64(), reader.ReadInt64());
         for (; blocks > 0; blocks--)
         {

@@ -26,6 +26,8 @@ internal sealed class TestLog : ILogReader
 
     public ushort ClockBound { get; set; }
 
+    public Action? BeforeRead { get; set; }
+
     /// <summary>Entries that were read, to see that a read does not cross the whole log.</summary>
     public long EntriesRead { get; private set; }
 
@@ -130,6 +132,7 @@ internal sealed class TestLog : ILogReader
 
     public SelectedEntries? Read(LogIndex from, LogIndex to, TagRange tags, int bytesMax, Func<int, byte[]>? allocate = null)
     {
+        BeforeRead?.Invoke();
         lock (_gate)
         {
             bool inRange = from.Value >= 1 && from <= to && to.Value <= (ulong)_entries.Count;

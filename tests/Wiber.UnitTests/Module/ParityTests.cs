@@ -68,6 +68,7 @@ public sealed class ParityTests
         ["groups delete"] = "Remove-WiberConsumerGroup",
         ["time"] = "Get-WiberTime",
         ["time show"] = "Get-WiberTime",
+        ["time rewind"] = "Reset-WiberTimestamp",
         ["time sync"] = "Sync-WiberTime",
         ["time stats"] = "Get-WiberTimeStatistic",
         ["logs"] = "Get-WiberLog",

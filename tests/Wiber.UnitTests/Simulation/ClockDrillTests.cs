@@ -18,6 +18,7 @@ public sealed class ClockDrillTests
     [InlineData(Mutant.CalendarFollowsOneClock, "delivered early")]
     [InlineData(Mutant.RetentionFollowsSteps, "retention followed")]
     [InlineData(Mutant.TimestampsIgnoreSleep, "is stamped")]
+    [InlineData(Mutant.RewindsNotStored, "after a rewind")]
     public void A_use_of_the_wrong_clock_is_found(Mutant mutant, string failure) => Assert.Contains(
         Enumerable.Range(1, 50),
         seed => SimulationRun.Run(new SimulationOptions(seed, Ticks, Mutant: mutant)).Failure?.Contains(failure, StringComparison.Ordinal) == true);

@@ -84,7 +84,7 @@ internal sealed class SendEndpoint(
     {
         if (!place.Duplicate)
         {
-            long leaderUs = outcome.Entry.Header.TimestampUs;
+            long leaderUs = outcome.TimestampUs;
             double sentTs = SeedsTopic.Seconds(message.TimestampUs ?? leaderUs);
             return (sentTs, sentTs);
         }

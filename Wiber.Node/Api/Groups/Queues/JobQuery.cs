@@ -42,7 +42,7 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
     public static JobQuery Parse(HttpRequest request, ScheduleTable schedules, ClockSynchronizer clocks, RunReader runs)
     {
         // Jobs show calendar time, which differs from their timestamps after a clock step.
-        long? ToTimestamp(long? date) => date is { } us ? us - (clocks.FindDate(new Timestamp(us)).Us - us) : null;
+        long? ToTimestamp(long? date) => date is { } us ? clocks.FindTimestamp(new CalendarTime(us)).Us : null;
 
         var period = new ShownPeriod(Query.Time(request, "since"), Query.Time(request, "until"), clocks);
         var query = new JobQuery(

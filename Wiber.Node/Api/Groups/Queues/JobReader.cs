@@ -142,7 +142,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
             message.Has(MessageFields.Key) ? message.Key.ToArray() : null,
             Decode(message.Payload, PreviewBytes),
             message.Payload.Length > PreviewBytes ? Decode(message.Payload, LongPreviewBytes, ellipsis: "…") : null,
-            stored.TimestampUs,
+            stored.LogTimeUs,
             SentBackMark.FindAddressee(message, topic) is { } addressee && addressee != queue);
     }
 

@@ -85,7 +85,7 @@ internal sealed class TransactionTools(
                         ProducerId = (long)row.Key.ProducerId,
                         ProducerEpoch = row.Epoch,
                         LastSequence = row.Batches[^1].Numbers.Last,
-                        LastTimestamp = row.LastUsedUs / UsPerMs,
+                        LastTimestamp = broker.Rewinds.ToCluster(row.LastUsedUs) / UsPerMs,
                         CoordinatorEpoch = -1,
                         CurrentTxnStartOffset =
                             starts.GetValueOrDefault((new TopicPartition(row.Key.Topic, partition), (long)row.Key.ProducerId)) ?? -1,
@@ -124,7 +124,8 @@ internal sealed class TransactionTools(
             TransactionalId = id,
             TransactionState = States[(int)found.Phase],
             TransactionTimeoutMs = found.TimeoutMs,
-            TransactionStartTimeMs = found.Phase == TransactionPhase.Open ? found.BeganUs / UsPerMs : -1,
+            TransactionStartTimeMs =
+                found.Phase == TransactionPhase.Open ? broker.Rewinds.ToCluster(found.BeganUs) / UsPerMs : -1,
             ProducerId = found.Producer.ProducerId,
             ProducerEpoch = found.Producer.Epoch,
             Topics =

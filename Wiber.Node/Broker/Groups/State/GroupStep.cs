@@ -123,6 +123,9 @@ internal sealed class GroupStep(GroupTable table, ITopicPartitions topics, LogIn
 /// <summary>What consumer groups know of topics: the state after the entry that is being applied, or the last one.</summary>
 internal interface ITopicPartitions
 {
+    /// <inheritdoc cref="TimeRewinds"/>
+    public TimeRewinds Rewinds => default;
+
     /// <summary>The topic of a name, or nothing if there is none now.</summary>
     public TopicShape? FindTopic(string name);
 

@@ -154,6 +154,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _meta.Bind(delta.Applied.Index.Value).Bind(delta.Applied.Hash)
             .Bind(SqliteSchema.FormatOf(delta.ClusterVersion)).Bind(delta.LogBytes)
             .Bind(delta.Trim.LastRemoved.Value).Bind(delta.Trim.AppliedAt.Value).Bind(delta.NextTopic).Run();
+        SqliteRewinds.Write(_connection, delta.Rewinds);
         WriteTopics(delta);
         foreach (PartitionRow row in delta.Partitions)
         {

@@ -107,6 +107,7 @@ internal static class SqliteSchema
         connection.Execute(SqliteTopicOptions.Tables);
         connection.Execute(SqliteQueues.Tables);
         connection.Execute(SqliteJobRows.Tables);
+        connection.Execute(SqliteRewinds.Tables);
         connection.Execute(SqliteGroupTables.StartTable);
         SqliteKeyWriter.Migrate(connection);
     }

@@ -62,6 +62,7 @@ internal static class SqliteStateLoader
             Transactions = SqliteTransactions.Load(connection),
             Tokens = SqliteTokens.Load(connection),
             Schedules = SqliteSchedules.Load(connection),
+            Rewinds = SqliteRewinds.Load(connection),
             ReclaimRequestedAt =
                 connection.ReadAll("SELECT requested_at FROM reclaim", row => ReadIndex(row, 0)).SingleOrDefault(),
         };

@@ -195,7 +195,7 @@ internal sealed class LogModel
         OwnerCommand owner => _owners.Apply(index, owner),
         CompactPartitions compaction => Offsets.Apply(index, compaction),
         IndexKeys chunk => Offsets.Apply(index, chunk),
-        ReportSilence or MaintainRuns => new Expectation(ApplyStatus.Advanced),
+        ReportSilence or MaintainRuns or RewindTime => new Expectation(ApplyStatus.Advanced),
         Reclaim => Offsets.Reclaim(index),
         ReserveProducerIds => ReserveIds(entry),
         _ => throw new SimulationException($"nobody expects a {command.GetType().Name} in entry {index}"),

@@ -217,6 +217,7 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
         await CheckAsync("GET /v1/status", "/v1/status", 200);
         await CheckAsync("GET /v1/clients", "/v1/clients", 200);
         await CheckAsync("POST /v1/time/sync", "/v1/time/sync", 200);
+        await CheckAsync("POST /v1/time/rewind", "/v1/time/rewind", 200);
         await CheckAsync("GET /v1/time", "/v1/time", 200);
         await CheckAsync("GET /v1/time/stats", "/v1/time/stats", 200);
         await CheckAsync("GET /v1/nodes", "/v1/nodes", 200);

@@ -25,7 +25,7 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
     [
         "PeerStatus", "ProducerEpoch", "ControlResponse", nameof(OutgoingMessage), nameof(MessageHeader), nameof(PublishSummary),
         nameof(Schedule), "NewSchedule", "ScheduleList", "UsageDocument", "QuotaChange", "QuotaRelease", "JobSelection", "QueueLimit",
-        nameof(WaitRequest), nameof(WaitResponse), nameof(TokenRotation), nameof(RotatedToken),
+        nameof(WaitRequest), nameof(WaitResponse), nameof(TokenRotation), nameof(RotatedToken), "RewindResponse",
     ];
 
     // What nodes send and the client library does not read.

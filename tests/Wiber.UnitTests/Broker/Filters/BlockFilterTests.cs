@@ -122,7 +122,7 @@ public sealed class BlockFilterTests : IDisposable
         int excludedCount = 0;
         for (int round = 0; round < 300; round++)
         {
-            BlockProbe probe = model.NextFilter().ToFilter().ToProbe();
+            BlockProbe probe = model.NextFilter().ToFilter().ToProbe(default);
             bool[] expected = Excluded(memory, probe);
             excludedCount += expected.Count(excluded => excluded);
             Assert.Equal(expected, Excluded(first, probe));

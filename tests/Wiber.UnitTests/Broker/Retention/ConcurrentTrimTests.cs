@@ -92,6 +92,28 @@ public sealed class ConcurrentTrimTests
         Assert.Equal(ahead.Describe(), follower.Describe());
     }
 
+    [Fact]
+    public void A_read_whose_state_a_snapshot_replaces_reports_no_missing_entries()
+    {
+        var store = new MemoryBrokerStore();
+        MessageBroker ahead = TestBroker.Open(store, _log);
+        Array.ForEach([0, 1], entry => Append(entry));
+        MessageBroker follower = TestBroker.Open(new MemoryBrokerStore(), _log);
+        follower.ApplyAll(_log);
+        ahead.ApplyAll(_log);
+        ahead.Apply(_log.AppendCommand(ahead.PlanTrim(new LogIndex(2))!));
+        ahead.Checkpoint(store);
+        _log.BeforeRead = () =>
+        {
+            _log.BeforeRead = null;
+            Assert.True(follower.Install(store.TakeSnapshot()));
+            _log.RemovePrefix(follower.Trim.LastRemoved);
+        };
+
+        Assert.Empty(follower.Read("t", 0, 0, 10, int.MaxValue).Messages);
+        Assert.Equal(1, Assert.Single(follower.Read("t", 0, 0, 10, int.MaxValue).Messages).Offset);
+    }
+
     /// <summary>Every third entry holds a duplicate in front of its message, so that skipped rows matter.</summary>
     private LogEntry Append(int entry)
     {
