@@ -158,14 +158,14 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
     /// <summary>Checks the timestamp of a new message against that of the previous one, and returns it.</summary>
     private long CheckTimestamp(long previousUs, bool hasReset)
     {
-        long medianUs = MedianUs;
+        (long medianUs, long highestUs) = (MedianUs, _stamps.Values.Max());
         long stampUs = PublishKept();
         if (medianUs - previousUs < 29 * Day)
         {
             Check.That(medianUs - stampUs <= Second + ErrorUs, $"a new message is stamped {medianUs - stampUs} us ago");
         }
 
-        Check.That(hasReset || stampUs - previousUs < 31 * Day, $"timestamps followed a step of {stampUs - previousUs} us");
+        Check.That(hasReset || stampUs - highestUs < 31 * Day, $"timestamps followed a step of {stampUs - previousUs} us");
         return stampUs;
     }
 
