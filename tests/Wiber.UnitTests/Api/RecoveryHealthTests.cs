@@ -47,6 +47,7 @@ public sealed class RecoveryHealthTests(SingleNode node) : IClassFixture<SingleN
     {
         NodeStatus status = JsonSerializer.Deserialize(await node.Http.GetStringAsync("/v1/status"), WiberJsonContext.Default.NodeStatus)!;
         Assert.Equal((counts, counts), (node.Get<NodeHealth>().CountsAsMargin, ClusterMargin.Of([status]).WithSpace == 1));
+        Assert.Equal(counts, status.CountsAsMargin);
     }
 
     private Task WaitForAsync(HealthVerdict verdict) =>

@@ -87,6 +87,28 @@ public sealed class TimeGapTests : IAsyncLifetime
         await AssertKeptAfterAsync(TimeSpan.FromHours(2));
     }
 
+    [Fact]
+    public async Task Jobs_are_selected_by_the_times_that_they_show_while_timestamps_are_ahead()
+    {
+        using WiberClient client = Connect();
+        await PassGapAsync(restarts: false);
+        await client.CreateQueueAsync("mails");
+        _clock.StepWall(days: -10);
+        await WaitAsync(() => _node.Get<ClockSynchronizer>().Status.TimestampsAheadUs > 9 * TimeSpan.MicrosecondsPerDay);
+        await client.StartJobAsync("mails", "older");
+        _clock.Run(_node, TimeSpan.FromMinutes(20));
+        await client.StartJobAsync("mails", "newer");
+
+        async Task<string> FindAsync(JobFilter filter) =>
+            string.Join(' ', (await client.FindJobsAsync("mails", filter)).Jobs.Select(job => job.Preview));
+
+        IReadOnlyList<QueueJob> jobs = (await client.GetJobsAsync("mails")).Jobs;
+        DateTimeOffset between = jobs[1].Since!.Value.AddMinutes(-10);
+        Assert.True(jobs[0].Since < between);
+        Assert.Equal("newer", await FindAsync(new JobFilter { Since = between }));
+        Assert.Equal("older", await FindAsync(new JobFilter { Until = between }));
+    }
+
     private static Task WaitAsync(Func<bool> condition) => TestCluster.WaitUntilAsync(() => Task.FromResult(condition()), "the node's jobs");
 
     private WiberClient Connect() => new(_node.Cluster, LongTimeouts.Client);

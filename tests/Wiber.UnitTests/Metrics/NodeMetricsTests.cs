@@ -1,11 +1,17 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Net;
+using System.Net.Http.Json;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.RegularExpressions;
+using Wiber.Client.Api;
 using Wiber.Node.Metrics;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Peers;
 
 namespace Wiber.UnitTests.Metrics;
 
@@ -175,6 +181,37 @@ public sealed partial class NodeMetricsTests(SingleNode node) : IClassFixture<Si
         Assert.Equal("traced", publish.GetTagItem("messaging.destination.name"));
         Assert.Equal(200, publish.GetTagItem("http.response.status_code"));
         Assert.Contains(spans, span => span.OperationName == "replicate" && span.ParentSpanId == publish.SpanId);
+    }
+
+    [Fact]
+    public async Task A_new_leader_reports_no_lag_until_it_has_probed_the_follower()
+    {
+        using var peer = new FakePeer();
+        var leader = new SingleNode();
+        await leader.InitializeAsync();
+        try
+        {
+            int port = peer.Address.Peers.Port;
+            var learner = new Member(peer.Id, MemberRole.Learner, "127.0.0.1", port, port);
+            await leader.Get<ReplicaLoop>().ChangeMembershipAsync(new MembershipChange.Add(learner), CancellationToken.None);
+            await leader.RestartAsync(keepsData: true);
+
+            async Task<(long? MatchIndex, bool HasLagMetric)> ReadAsync() => (
+                (await leader.Http.GetFromJsonAsync("/v1/nodes", WiberJsonContext.Default.MemberList))!
+                    .Nodes.Single(member => member.Id == peer.Id.Value).MatchIndex,
+                (await leader.Http.GetStringAsync("/metrics")).Contains("follower_lag_entries{", StringComparison.Ordinal));
+
+            Assert.Equal((null, false), await ReadAsync());
+
+            ReplicaStatus status = leader.Get<ReplicaLoop>().Status;
+            var reply = new AppendEntriesReply(status.Term, true, status.LastIndex, LogIndex.Zero, Term.Zero, 0, false);
+            await leader.Get<ReplicaLoop>().BringAsync(new ReplicaEvent.Received(peer.Id, reply));
+            await TestCluster.WaitUntilAsync(async () => await ReadAsync() == ((long)status.LastIndex.Value, true), "the lag");
+        }
+        finally
+        {
+            await leader.DisposeAsync();
+        }
     }
 
     private static string Root([CallerFilePath] string source = "") =>

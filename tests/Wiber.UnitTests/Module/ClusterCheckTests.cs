@@ -123,6 +123,19 @@ public sealed class ClusterCheckTests
     }
 
     [Theory]
+    [InlineData(false, 99, FindingSeverity.Warning)]
+    [InlineData(true, 9, FindingSeverity.Ok)]
+    [InlineData(null, 99, FindingSeverity.Ok)]
+    [InlineData(null, 9, FindingSeverity.Warning)]
+    public void A_node_that_reports_whether_it_counts_as_margin_decides_it(bool? counts, long freeBytes, FindingSeverity severity)
+    {
+        NodeAnswer[] nodes = Three();
+        nodes[2] = nodes[2] with { CountsAsMargin = counts, Disk = new DiskStatus { FreeBytes = freeBytes, ReserveBytes = 10 } };
+
+        Assert.Equal(severity, Assert.Single(Check(nodes), finding => finding.Check == "Margin").Severity);
+    }
+
+    [Theory]
     [InlineData(1, "the cluster can tolerate 1 more node failure")]
     [InlineData(3, "only 2 of 5 voters have disk space for new messages")]
     public void Each_voter_without_space_reduces_the_margin(int full, string margin)
@@ -518,6 +531,7 @@ public sealed class ClusterCheckTests
         Version = node.Version,
         Disk = node.Disk,
         Health = node.Health,
+        CountsAsMargin = node.CountsAsMargin,
         RecoveryWait = node.RecoveryWait,
         LogWriteMs = node.LogWriteMs,
         FailingJobs = node.FailingJobs,
@@ -562,6 +576,8 @@ public sealed class ClusterCheckTests
         public long? DelaysLateMs { get; init; }
 
         public string? Health { get; init; }
+
+        public bool? CountsAsMargin { get; init; }
 
         public string? RecoveryWait { get; init; }
 

@@ -1,3 +1,5 @@
+using System.Text.Json;
+using Wiber.Client.Api;
 using Wiber.Client.Processes;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
@@ -289,6 +291,20 @@ public sealed class SteeringTests
         // Without a leader, what the nodes say is all there is.
         cluster.Up("n1", "follower", 1, commit: 900, applied: 900);
         Assert.Equal([0, 210, 50], cluster.State.Nodes.Select(cluster.State.LagOf));
+    }
+
+    [Theory]
+    [InlineData("""[{"id":"n2","matchIndex":0}]""", null)]
+    [InlineData("""[{"id":"n2","matchIndex":0,"lagBytes":4096}]""", 900L)]
+    [InlineData("""[{"id":"n2","matchIndex":850}]""", 50L)]
+    public void The_entries_that_a_follower_lacks_are_unknown_until_a_new_leader_has_probed_it(string peers, long? missing)
+    {
+        SampleCluster cluster = new SampleCluster().Up("n1", "leader", 1, commit: 900, matches: new() { ["n2"] = 900 });
+        NodeStatus elected = cluster.State.Nodes[0].Status! with { Term = 2, Peers = JsonElement.Parse(peers) };
+
+        cluster.Happen(new MonitorEvent.NodePolled("n1", new NodeProcessState(NodeRunState.Up, null), elected));
+
+        Assert.Equal(missing, cluster.State.Nodes[1].Missing);
     }
 
     private static SampleCluster Know(SampleCluster cluster, params string[] nodes) => cluster.Happen(new MonitorEvent.NodesKnown(
