@@ -51,6 +51,9 @@ public class SingleNode : IAsyncLifetime
 
     internal IClockSource ClockSource { get; init; } = new SystemClockSource();
 
+    /// <summary>Makes this node one of several voters, which must be started concurrently.</summary>
+    internal (NodeConfig[] Nodes, int Own)? Voters { get; init; }
+
     internal LogOptions LogOptions { get; init; } = new();
 
     /// <summary>Records requests to stop and restart, which this node does not carry out.</summary>
@@ -81,20 +84,24 @@ public class SingleNode : IAsyncLifetime
         where method != "HEAD"
         select $"{method} {route.RoutePattern.RawText}";
 
+    private int Own => Voters?.Own ?? 0;
+
     internal T Get<T>()
         where T : notnull => _server!.Services.GetRequiredService<T>();
 
     public async Task InitializeAsync()
     {
         var raft = new RaftOptions { ElectionTimeoutMsMin = 100, ElectionTimeoutMsMax = 200, HeartbeatMs = 20 };
-        NodeConfig address = FreePorts.PickNodes(1)[0];
+        raft = Voters is null ? raft : new RaftOptions();
+        NodeConfig address = Voters?.Nodes[Own] ?? FreePorts.PickNodes(1)[0];
         if (HasAllPorts)
         {
             int[] ports = FreePorts.Pick(3);
             address = address with { KafkaPort = ports[0], LinePort = ports[1], ChatPort = ports[2] };
         }
 
-        var cluster = new ClusterConfig("openapi", Path.Combine(_folder, ClusterConfig.DefaultFileName), "data", raft, [address])
+        NodeConfig[] nodes = Voters?.Nodes ?? [address];
+        var cluster = new ClusterConfig("openapi", Path.Combine(_folder, ClusterConfig.DefaultFileName), "data", raft, nodes)
         {
             Limits = Limits,
             Log = LogOptions,
@@ -124,13 +131,13 @@ public class SingleNode : IAsyncLifetime
         _stopping = new CancellationTokenSource();
         if (!keepsData)
         {
-            Directory.Delete(cluster.Nodes[0].DataDirectory, recursive: true);
-            Directory.CreateDirectory(cluster.Nodes[0].DataDirectory);
+            Directory.Delete(cluster.Nodes[Own].DataDirectory, recursive: true);
+            Directory.CreateDirectory(cluster.Nodes[Own].DataDirectory);
         }
 
         if (backup is not null)
         {
-            await new OfflineWork(cluster, cluster.Nodes[0], NullLoggerFactory.Instance) { PausesSchedules = pausesSchedules }
+            await new OfflineWork(cluster, cluster.Nodes[Own], NullLoggerFactory.Instance) { PausesSchedules = pausesSchedules }
                 .RestoreAsync(backup, RestoreWarnings.Add, CancellationToken.None);
         }
 
@@ -142,7 +149,7 @@ public class SingleNode : IAsyncLifetime
 
     private async Task StartAsync(ClusterConfig cluster)
     {
-        NodeConfig node = cluster.Nodes[0];
+        NodeConfig node = cluster.Nodes[Own];
         Directory.CreateDirectory(node.DataDirectory);
         ILoggerFactory loggers = NullLoggerFactory.Instance;
         _security = NodeSecurity.Load(cluster, node, NullLogger.Instance);
