@@ -17,7 +17,9 @@ internal sealed class PowerCutDrill(World world, List<SimulatedNode> members, Fa
     {
         SimulatedNode leader = AwaitCommit(members);
         IReadOnlyList<NodeId> voters = leader.Core.Membership.Voters;
-        List<SimulatedNode> unrepaired = members.FindAll(node => !node.HasCountedRepair);
+
+        // The restart can find a bit that another fault flipped earlier.
+        List<SimulatedNode> unrepaired = members.FindAll(node => !node.HasCountedRepair && !node.IsRotten);
 
         // Some disks finish the write, so that it can be committed although it is torn elsewhere.
         members.ForEach(node => node.TearsNextWrite = world.Random.Next(3) > 0);
