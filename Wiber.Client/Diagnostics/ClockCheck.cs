@@ -53,8 +53,9 @@ internal sealed class ClockCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 "Clock",
                 cluster.Name,
                 $"new messages are stamped {Quantity.RoughTime(aheadMs)} ahead of the clock until "
-                    + $"{DateTimeOffset.UtcNow.AddMilliseconds(aheadMs * CatchUpFactor):yyyy-MM-dd HH:mm} UTC, because a clock was ahead earlier",
-                $"If the clocks are correct now, run `{advice.RewindTimestamps}`. "
+                    + $"{DateTimeOffset.UtcNow.AddMilliseconds(aheadMs * CatchUpFactor):yyyy-MM-dd HH:mm} UTC, "
+                    + "because a clock was ahead earlier, or is behind now",
+                $"Check the date on the nodes. If it is correct, run `{advice.RewindTimestamps}`. "
                     + "Until then, reads by time are off, and backoffs take 11% longer. "
                     + "Delayed messages that were published while the clock was ahead are late: cancel them, and publish them again.");
         }

@@ -10,8 +10,8 @@ namespace Wiber.PowerShell.Time;
 /// their offsets, order and timestamps. The cmdlet returns how far the timestamps were ahead, and requires the admin role.
 /// </remarks>
 /// <example>
-/// <code>Reset-WiberTimestamp</code>
-/// Shows the cluster's time, and rewinds timestamps to it after a confirmation.
+/// <code>Reset-WiberTimestamp -WhatIf</code>
+/// Shows the date to which timestamps would be rewound.
 /// </example>
 /// <example>
 /// <code>(Reset-WiberTimestamp -Confirm:$false).TotalDays</code>

@@ -112,9 +112,9 @@ public sealed class ClockTests
         await StartWithRightClocksAsync(cluster);
         DateTimeOffset before = DateTimeOffset.UtcNow.AddSeconds(-1);
 
-        Assert.Equal(10, (await client.RewindTimestampsAsync(default)).TotalDays, tolerance: 0.1);
+        Assert.Equal("rewound timestamps by 9d 23h", await RewindAsync(cluster));
 
-        Assert.Equal(TimeSpan.Zero, await client.RewindTimestampsAsync(default));
+        Assert.Equal("timestamps are not ahead", await RewindAsync(cluster));
         await StopAllAsync(cluster);
         await StartWithRightClocksAsync(cluster);
         PublishAnswer current = await client.PublishAsync("kept", OutgoingMessage.Text("current"));
@@ -172,6 +172,14 @@ public sealed class ClockTests
             async () => (await cluster.Client.GetTimeAsync(oldLeader)).Reign > before.Reign, "the old leader's clock to follow");
         await ClusterClocks.WaitForOneReignAsync(cluster);
         Assert.True((await cluster.Client.GetTimeAsync(oldLeader)).SyncAttempts > before.SyncAttempts);
+    }
+
+    private static async Task<string> RewindAsync(TestCluster cluster)
+    {
+        string[] arguments = ["time", "rewind", "--yes", "--timeout", "60", "--config", cluster.Address("n1").ClientUri.ToString()];
+        (_, string output, string errors) =
+            await ProgramRun.OfAsync(ProgramRun.Locate("Wiber.Tui", "wiber"), arguments, input: null, TimeSpan.FromMinutes(2));
+        return $"{output}{errors}".Trim();
     }
 
     private static Task StopAllAsync(TestCluster cluster) =>

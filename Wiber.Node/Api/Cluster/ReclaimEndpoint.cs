@@ -29,5 +29,5 @@ internal sealed class ReclaimEndpoint(MessageBroker broker, Leadership leadershi
     }
 
     private Timestamp FindExpired(long ageMs) =>
-        new(broker.Rewinds.ToLog((expiryClock.Read(ageMs).TimeUs ?? 0) - (ageMs * 1_000)));
+        new(broker.Rewinds.ToExpired((expiryClock.Read(ageMs).TimeUs ?? 0) - (ageMs * 1_000)));
 }

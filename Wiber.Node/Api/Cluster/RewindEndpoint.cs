@@ -1,3 +1,4 @@
+using Wiber.Client.Text;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
@@ -6,12 +7,14 @@ using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Cluster;
 
 /// <summary><c>POST /v1/time/rewind</c>: commits a <see cref="RewindTime"/> if timestamps are ahead of cluster time.</summary>
 internal sealed class RewindEndpoint(
-    MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate, ClockSynchronizer clocks)
+    NodeId self, MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate, ClockSynchronizer clocks,
+    ILogger logger)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -34,6 +37,7 @@ internal sealed class RewindEndpoint(
             }
 
             await proposer.ProposeAsync(new RewindTime(clocks.Clock.Read().TimeUs), context.Request);
+            logger.LogWarning("[{Node}] CLOCK: rewound timestamps by {Lead}", self, Quantity.RoughTime(aheadUs / 1_000));
         }
 
         await JsonAnswer.WriteAsync(context.Response, json =>

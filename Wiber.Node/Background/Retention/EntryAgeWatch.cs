@@ -60,7 +60,7 @@ internal sealed class EntryAgeWatch : IJob
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         long nowUs = Clock.Read().RunningUs;
-        long aheadUs = _broker.Rewinds.ToLog(_clusterTime().TimeUs + AheadUsMin);
+        long aheadUs = _broker.Rewinds.ToExpired(_clusterTime().TimeUs + AheadUsMin);
         if (_times.LatestUs > aheadUs && TimeOf(_broker.AppliedIndex) is { } latestUs && latestUs > aheadUs)
         {
             _ages.Note(latestUs, nowUs);

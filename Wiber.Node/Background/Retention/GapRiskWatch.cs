@@ -23,8 +23,8 @@ internal sealed class GapRiskWatch(MessageBroker broker, ExpiryClock clock, Func
     }
 
     private PostponedRange? FindPostponed(long ageMs) => ageMs > 0 && clock.Read(ageMs) is { TimeUs: { } nowUs, GapsUs: > 0 and var gapsUs }
-        ? new PostponedRange(ToLog(nowUs - (ageMs * 1_000)), ToLog(nowUs + gapsUs - (ageMs * 1_000)))
+        ? new PostponedRange(ToExpired(nowUs - (ageMs * 1_000)), ToExpired(nowUs + gapsUs - (ageMs * 1_000)))
         : null;
 
-    private Timestamp ToLog(long us) => new(broker.Rewinds.ToLog(us));
+    private Timestamp ToExpired(long us) => new(broker.Rewinds.ToExpired(us));
 }

@@ -53,6 +53,20 @@ internal readonly struct TimeRewinds(ImmutableArray<TimeRewind> all)
         return clusterUs;
     }
 
+    /// <summary>
+    /// Returns the log time up to which entries are at least as old as a cluster time. A rewind counts only after the timestamps
+    /// before it have passed, because they may have been right, and the clocks wrong.
+    /// </summary>
+    public long ToExpired(long clusterUs)
+    {
+        for (int i = All.Length - 1; i >= 0; i--)
+        {
+            clusterUs += clusterUs >= All[i].ToUs + All[i].ByUs ? All[i].ByUs : 0;
+        }
+
+        return clusterUs;
+    }
+
     /// <summary>Adds the rewind of an entry's log time to a cluster time, if the entry is ahead of it.</summary>
     public TimeRewinds Add(long logUs, long toUs) =>
         ToCluster(logUs) - toUs is > 0 and var byUs && All.Length < CountMax ? new(All.Add(new TimeRewind(toUs, byUs))) : this;

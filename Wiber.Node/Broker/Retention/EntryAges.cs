@@ -60,7 +60,7 @@ internal sealed class EntryAges
         long ageUs = ageMs * UsPerMs;
         int younger = _seen.FindIndex(each => nowUs - each.SeenUs < ageUs);
         int last = (younger < 0 ? _seen.Count : younger) - 1;
-        return Math.Max(last < 0 ? long.MinValue : _seen[last].TimestampUs, rewinds.ToLog(clockUs - ageUs ?? long.MinValue));
+        return Math.Max(last < 0 ? long.MinValue : _seen[last].TimestampUs, rewinds.ToExpired(clockUs - ageUs ?? long.MinValue));
     }
 
     /// <summary>Forgets what is of no use any more, for no entry is left that is so old.</summary>

@@ -58,10 +58,14 @@ internal sealed partial class MessageBroker
             return [];
         }
 
+        // A message that was ahead at a rewind counts as written then, whatever its timestamp.
+        TimeRewinds rewinds = Rewinds;
+        long earliestUs = rewinds.All.Where(each => each.ToUs < timestampUs).Max(each => (long?)each.ToUs + 1) ?? long.MinValue;
+        long FindStart(long leadUs) => _reader.FindOffsetByTime(state!, rewinds.ToLog(Math.Max(earliestUs, timestampUs - leadUs)));
+
         TimestampLead lead = state!.TimestampLead;
-        long start = _reader.FindOffsetByTime(state, Rewinds.ToLog(timestampUs - PartitionState.TimestampLeadUsMin));
-        long leadStart =
-            lead.Us == 0 ? 0 : Math.Max(lead.From, _reader.FindOffsetByTime(state, Rewinds.ToLog(timestampUs - lead.Us)));
+        long start = FindStart(PartitionState.TimestampLeadUsMin);
+        long leadStart = lead.Us == 0 ? 0 : Math.Max(lead.From, FindStart(lead.Us));
         return [(leadStart, Math.Min(lead.To, start)), (start, long.MaxValue)];
     }
 }

@@ -1,6 +1,7 @@
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Simulation.StateStore;
 
@@ -55,11 +56,18 @@ public sealed class RewindTests
         var read = new TopicRead { Topic = "t", MessagesMax = 1, BytesMax = 1 };
 
         Assert.Equal(offset, _broker.FindByTime("t", 0, sinceUs)[0]);
+        Assert.Equal(sinceUs > 3_000_000 ? 2 : 0, _broker.FindSearchRanges("t", 0, sinceUs)[^1].From);
         Assert.Equal(
             offset, _broker.Read(read with { Filter = new() { FromUs = sinceUs } }, TopicCursor.Start).Messages[0].Offset);
         Assert.Equal(
             offset - 1, _broker.ReadLast(read with { Filter = new() { UntilUs = sinceUs } }, LogPlace.End).Messages[0].Offset);
     }
+
+    [Theory]
+    [InlineData(5_000_000, 5_000_000)]
+    [InlineData(3_000_000 + Ahead, 3_000_000 + Ahead + Ahead)]
+    public void Retention_trusts_a_rewind_only_after_the_earlier_timestamps_have_passed(long clockUs, long expiredUs) =>
+        Assert.Equal(expiredUs, new EntryAges([]).FindExpired(ageMs: 0, clockUs, nowUs: 0, _broker.Rewinds));
 
     [Fact]
     public void The_conversions_agree_for_any_sequence_of_rewinds()
