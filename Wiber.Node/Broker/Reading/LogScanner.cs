@@ -1,6 +1,5 @@
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;

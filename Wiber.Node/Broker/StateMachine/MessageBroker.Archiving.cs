@@ -1,5 +1,6 @@
 using Wiber.Client.Backups;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;

@@ -1,10 +1,9 @@
-using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 
-namespace Wiber.Node.Broker.Archiving;
+namespace Wiber.Node.Broker.Reading;
 
 /// <summary>Finds the retained offsets of archived entries that are in no block. It reads only the files' indexes.</summary>
 internal sealed class ArchiveAudit(ILogReader log, ArchiveView archive)
