@@ -73,9 +73,14 @@ internal sealed partial class QueueModel
     private void CheckRuns(LogIndex index)
     {
         _runMembers.RemoveAll(member => topics.Find(member.Job.Id.Partition.Topic) is null);
+
+        // An entry that ends more members than its budget leaves the rest to later entries, and they stay unfinished until then.
+        bool hasPostponed = Groups.ReadRuns(runs => runs.Table.HasUpkeep(long.MinValue));
         foreach (Member member in _runMembers)
         {
-            member.Outcome = OutcomeOf(member);
+            bool isPostponed = hasPostponed && member.Outcome == RunOutcome.Unfinished
+                && Groups.ReadRuns(runs => runs.FindMember(Name, member.Current.Id)?.Outcome) == RunOutcome.Unfinished;
+            member.Outcome = isPostponed ? RunOutcome.Unfinished : OutcomeOf(member);
         }
 
         foreach (Member parent in _runMembers.FindAll(member => member.Children.Count > 0))
