@@ -105,7 +105,8 @@ static void ResolveReferences(Assembly assembly)
     }
 }
 
-static string Describe(Activity span) => $"{span.OperationName}: {span.TagObjects.Count()} tags";
+static string Describe(Activity span) =>
+    $"{span.OperationName}: {span.TagObjects.Count(tag => tag.Key.StartsWith("messaging.", StringComparison.Ordinal))} tags";
 
 static void Expect<T>(T expected, T actual)
 {
