@@ -310,7 +310,7 @@ Describe 'Binding' {
             $ofTopic = '\w+-WiberTopic'
 
             # These cmdlets have no selector, and take only the object's Config.
-            $ofCluster = '\w+-Wiber(Cluster|Backup)'
+            $ofCluster = '\w+-Wiber(Cluster|Backup|Timestamp)'
             $pairs = @(
                 @($job, $ofJob), @(($job | ConvertTo-Csv | ConvertFrom-Csv), $ofJob), @(($job | Select-Object Topic, Queue, Id), 'none'),
                 @((Get-WiberMessage jobs -Last 1), $ofMessage), @((Get-WiberDeadLetter jobs.dead)[0], $ofMessage),
