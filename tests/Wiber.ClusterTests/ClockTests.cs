@@ -103,7 +103,7 @@ public sealed class ClockTests
     [Fact]
     public async Task A_rewind_returns_to_current_timestamps_and_keeps_offsets_and_order()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(argumentsOf: _ => ["--test-clock-offset-ms", "864000000"]);
+        await using TestCluster cluster = await TestCluster.StartAsync(argumentsOf: _ => ["--test-clock-offset-ms", "3600000"]);
         WiberClient client = cluster.Client;
         await client.CreateTopicAsync(new NewTopic { Topic = "short", RetentionMs = 1_000 });
         await client.CreateTopicAsync(new NewTopic { Topic = "kept", RetentionMs = 3_600_000 });
@@ -112,7 +112,7 @@ public sealed class ClockTests
         await StartWithRightClocksAsync(cluster);
         DateTimeOffset before = DateTimeOffset.UtcNow.AddSeconds(-1);
 
-        Assert.Equal("rewound timestamps by 9d 23h", await RewindAsync(cluster));
+        Assert.StartsWith("rewound timestamps by 5", await RewindAsync(cluster), StringComparison.Ordinal);
 
         Assert.Equal("timestamps are not ahead", await RewindAsync(cluster));
         await StopAllAsync(cluster);

@@ -42,7 +42,8 @@ internal sealed class BackupSource(
                 + "or retry later");
         }
 
-        if (!allowsCorruption && archive.View.NeedsAudit && broker.FindGaps() is [_, ..])
+        if (!allowsCorruption && archive.View is { NeedsAudit: true } view && broker.AppliedIndex >= view.Marks.OmittedAt
+            && broker.FindGaps() is [_, ..])
         {
             throw new BackupException(
                 $"node {identity.Node} cannot create a backup yet: its archive lacks messages; back up another node");

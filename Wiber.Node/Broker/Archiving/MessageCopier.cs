@@ -112,7 +112,10 @@ internal sealed class MessageCopier(ILogReader log, BlockSink sink, long bytesMa
         var cursor = new PartitionCursor(partition, partition.StartAtFirst());
         cursor.SkipTo(_position.After.Next);
         using var memory = new RentedMemory();
-        var scanner = new LogScanner(log, [cursor], LogIndex.Min(through, cursor.Bounds.LastIndex), ReadBytes, memory.Take);
+        var scanner = new LogScanner(log, [cursor], LogIndex.Min(through, cursor.Bounds.LastIndex), ReadBytes, memory.Take)
+        {
+            IsForCopy = true,
+        };
         while (!IsFull && scanner.MoveNext())
         {
             _blocks.Add(partition.ArchiveKey, ToArchived(scanner.Entry, scanner.OpenBatch(), scanner.Messages), blockBytes);

@@ -32,7 +32,7 @@ internal sealed class MissingRange(ILogReader log, LogIndex after, LogIndex thro
     {
         var cursor = new PartitionCursor(partition, partition.StartAtFirst());
         cursor.SkipTo(LogIndex.Max(through, log.PreviousIndex).Next);
-        var scanner = new LogScanner(log, [cursor], cursor.Bounds.LastIndex, ReadBytes);
+        var scanner = new LogScanner(log, [cursor], cursor.Bounds.LastIndex, ReadBytes) { IsForCopy = true };
         try
         {
             return scanner.MoveNext() ? scanner.Messages.BaseOffset : null;

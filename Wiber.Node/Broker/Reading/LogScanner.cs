@@ -80,6 +80,12 @@ internal sealed class LogScanner
     /// <summary>Whether archive blocks always come from the cache, because the next small read is likely to need the same one.</summary>
     public bool CachesBlocks { private get; init; }
 
+    /// <summary>
+    /// Whether the scan omits the audit, which a state that lags the archive can fail. A restored leader has such a state until
+    /// it has supplied its followers. The node that stores a copy audits it.
+    /// </summary>
+    public bool IsForCopy { private get; init; }
+
     /// <summary>The scan ended before its end, because what it was about to read was removed.</summary>
     public bool IsCutShort { get; private set; }
 
@@ -134,8 +140,8 @@ internal sealed class LogScanner
         return true;
     }
 
-    /// <summary>Until the node has audited the whole archive, each scan audits its own partitions.</summary>
-    private ArchiveView Audit(ArchiveView archive) => archive.NeedsAudit
+    /// <summary>Until the node has audited the whole archive, each read audits its own partitions.</summary>
+    private ArchiveView Audit(ArchiveView archive) => archive.NeedsAudit && !IsForCopy
         ? archive with { Gaps = [.. _cursors.SelectMany(cursor => new ArchiveAudit(_log, archive).FindIn(cursor.Partition))] }
         : archive;
 
