@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json.Nodes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
@@ -112,9 +113,9 @@ public sealed class ClockTests
         await StartWithRightClocksAsync(cluster);
         DateTimeOffset before = DateTimeOffset.UtcNow.AddSeconds(-1);
 
-        Assert.StartsWith("rewound timestamps by 5", await RewindAsync(cluster), StringComparison.Ordinal);
+        Assert.InRange((await RewindAsync(cluster)).TotalMinutes, 50, 61);
 
-        Assert.Equal("timestamps are not ahead", await RewindAsync(cluster));
+        Assert.Equal(TimeSpan.Zero, await RewindAsync(cluster));
         await StopAllAsync(cluster);
         await StartWithRightClocksAsync(cluster);
         PublishAnswer current = await client.PublishAsync("kept", OutgoingMessage.Text("current"));
@@ -174,12 +175,21 @@ public sealed class ClockTests
         Assert.True((await cluster.Client.GetTimeAsync(oldLeader)).SyncAttempts > before.SyncAttempts);
     }
 
-    private static async Task<string> RewindAsync(TestCluster cluster)
+    /// <summary>Returns how far timestamps were ahead. A node rejects the request until it has measured the clocks.</summary>
+    private static async Task<TimeSpan> RewindAsync(TestCluster cluster)
     {
-        string[] arguments = ["time", "rewind", "--yes", "--timeout", "60", "--config", cluster.Address("n1").ClientUri.ToString()];
-        (_, string output, string errors) =
-            await ProgramRun.OfAsync(ProgramRun.Locate("Wiber.Tui", "wiber"), arguments, input: null, TimeSpan.FromMinutes(2));
-        return $"{output}{errors}".Trim();
+        using HttpClient http = cluster.CreateHttpClient(followsRedirects: false);
+        long? rewoundUs = null;
+        await TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                var uri = new Uri(cluster.Address(await cluster.WaitForLeaderAsync()).ClientUri, "/v1/time/rewind");
+                using HttpResponseMessage response = await http.PostAsync(uri, content: null);
+                rewoundUs = (long?)JsonNode.Parse(await response.Content.ReadAsStringAsync())?["rewoundUs"];
+                return rewoundUs is not null;
+            },
+            "a rewind");
+        return TimeSpan.FromMicroseconds(rewoundUs!.Value);
     }
 
     private static Task StopAllAsync(TestCluster cluster) =>
