@@ -31,8 +31,10 @@ public sealed partial class WiberClient
         catch (WiberApiException error) when (error is { Code: "unknown_path", Status: (int)HttpStatusCode.NotFound })
         {
             throw new WiberApiException(
-                error.Code, error.Status,
-                    "a node runs an older release that cannot rewind timestamps; upgrade all nodes, then retry", error);
+                error.Code,
+                error.Status,
+                "a node runs an older release that cannot rewind timestamps; upgrade all nodes, then retry",
+                error);
         }
     }
 }
