@@ -91,9 +91,9 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
         var identity = new BrokerStoreIdentity(cluster.Name, node.Id);
         using SqliteBrokerStore store = SqliteBrokerStore.Open(
             Path.Combine(node.DataDirectory, StorageLayout.Broker), identity, log.LastIndex, loggers.CreateLogger(node.Id));
-        BrokerState state = store.Load();
-        using BackupContent content = BackupContent.Take(
-            log, archive, store, identity, null, ClusterFeature.Archive.IsIn(state.ClusterVersion) ? state.Trim : null);
+        var broker = new MessageBroker(store, new StoreLogReader(log, archive));
+        BackupContent.RequireNoGaps(broker, archive.View, identity);
+        using BackupContent content = BackupContent.Take(log, archive, store, identity, null, broker.HasArchive ? broker.Trim : null);
         BackupSummary summary = await BackupWriter.WriteFileAsync(content, target, cancellationToken);
         LastBackup.Record(node.DataDirectory, loggers.CreateLogger(node.Id));
         return summary;

@@ -175,6 +175,7 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
 
             while (isCurrent && _nextSlot < file.Blocks.Length && IsIntact(file, _nextSlot, reopened))
             {
+                parts.Broker.Audit(new BlockLocation(file, _nextSlot));
                 bytes += file.Blocks[_nextSlot++].StoredBytes;
                 if (bytes >= parts.Options.ScrubBytes)
                 {

@@ -14,6 +14,7 @@ internal sealed class GapRepair(ArchiverParts parts, RangeRewriter rewriter)
     private readonly Backoff _backoff = new(parts.Options.BackoffMs);
     private int _failures;
     private bool _hasFetched;
+    private bool _hasNewGap;
 
     /// <summary>For any thread.</summary>
     public IEnumerable<LostOffsets> MissingOffsets => parts.Archive.View.Gaps
@@ -23,11 +24,16 @@ internal sealed class GapRepair(ArchiverParts parts, RangeRewriter rewriter)
     public bool Run(long nowMs)
     {
         ArchiveView view = parts.Archive.View;
-        bool isStale = view.NeedsAudit || MissingOffsets.Count() < view.Gaps.Length;
+        foreach (ArchiveFile file in view.Files)
+        {
+            _hasNewGap |= file.Gaps.TakeNew();
+        }
+
+        bool isStale = view.NeedsAudit || _hasNewGap || MissingOffsets.Count() < view.Gaps.Length;
         if (isStale && parts.Broker.AppliedIndex >= view.Through && view.Through >= parts.Log.PreviousIndex
             && !view.Files.Any(file => file.IsLost))
         {
-            ArchiveGap[] found = parts.Broker.FindGaps();
+            ArchiveGap[] found = parts.Broker.FindGaps(readsBlocks: _hasFetched);
             if (_hasFetched && found.SequenceEqual(view.Gaps))
             {
                 // The node that supplied the range lacks the same messages, and has not noticed yet.
@@ -35,7 +41,7 @@ internal sealed class GapRepair(ArchiverParts parts, RangeRewriter rewriter)
             }
 
             parts.Archive.SetGaps(found);
-            (view, _hasFetched) = (parts.Archive.View, false);
+            (view, _hasFetched, _hasNewGap) = (parts.Archive.View, false, false);
         }
 
         if (view.Gaps.IsEmpty || !_backoff.IsDue(nowMs))

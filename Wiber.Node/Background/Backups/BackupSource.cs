@@ -42,11 +42,9 @@ internal sealed class BackupSource(
                 + "or retry later");
         }
 
-        if (!allowsCorruption && archive.View is { NeedsAudit: true } view && broker.AppliedIndex >= view.Marks.OmittedAt
-            && broker.FindGaps() is [_, ..])
+        if (!allowsCorruption)
         {
-            throw new BackupException(
-                $"node {identity.Node} cannot create a backup yet: its archive lacks messages; back up another node");
+            BackupContent.RequireNoGaps(broker, archive.View, identity);
         }
 
         // What retention removes at this moment was asked for before the hold.
@@ -168,6 +166,17 @@ internal sealed class BackupContent : IDisposable
             state?.Dispose();
             pin.Dispose();
             throw;
+        }
+    }
+
+    /// <summary>Audits the whole archive, unless the state lags it and so cannot tell a gap from a later removal.</summary>
+    /// <exception cref="BackupException">The archive lacks messages.</exception>
+    public static void RequireNoGaps(MessageBroker broker, ArchiveView archive, BrokerStoreIdentity identity)
+    {
+        if (broker.AppliedIndex >= archive.Marks.OmittedAt && broker.FindGaps(readsBlocks: true) is [_, ..])
+        {
+            throw new BackupException(
+                $"node {identity.Node} cannot create a backup now: its archive lacks messages; {CorruptionRemedy}");
         }
     }
 

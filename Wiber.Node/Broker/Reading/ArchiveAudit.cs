@@ -5,9 +5,39 @@ using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Broker.Reading;
 
-/// <summary>Finds the retained offsets of archived entries that are in no block. It reads only the files' indexes.</summary>
+/// <summary>
+/// Finds the retained offsets that the archive lacks. The files' indexes show the gaps between blocks. A merge can have put both
+/// sides of a gap into one block, so each block that omits offsets is audited when it is first read.
+/// </summary>
 internal sealed class ArchiveAudit(ILogReader log, ArchiveView archive)
 {
+    /// <summary>Finds the gaps between the entries of a block. It reads the block only if that was not audited yet.</summary>
+    public static ArchiveGap[] FindInBlock(
+        PartitionState partition, BlockLocation location, Func<IReadOnlyList<ArchivedEntry>> read)
+    {
+        ArchiveBlock block = location.Block;
+        ArchiveGap[]? known = location.File.Gaps[location.Slot];
+        if (known is [] || block.MessageCount == block.EndOffset - block.FirstOffset)
+        {
+            return [];
+        }
+
+        // A removal is final, but an offset that is not retained yet will be.
+        bool isApplied = partition.Bounds.LastIndex >= block.LastIndex;
+        ArchiveGap[] gaps =
+        [
+            .. (known ?? ListOmitted(block.Partition, read()))
+                .Where(gap => partition.CountRetained(gap.FirstOffset, gap.EndOffset) > 0),
+        ];
+        if (isApplied)
+        {
+            location.File.Gaps[location.Slot] = gaps;
+        }
+
+        return gaps;
+    }
+
+    /// <summary>Finds the gaps between blocks, and those inside the audited blocks. It reads no block.</summary>
     public IEnumerable<ArchiveGap> FindIn(PartitionState partition)
     {
         ArchivedPartition key = partition.ArchiveKey;
@@ -24,11 +54,12 @@ internal sealed class ArchiveAudit(ILogReader log, ArchiveView archive)
                     yield return new ArchiveGap(key, next, block.FirstOffset, after, block.FirstIndex.Previous);
                 }
 
-                // A merge can have put both sides of a gap into one block.
-                if (partition.CountRetained(block.FirstOffset, block.EndOffset) > block.MessageCount)
+                foreach (ArchiveGap gap in file.Gaps[slot] ?? [])
                 {
-                    yield return new ArchiveGap(
-                        key, block.FirstOffset, block.EndOffset, block.FirstIndex.Previous, block.LastIndex);
+                    if (partition.CountRetained(gap.FirstOffset, gap.EndOffset) > 0)
+                    {
+                        yield return gap;
+                    }
                 }
 
                 (after, next) = (block.LastIndex, block.EndOffset);
@@ -40,6 +71,11 @@ internal sealed class ArchiveAudit(ILogReader log, ArchiveView archive)
             yield return new ArchiveGap(key, next, end, after, archive.Through);
         }
     }
+
+    private static IEnumerable<ArchiveGap> ListOmitted(ArchivedPartition key, IReadOnlyList<ArchivedEntry> entries) => entries
+        .Zip(entries.Skip(1), (before, after) => new ArchiveGap(
+            key, before.EndOffset, after.BaseOffset, before.Entry.Index, after.Entry.Index.Previous))
+        .Where(gap => gap.FirstOffset < gap.EndOffset);
 
     /// <summary>The offset after the partition's last archived entry; null if it cannot be read now.</summary>
     private long? FindArchivedEnd(PartitionState partition)

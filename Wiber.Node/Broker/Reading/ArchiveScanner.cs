@@ -17,6 +17,9 @@ internal sealed class ArchiveScanner(
     private readonly PriorityQueue<Lane, LogIndex> _lanes = new();
     private Lane? _current;
 
+    /// <inheritdoc cref="LogScanner.IsForCopy"/>
+    public bool SkipsAudit { private get; init; }
+
     /// <summary>The cursor that wants <see cref="Entry"/>.</summary>
     public PartitionCursor Cursor => _current!.Cursor;
 
@@ -46,7 +49,7 @@ internal sealed class ArchiveScanner(
 
             if (skip?.Invoke(_current.Cursor) is not true)
             {
-                _current.Load(Read(location, _current.Cursor), location.Block.LastIndex);
+                _current.Load(Read(location, _current), location.Block.LastIndex);
             }
 
             Enqueue(_current);
@@ -55,11 +58,21 @@ internal sealed class ArchiveScanner(
         return false;
     }
 
-    private IReadOnlyList<ArchivedEntry> Read(BlockLocation location, PartitionCursor cursor)
+    private IReadOnlyList<ArchivedEntry> Read(BlockLocation location, Lane lane)
     {
+        PartitionCursor cursor = lane.Cursor;
         try
         {
-            return read(location);
+            IReadOnlyList<ArchivedEntry> entries = read(location);
+            foreach (ArchiveGap gap in SkipsAudit ? [] : ArchiveAudit.FindInBlock(cursor.Partition, location, () => entries))
+            {
+                if (gap.Affects(lane.NextBlockFrom, LogIndex.Min(last, cursor.Bounds.LastIndex), cursor.Next))
+                {
+                    throw ArchiveView.Missing(gap.After, gap.Through);
+                }
+            }
+
+            return entries;
         }
         catch (ArchiveCorruptException)
         {

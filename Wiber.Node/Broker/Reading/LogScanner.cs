@@ -81,8 +81,8 @@ internal sealed class LogScanner
     public bool CachesBlocks { private get; init; }
 
     /// <summary>
-    /// Whether the scan omits the audit, which a state that lags the archive can fail. A restored leader has such a state until
-    /// it has supplied its followers. The node that stores a copy audits it.
+    /// Whether the scan skips the audit while the state may lag the archive, and so may fail it. A restored leader has such a state
+    /// until it has supplied its followers. The node that stores the copy audits it.
     /// </summary>
     public bool IsForCopy { private get; init; }
 
@@ -133,7 +133,10 @@ internal sealed class LogScanner
             }
 
             _archived ??= new ArchiveScanner(
-                Audit(archive), LogIndex.Min(_archivedThrough, _last), block => ReadBlock(archive, block), _skip);
+                Audit(archive), LogIndex.Min(_archivedThrough, _last), block => ReadBlock(archive, block), _skip)
+            {
+                SkipsAudit = IsForCopy && archive.NeedsAudit,
+            };
             _archived.Add(cursor);
         }
 

@@ -96,9 +96,40 @@ internal sealed partial class MessageBroker
     /// <summary>
     /// Compares the archive with the state, which must have applied its entries and the removals that it reflects.
     /// </summary>
-    public ArchiveGap[] FindGaps() =>
-        [.. _state.Topics.ToArray().SelectMany(topic => topic.Partitions)
-            .SelectMany(new ArchiveAudit(_log, _log.Archive).FindIn)];
+    /// <param name="readsBlocks">Whether to audit the blocks that no read has audited yet.</param>
+    public ArchiveGap[] FindGaps(bool readsBlocks)
+    {
+        ArchiveView archive = _log.Archive;
+        foreach (ArchiveFile file in readsBlocks ? archive.Files : [])
+        {
+            for (int slot = 0; slot < file.Blocks.Length; slot++)
+            {
+                Audit(new BlockLocation(file, slot));
+            }
+        }
+
+        return [.. _state.Topics.ToArray().SelectMany(topic => topic.Partitions).SelectMany(new ArchiveAudit(_log, archive).FindIn)];
+    }
+
+    /// <summary>Records the gaps inside a block in its file.</summary>
+    public void Audit(BlockLocation location)
+    {
+        AppliedState state = _state;
+        ArchivedPartition key = location.Block.Partition;
+        try
+        {
+            if (state.Applied.Index >= _log.Archive.Marks.OmittedAt
+                && state.Topics.Find(key.Topic)?.FindPartition(key.Partition) is { } partition)
+            {
+                using var memory = new RentedMemory();
+                ArchiveAudit.FindInBlock(partition, location, () => location.File.ReadEntries(location.Slot, memory.Take));
+            }
+        }
+        catch (Exception exception) when (exception is ArchiveCorruptException or ObjectDisposedException)
+        {
+            // The file has recorded its corruption, or was replaced by a copy, which audits what it reads.
+        }
+    }
 
     /// <summary>The last entry whose effects a read can have seen. It waits for an entry that is being applied.</summary>
     public LogIndex FindVisibleIndex()

@@ -33,6 +33,7 @@ internal sealed class ArchiveFile : IDisposable
         FullName = $"{disk.Root}/{listed.Path}";
         _file = file;
         _blocks = blocks;
+        Gaps = new BlockGaps(blocks.Length);
         _positions = new long[blocks.Length + 1];
         for (int slot = 0; slot < blocks.Length; slot++)
         {
@@ -45,6 +46,8 @@ internal sealed class ArchiveFile : IDisposable
     public string FullName { get; }
 
     public ReadOnlySpan<ArchiveBlock> Blocks => _blocks;
+
+    public BlockGaps Gaps { get; }
 
     /// <summary>The file is missing or its index is corrupt or unreadable, so it is unknown which partitions it held.</summary>
     public bool IsLost => _file is null;

@@ -19,7 +19,7 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
     /// </summary>
     public ImmutableArray<ArchiveGap> Gaps { get; init; } = [];
 
-    /// <summary>Whether <see cref="Gaps"/> may be incomplete: after a start or a fetch, until the next audit.</summary>
+    /// <summary>Whether the files' indexes await the audit, as after a start or a fetch. Until then, the state may lag.</summary>
     public bool NeedsAudit { get; init; }
 
     /// <summary>Whether nothing up to <see cref="Through"/> is known to be missing or corrupt.</summary>
@@ -67,8 +67,7 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
         BlockLocation? found = FindBlock(partition, from, to, offset);
         foreach (ArchiveGap gap in Gaps)
         {
-            if (gap.Partition == partition && offset < gap.EndOffset && from <= gap.Through && to > gap.After
-                && !(found?.Block.EndOffset <= gap.FirstOffset))
+            if (gap.Partition == partition && gap.Affects(from, to, offset) && !(found?.Block.EndOffset <= gap.FirstOffset))
             {
                 throw Missing(gap.After, gap.Through);
             }
@@ -91,7 +90,7 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
         return low;
     }
 
-    private static ArchiveCorruptException Missing(LogIndex after, LogIndex through) => new(
+    public static ArchiveCorruptException Missing(LogIndex after, LogIndex through) => new(
         $"log entries {after.Next} to {through} are missing from the archive, which stores this node's older messages; "
         + "the node fetches them from other nodes");
 
@@ -111,10 +110,6 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
         return to <= Through ? null : throw Missing(Through, to);
     }
 }
-
-/// <summary>Offsets of a partition that no block has, although some are live, and the log entries that had them.</summary>
-internal readonly record struct ArchiveGap(
-    ArchivedPartition Partition, long FirstOffset, long EndOffset, LogIndex After, LogIndex Through);
 
 /// <summary>A block in a file.</summary>
 internal readonly record struct BlockLocation(ArchiveFile File, int Slot)

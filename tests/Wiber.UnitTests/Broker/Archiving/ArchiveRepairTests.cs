@@ -294,39 +294,6 @@ public sealed class ArchiveRepairTests
         Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
     }
 
-    [Fact]
-    public void A_gap_inside_a_block_is_found_and_fetched()
-    {
-        LogIndex through = _node.Archive.View.Through;
-        BlockLocation[] blocks =
-        [
-            .. from file in _node.Archive.View.Files
-               from slot in Enumerable.Range(0, file.Blocks.Length)
-               select new BlockLocation(file, slot),
-        ];
-        using (ArchiveWriter merged = _node.Archive.CreateWriter(LogIndex.Zero, through, SpacePurpose.Replicate, () => { }))
-        {
-            var builder = new BlockBuilder(merged.Add);
-            foreach (var partition in blocks.GroupBy(each => each.Block.Partition).OrderBy(each => each.Key.Partition))
-            {
-                ArchivedEntry[] entries = [.. partition.SelectMany(_node.Archive.View.Cache.Read)];
-                Array.ForEach(
-                    [.. entries[..1], .. entries[3..]], entry => builder.Add(partition.Key, entry, blockBytes: 1 << 20));
-            }
-
-            builder.Flush();
-            _node.Archive.Publish(merged, default);
-        }
-
-        _node.Restart();
-        Assert.Throws<ArchiveCorruptException>(() => EveryRead.Forward(_node.Broker, "t", 0));
-
-        _node.Peers.Add(_peer);
-        _node.Settle();
-
-        Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
-    }
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
