@@ -5,6 +5,7 @@ using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Space;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Runs;
 using Wiber.Simulation.Storage;
@@ -22,6 +23,9 @@ internal sealed partial class SimulatedNode
 
     /// <summary>Makes the node's requests for archived messages fail.</summary>
     public bool IsFetchBlocked { get; set; }
+
+    /// <summary>Whether reads may fail because of <see cref="OmitArchivedEntries"/>.</summary>
+    public bool MayHaveGap { get; set; }
 
     public bool KnowsOfArchiveLoss => IsUp && !Archiver.Status.IsComplete;
 
@@ -49,6 +53,43 @@ internal sealed partial class SimulatedNode
         _world.Trace.Line(Name, $"a bit flipped at {place}");
         return true;
     }
+
+    /// <summary>Merges the archive into one file that lacks a few entries of one partition; null if there are none.</summary>
+    public ArchiveGap? OmitArchivedEntries()
+    {
+        ArchiveView view = View;
+        (ArchivedPartition Key, ArchivedEntry Entry)[] entries =
+        [
+            .. from file in view.Files
+               from slot in Enumerable.Range(0, file.Blocks.Length)
+               from entry in view.Cache.Read(new BlockLocation(file, slot))
+               orderby file.Blocks[slot].Partition.Order
+               select (file.Blocks[slot].Partition, entry),
+        ];
+        if (entries.Length == 0 || view.Through > Broker.AppliedIndex)
+        {
+            return null;
+        }
+
+        int first = _world.Random.Next(entries.Length);
+        (ArchivedPartition key, ArchivedEntry start) = entries[first];
+        int end = first + entries.Skip(first).Take(_world.Random.Next(1, 4)).Count(each => each.Key == key);
+        int blockBytes = _world.Random.Next(200, 8_000);
+        using ArchiveWriter writer = _data!.Archive.CreateWriter(LogIndex.Zero, view.Through, SpacePurpose.Replicate, () => { });
+        var blocks = new BlockBuilder(writer.Add);
+        Array.ForEach([.. entries[..first], .. entries[end..]], each => blocks.Add(each.Key, each.Entry, blockBytes));
+        blocks.Flush();
+        _data.Archive.Publish(writer, default);
+        MayHaveGap = true;
+        ArchivedEntry last = entries[end - 1].Entry;
+        var gap = new ArchiveGap(key, start.BaseOffset, last.EndOffset, start.Entry.Index.Previous, last.Entry.Index);
+        _world.Trace.Line(Name, $"its archive lacks {gap}");
+        return gap;
+    }
+
+    /// <summary>Checks every message that the node returns; false if it is down, or a read failed.</summary>
+    public bool TryReadEverything() =>
+        IsUp && !_checker.IsForked && TryRead(() => _world.Oracle.ReadAll(Name, IncompleteThrough, Broker));
 
     private void Archive()
     {
@@ -111,12 +152,13 @@ internal sealed partial class SimulatedNode
         _world.Tally.Add("archive files written", view.Files.Except(before.Files).Count());
         _world.Tally.Add("archive files deleted", before.Files.Except(view.Files).Count());
         Check.That(
-            _checker.IsForked || view.Gaps.IsEmpty, $"{Name} reports a gap in its archive: {string.Join(", ", view.Gaps)}");
+            _checker.IsForked || MayHaveGap || view.Gaps.IsEmpty,
+            $"{Name} reports a gap in its archive: {string.Join(", ", view.Gaps)}");
         _world.Trace.Mix(view.Through.Value);
         _world.Trace.Line(Name, $"archive through {view.Through}: {string.Join(", ", view.Files.Select(file => file.Listed))}");
         if (_world.Chance(20))
         {
-            ReadEverything();
+            TryReadEverything();
         }
     }
 
@@ -132,14 +174,6 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    private void ReadEverything()
-    {
-        if (!_checker.IsForked)
-        {
-            TryRead(() => _world.Oracle.ReadAll(Name, IncompleteThrough, Broker));
-        }
-    }
-
     /// <summary>Returns false if the read found the injected corruption.</summary>
     private bool TryRead(Action read)
     {
@@ -151,7 +185,7 @@ internal sealed partial class SimulatedNode
         catch (ArchiveCorruptException exception)
         {
             Check.That(
-                HasCorruptArchive || (_archiveRecord.MayLackFiles && Archiver.Status.LacksRange)
+                HasCorruptArchive || MayHaveGap || (_archiveRecord.MayLackFiles && Archiver.Status.LacksRange)
                     || (_isDamaged && Log.HasSuspects) || View.Through < _refetchesThrough
                     || (View.NeedsAudit && Broker.AppliedIndex < View.Marks.OmittedAt)
                     || (!Broker.HasArchive && View.Through < Log.PreviousIndex),

@@ -149,7 +149,7 @@ internal sealed partial class SimulatedNode : IReplicaHost
         _applier!.Run(job);
         _checker.Restored(Id, Broker);
         CheckDigest();
-        ReadEverything();
+        TryReadEverything();
     }
 
     /// <summary>One by one, so that every state there is on the way can be compared.</summary>

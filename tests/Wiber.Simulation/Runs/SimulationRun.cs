@@ -301,6 +301,8 @@ public sealed partial class SimulationRun
             WaitFor(() => (members = FindMembersAtRest())?.All(node => node.IsCheckpointed) == true, "all changes stored");
             new DigestDrill(_world, members!, WaitFor).Run();
             WaitFor(() => (members = FindMembersAtRest()) is not null, "all members at rest after the digest drill");
+            new GapDrill(_world, members!, _faults, WaitFor).Run();
+            WaitFor(() => (members = FindMembersAtRest()) is not null, "all members at rest after the gap drill");
         }
 
         new CopyDrill(_world, members!, _faults, _network).Run();
