@@ -54,7 +54,8 @@ public sealed partial class WiberClient
                 ?? new ReplyAddress { Topic = ReplyAddress.RepliesTopic, Partition = partition, CorrelationId = correlationId };
 
             // Nodes look for it among what came since, in one partition of many: others' answers are not read.
-            FetchStart start = stored.Timestamp is { } time ? FetchStart.Since(time) : FetchStart.Earliest;
+            // The original of a duplicate may precede a rewind, and then has a later timestamp than its reply.
+            FetchStart start = stored is { Duplicate: false, Timestamp: { } time } ? FetchStart.Since(time) : FetchStart.Earliest;
             var filter = new MessageFilter
             {
                 Headers = new Dictionary<string, string> { [ReplyHeaders.CorrelationId] = address.CorrelationId },

@@ -135,6 +135,29 @@ public sealed class ClockTests
     }
 
     [Fact]
+    public async Task A_request_that_is_repeated_after_a_rewind_finds_its_reply()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(argumentsOf: _ => ["--test-clock-offset-ms", "3600000"]);
+        WiberClient client = cluster.Client;
+        await client.CreateTopicAsync(new NewTopic { Topic = "asked" });
+        OutgoingMessage request = OutgoingMessage.Text("question") with { Id = "once" };
+        using var abandoned = new CancellationTokenSource();
+        Task<Message> first = client.RequestAsync("asked", request, cancellationToken: abandoned.Token);
+        await TestCluster.WaitUntilAsync(
+            async () => (await client.GetTopicAsync("asked")).Partitions[0].EndOffset == 1, "the request to be stored");
+        await abandoned.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
+        await StopAllAsync(cluster);
+        await StartWithRightClocksAsync(cluster);
+        await RewindAsync(cluster);
+        await cluster.WaitForEqualHashesAsync();
+
+        await client.ReplyAsync(Assert.Single(await cluster.ReadAllAsync("n1", "asked")), OutgoingMessage.Text("reply"));
+
+        Assert.Equal("reply", (await client.RequestAsync("asked", request)).GetText());
+    }
+
+    [Fact]
     public async Task A_round_by_hand_measures_at_once_and_names_who_does_not_answer()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(clock: new ClockOptions { SyncIntervalMs = 3_600_000 });
