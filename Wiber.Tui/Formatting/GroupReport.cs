@@ -35,7 +35,9 @@ internal sealed record GroupReport(GroupDescription Group, Message? Oldest)
             return lines;
         }
 
-        string age = Quantity.RoughTime(Math.Max(0, (long)(DateTimeOffset.UtcNow - time).TotalMilliseconds));
-        return lines.Concat(["", $"oldest unfinished message: {Oldest.Topic}[{Oldest.Partition}]@{Oldest.Offset}, {age} old"]);
+        string age = Age.Since(time, DateTimeOffset.UtcNow) is { } known
+            ? $"{Quantity.RoughTime((long)known.TotalMilliseconds)} old"
+            : Age.Unknown;
+        return lines.Concat(["", $"oldest unfinished message: {Oldest.Topic}[{Oldest.Partition}]@{Oldest.Offset}, {age}"]);
     }
 }

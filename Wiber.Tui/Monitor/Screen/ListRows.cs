@@ -92,7 +92,8 @@ internal static class ListRows
         }
 
         string oldest = "oldest unfinished job: " + (group.Oldest is { } job
-            ? $"{TerminalText.Escape(job.Topic)}[{job.Partition}]@{job.Offset}, {ShortText.Of(now - job.Timestamp)} old"
+            ? $"{TerminalText.Escape(job.Topic)}[{job.Partition}]@{job.Offset}, "
+                + (Age.Since(job.Timestamp, now) is { } age ? $"{ShortText.Of(age)} old" : Age.Unknown)
             : group.Group.Lag == 0 ? "none" : "-");
         return [.. Counts(group.Group), oldest];
     }
@@ -135,7 +136,7 @@ internal static class ListRows
     [
         new Cell($"{letter.Topic}[{letter.Partition}]@{letter.Offset}"),
         new Cell(Short(letter.Group)),
-        new Cell(ShortText.Of(now - letter.Message.Timestamp)),
+        new Cell(ShortText.Of(Age.Since(letter.Message.Timestamp, now))),
         new Cell(ShortText.Of(letter.Attempts)),
         new Cell(Short(ListedMessage.Of(letter.Message).Preview)),
         new Cell(ActionText.Line(letter.Reason)),
@@ -145,7 +146,7 @@ internal static class ListRows
     [
         new Cell(JobsPage.NameOf(job)),
         new Cell(Short(job.State), JobsText.ToneOf(job.Status)),
-        new Cell(ShortText.Of(now - job.Time)),
+        new Cell(ShortText.Of(Age.Since(job.Time, now))),
         new Cell(job.Attempts == 0 ? "-" : ShortText.Of(job.Attempts)),
         new Cell(Short(job.Key)),
         new Cell(Short(job.Id)),

@@ -98,7 +98,8 @@ export function groupDetail(app, section) {
     const { topic, partition, offset, timestamp } = oldest;
     oldestLink.href = addressOf('messages', [topic], { offset: String(offset), partition: String(partition), open: `${partition}@${offset}` });
     setText(oldestLink, `${topic}/${partition} @ ${offset}`);
-    setText(oldestAge, `, ${duration(Math.max(0, Date.now() - Date.parse(timestamp)))} old`);
+    const ageMs = Date.now() - Date.parse(timestamp);
+    setText(oldestAge, ageMs < -60_000 ? ', with a future timestamp' : `, ${duration(Math.max(0, ageMs))} old`);
   }
 
   function draw({ described, past, history, oldest }) {
