@@ -2,7 +2,6 @@ using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Node.Background.Backups;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.StateMachine;
@@ -92,8 +91,8 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
         using SqliteBrokerStore store = SqliteBrokerStore.Open(
             Path.Combine(node.DataDirectory, StorageLayout.Broker), identity, log.LastIndex, loggers.CreateLogger(node.Id));
         var broker = new MessageBroker(store, new StoreLogReader(log, archive));
-        BackupContent.RequireNoGaps(broker, archive.View, identity);
-        using BackupContent content = BackupContent.Take(log, archive, store, identity, null, broker.HasArchive ? broker.Trim : null);
+        using BackupContent content =
+            BackupContent.Take(log, archive, store, broker, identity, BackupKind.Offline, cancellationToken: cancellationToken);
         BackupSummary summary = await BackupWriter.WriteFileAsync(content, target, cancellationToken);
         LastBackup.Record(node.DataDirectory, loggers.CreateLogger(node.Id));
         return summary;

@@ -90,7 +90,8 @@ internal sealed class BackupEndpoint(
         using CancellationTokenSource ended =
             CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
         string folder = nodeConfig.DataDirectory;
-        using BackupContent taken = await PrepareAsync(() => backups.Take(isConfirmed, allowsCorruption: isSalvage), ended.Token);
+        using BackupContent taken =
+            await PrepareAsync(() => backups.Take(isConfirmed, allowsCorruption: isSalvage, ended.Token), ended.Token);
         using Salvage? salvage =
             isSalvage ? await SalvageAsync(() => backups.StartSalvage(folder, ended.Token), ended.Token) : null;
         BackupContent content = salvage is null ? taken : await SalvageAsync(() => salvage.OfNode(folder, taken, isConfirmed), ended.Token);

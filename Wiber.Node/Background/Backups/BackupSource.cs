@@ -31,9 +31,10 @@ internal sealed class BackupSource(
     /// acknowledged, although the node does not know that it is committed.
     /// </param>
     /// <param name="allowsCorruption">Whether the archive may be corrupt or incomplete, because the content is salvaged next.</param>
+    /// <param name="cancellationToken">Cancels the audit of the archive.</param>
     /// <exception cref="BackupException">The lookups do not reach up to the log's beginning.</exception>
     /// <exception cref="BrokerStoreException">The lookups cannot be copied.</exception>
-    public BackupContent Take(bool isConfirmed, bool allowsCorruption)
+    public BackupContent Take(bool isConfirmed, bool allowsCorruption, CancellationToken cancellationToken)
     {
         if (archiver.Status.Wanted > broker.AppliedIndex)
         {
@@ -42,21 +43,28 @@ internal sealed class BackupSource(
                 + "or retry later");
         }
 
-        if (!allowsCorruption)
-        {
-            BackupContent.RequireNoGaps(broker, archive.View, identity);
-        }
-
         // What retention removes at this moment was asked for before the hold.
         storage.WaitForRemovals();
-        LogTrim? trim = broker.HasArchive ? broker.Trim : null;
-        return BackupContent.Take(
-            log, archive, store, identity, () => broker.AppliedIndex, trim, includesUnapplied: !isConfirmed, allowsCorruption);
+        BackupKind kind = isConfirmed ? BackupKind.Confirmed : BackupKind.Unconfirmed;
+        return BackupContent.Take(log, archive, store, broker, identity, kind, allowsCorruption, cancellationToken);
     }
 
     /// <summary>The caller must have the hold, because all salvages use the same work folder.</summary>
     public Salvage StartSalvage(string dataFolder, CancellationToken cancellationToken) =>
         new(Salvage.WorkFolderIn(dataFolder), archive.Space, cancellationToken);
+}
+
+/// <summary>What the node knows about the end of its log.</summary>
+internal enum BackupKind
+{
+    /// <summary>A majority has confirmed the applied entries, and the backup ends with them.</summary>
+    Confirmed,
+
+    /// <summary>The node runs without that confirmation, so the backup has the whole log.</summary>
+    Unconfirmed,
+
+    /// <summary>The node is stopped. The backup has the whole log, and only the stored state counts as applied.</summary>
+    Offline,
 }
 
 /// <summary>
@@ -98,11 +106,11 @@ internal sealed class BackupContent : IDisposable
     /// <param name="log">The log.</param>
     /// <param name="archive">The archive.</param>
     /// <param name="store">The lookups.</param>
+    /// <param name="broker">The state. An offline backup may apply entries to it.</param>
     /// <param name="identity">Whose they are.</param>
-    /// <param name="findApplied">Returns the last applied entry; null for an offline backup, which has the whole log.</param>
-    /// <param name="trim">In a cluster with an archive, the last trim, after which the archive must cover the log; else null.</param>
-    /// <param name="includesUnapplied">Whether the backup of a running node has the whole log too.</param>
+    /// <param name="kind">Decides where the backup ends.</param>
     /// <param name="allowsCorruption">Whether the archive may be corrupt or incomplete.</param>
+    /// <param name="cancellationToken">Cancels the audit of the archive.</param>
     /// <exception cref="BackupException">The lookups do not reach up to the log's beginning.</exception>
     /// <exception cref="BrokerStoreFullException">There is no room for a copy now.</exception>
     /// <exception cref="BrokerStoreException">The lookups cannot be copied.</exception>
@@ -110,18 +118,25 @@ internal sealed class BackupContent : IDisposable
         LogStore log,
         ArchiveStore archive,
         IBrokerStore store,
+        MessageBroker broker,
         BrokerStoreIdentity identity,
-        Func<LogIndex>? findApplied,
-        LogTrim? trim,
-        bool includesUnapplied = false,
-        bool allowsCorruption = false)
+        BackupKind kind,
+        bool allowsCorruption = false,
+        CancellationToken cancellationToken = default)
     {
+        // The archive must cover the log after the last trim.
+        LogTrim? trim = broker.HasArchive ? broker.Trim : null;
+
         // In this order, the archive reaches the log, and omits only messages that are dead at the last entry.
         LogLink previous = log.Previous;
         ArchivePin pin = archive.Pin();
         IBrokerSnapshot? state = null;
         try
         {
+            // Before the snapshot, which needs more space the longer it is open.
+            BackupAudit audit = allowsCorruption ? default
+                : kind == BackupKind.Offline ? BackupAudit.RunOffline(broker, pin.View, log, cancellationToken)
+                : BackupAudit.Run(broker, pin.View, cancellationToken);
             state = store.CreateSnapshot();
             if ((state as ISqliteSnapshot)?.FindProblem(identity.Cluster) is { } problem)
             {
@@ -131,8 +146,8 @@ internal sealed class BackupContent : IDisposable
             }
 
             LogIndex stateIndex = state.Applied.Index;
-            LogIndex applied = findApplied?.Invoke() ?? stateIndex;
-            LogIndex last = includesUnapplied || findApplied is null ? LogIndex.Max(applied, log.LastIndex) : applied;
+            LogIndex applied = kind == BackupKind.Offline ? stateIndex : broker.AppliedIndex;
+            LogIndex last = kind == BackupKind.Confirmed ? applied : LogIndex.Max(applied, log.LastIndex);
             if (stateIndex < previous.Index)
             {
                 throw new BackupException(
@@ -150,10 +165,17 @@ internal sealed class BackupContent : IDisposable
                     + $"log index {marks.OmittedAt}); back up another node, or retry later");
             }
 
+            if (audit.IsInconclusive)
+            {
+                throw new BackupException(
+                    $"node {identity.Node} cannot verify its archive until it has caught up; "
+                    + "back up another node, retry later, or stop the node and add --offline (PowerShell: -Offline)");
+            }
+
             ArchiveView view = pin.View.Within(previous.Index, last);
             VerifyIndexes(view);
             bool lacksRange = trim?.LastRemoved < previous.Index && view.Through < previous.Index;
-            if (!allowsCorruption && (lacksRange || !view.IsIntact))
+            if (!allowsCorruption && (lacksRange || audit.HasGaps || !view.IsIntact))
             {
                 throw new BackupException(
                     $"node {identity.Node} cannot create a backup now: its archive is incomplete or corrupt; {CorruptionRemedy}");
@@ -166,17 +188,6 @@ internal sealed class BackupContent : IDisposable
             state?.Dispose();
             pin.Dispose();
             throw;
-        }
-    }
-
-    /// <summary>Audits the whole archive, unless the state lags it and so cannot tell a gap from a later removal.</summary>
-    /// <exception cref="BackupException">The archive lacks messages.</exception>
-    public static void RequireNoGaps(MessageBroker broker, ArchiveView archive, BrokerStoreIdentity identity)
-    {
-        if (broker.AppliedIndex >= archive.Marks.OmittedAt && broker.FindGaps(readsBlocks: true) is [_, ..])
-        {
-            throw new BackupException(
-                $"node {identity.Node} cannot create a backup now: its archive lacks messages; {CorruptionRemedy}");
         }
     }
 

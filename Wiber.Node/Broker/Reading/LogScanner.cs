@@ -81,8 +81,8 @@ internal sealed class LogScanner
     public bool CachesBlocks { private get; init; }
 
     /// <summary>
-    /// Whether the scan skips the audit while the state may lag the archive, and so may fail it. A restored leader has such a state
-    /// until it has supplied its followers. The node that stores the copy audits it.
+    /// Whether the scan skips the audit until the node has run its own, because a state that lags the archive can fail it. A
+    /// restored leader has such a state until it has supplied its followers. The node that stores the copy audits it.
     /// </summary>
     public bool IsForCopy { private get; init; }
 

@@ -93,41 +93,44 @@ internal sealed partial class MessageBroker
             ? new LostOffsets(partition.TopicName, partition.Partition, first, end - 1, count)
             : null;
 
-    /// <summary>
-    /// Compares the archive with the state, which must have applied its entries and the removals that it reflects.
-    /// </summary>
-    /// <param name="readsBlocks">Whether to audit the blocks that no read has audited yet.</param>
-    public ArchiveGap[] FindGaps(bool readsBlocks)
+    /// <summary>Compares an archive with the state. If that lags the archive, a later removal looks like a gap.</summary>
+    /// <param name="archive">The archive.</param>
+    /// <param name="readsAllBlocks">Whether to audit every block, and not only those whose message count shows a gap.</param>
+    /// <param name="cancellationToken">Cancels the reads.</param>
+    /// <exception cref="ObjectDisposedException">A file was deleted.</exception>
+    public ArchiveGap[] FindGaps(ArchiveView archive, bool readsAllBlocks, CancellationToken cancellationToken = default)
     {
-        ArchiveView archive = _log.Archive;
-        foreach (ArchiveFile file in readsBlocks ? archive.Files : [])
+        foreach (ArchiveFile file in archive.Files)
         {
             for (int slot = 0; slot < file.Blocks.Length; slot++)
             {
-                Audit(new BlockLocation(file, slot));
+                cancellationToken.ThrowIfCancellationRequested();
+                if (readsAllBlocks || FindLive(file.Blocks[slot])?.Messages > file.Blocks[slot].MessageCount)
+                {
+                    Audit(new BlockLocation(file, slot));
+                }
             }
         }
 
-        return [.. _state.Topics.ToArray().SelectMany(topic => topic.Partitions).SelectMany(new ArchiveAudit(_log, archive).FindIn)];
+        var audit = new ArchiveAudit(_log, archive);
+        return [.. _state.Topics.ToArray().SelectMany(topic => topic.Partitions).SelectMany(audit.FindIn)];
     }
 
     /// <summary>Records the gaps inside a block in its file.</summary>
     public void Audit(BlockLocation location)
     {
-        AppliedState state = _state;
         ArchivedPartition key = location.Block.Partition;
         try
         {
-            if (state.Applied.Index >= _log.Archive.Marks.OmittedAt
-                && state.Topics.Find(key.Topic)?.FindPartition(key.Partition) is { } partition)
+            if (_state.Topics.Find(key.Topic)?.FindPartition(key.Partition) is { } partition)
             {
                 using var memory = new RentedMemory();
                 ArchiveAudit.FindInBlock(partition, location, () => location.File.ReadEntries(location.Slot, memory.Take));
             }
         }
-        catch (Exception exception) when (exception is ArchiveCorruptException or ObjectDisposedException)
+        catch (ArchiveCorruptException)
         {
-            // The file has recorded its corruption, or was replaced by a copy, which audits what it reads.
+            // The file has recorded it for the repair.
         }
     }
 

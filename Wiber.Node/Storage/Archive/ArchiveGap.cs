@@ -2,7 +2,7 @@ using Wiber.Node.Raft;
 
 namespace Wiber.Node.Storage.Archive;
 
-/// <summary>Offsets of a partition that no archived entry has, although some are live, and the log entries that had them.</summary>
+/// <summary>Offsets that the archive lacks, although some are live, and the log entries that had them.</summary>
 internal readonly record struct ArchiveGap(
     ArchivedPartition Partition, long FirstOffset, long EndOffset, LogIndex After, LogIndex Through)
 {

@@ -85,6 +85,6 @@ public sealed class BackupContentTests : IDisposable
         Assert.Throws<BackupException>(() => Take(_node.Log, store));
     }
 
-    private BackupContent Take(LogStore log, IBrokerStore store) => BackupContent.Take(
-        log, _node.Archive, store, Identity, () => _node.Broker.AppliedIndex, _node.Broker.Trim, includesUnapplied: true);
+    private BackupContent Take(LogStore log, IBrokerStore store) =>
+        BackupContent.Take(log, _node.Archive, store, _node.Broker, Identity, BackupKind.Unconfirmed);
 }

@@ -66,7 +66,8 @@ public sealed class SalvageSample : IAsyncLifetime
             _node.Follow(Log);
 
             using var backup = new MemoryStream();
-            using BackupContent content = BackupContent.Take(_node.Log, _node.Archive, store, Identity, null, broker.Trim);
+            using BackupContent content =
+                BackupContent.Take(_node.Log, _node.Archive, store, broker, Identity, BackupKind.Offline);
             await new BackupWriter((bytes, token) => backup.WriteAsync(bytes, token).AsTask()).WriteAsync(content, default);
             Files[Backup] = backup.ToArray();
         }

@@ -95,9 +95,9 @@ public sealed class ArchiveBackupTests
             _follower.Log,
             _follower.Archive,
             _follower.Store,
+            _follower.Broker,
             new BrokerStoreIdentity("wiber", "n2"),
-            isOffline ? null : () => _follower.Broker.AppliedIndex,
-            _follower.Broker.Trim);
+            isOffline ? BackupKind.Offline : BackupKind.Confirmed);
         return content.Last;
     }
 }

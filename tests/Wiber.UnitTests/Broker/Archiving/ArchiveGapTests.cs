@@ -1,9 +1,9 @@
-using Wiber.Client.Backups;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.StateStore;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Host;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Space;
@@ -37,7 +37,7 @@ public sealed class ArchiveGapTests
         Assert.Throws<ArchiveCorruptException>(() => Offsets(_node));
 
         _node.Peers.Add(_peer);
-        _node.Work();
+        _node.Settle();
         Assert.Equal(Offsets(_peer), Offsets(_node));
         Assert.True(_node.Archiver.Status.IsComplete);
     }
@@ -99,17 +99,43 @@ public sealed class ArchiveGapTests
     }
 
     [Fact]
+    public void A_gap_that_the_message_count_shows_is_found_before_any_read()
+    {
+        CreateGap("nothing");
+
+        _node.Work();
+
+        Assert.False(_node.Archiver.Status.IsComplete);
+    }
+
+    [Fact]
     public void A_backup_is_rejected_for_a_gap_that_no_read_has_found()
     {
         CreateGap("deletion");
         _node.Work();
-        void Audit() => BackupContent.RequireNoGaps(_node.Broker, _node.Archive.View, new BrokerStoreIdentity("wiber", "n1"));
 
-        Assert.Contains("lacks messages", Assert.Throws<BackupException>(Audit).Message, StringComparison.Ordinal);
+        Assert.Contains("incomplete", TryBackUp(_node.Broker, BackupKind.Confirmed), StringComparison.Ordinal);
 
         _node.Peers.Add(_peer);
         _node.Work();
-        Audit();
+        Assert.Null(TryBackUp(_node.Broker, BackupKind.Confirmed));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_backup_of_a_killed_node_distinguishes_a_gap_from_a_deletion_that_was_not_stored(bool hasGap)
+    {
+        CreateGap("nothing");
+        _node.Peers.AddRange(hasGap ? [] : [_peer]);
+        _node.Work();
+        Apply(new DeleteMessage(0, 0, 15));
+        MergeWithout(15, 16, new ArchiveMarks(_log.LastIndex));
+        var stored = new MessageBroker(_node.Store, new StoreLogReader(_node.Log, _node.Archive));
+
+        Assert.Contains("cannot verify", TryBackUp(stored, BackupKind.Unconfirmed), StringComparison.Ordinal);
+        string? error = TryBackUp(stored, BackupKind.Offline);
+        Assert.Equal(hasGap ? true : null, error?.Contains("incomplete", StringComparison.Ordinal));
     }
 
     /// <summary>Every read is complete or fails, while removals, rewrites and restarts change the blocks.</summary>
@@ -157,7 +183,8 @@ public sealed class ArchiveGapTests
     /// <summary>Removes offsets 90 and 91 from the node's last block, and then as many others from the state.</summary>
     private void CreateGap(string removal)
     {
-        _log.AppendTopic("t", TopicConfig.Default with { Compaction = removal == "compaction" ? CompactionConfig.Default : null });
+        CompactionConfig? compaction = removal == "compaction" ? CompactionConfig.Default : null;
+        _log.AppendTopic("t", TopicConfig.Default with { Compaction = compaction });
         for (int offset = 0; offset < Count; offset++)
         {
             _log.AppendMessages("t", new TestMessage(new Random(offset).GetHexString(300), Key: $"{offset}"));
@@ -182,7 +209,7 @@ public sealed class ArchiveGapTests
     }
 
     /// <summary>Writes blocks of ten offsets, but one block for those from 80 on.</summary>
-    private void MergeWithout(long first, long end)
+    private void MergeWithout(long first, long end, ArchiveMarks marks = default)
     {
         ArchiveView view = _node.Archive.View;
         using ArchiveWriter merged = _node.Archive.CreateWriter(LogIndex.Zero, view.Through, SpacePurpose.Replicate, () => { });
@@ -199,8 +226,12 @@ public sealed class ArchiveGapTests
             builder.Flush();
         }
 
-        _node.Archive.Publish(merged, default);
+        _node.Archive.Publish(merged, marks);
     }
+
+    /// <summary>Returns the error, or null.</summary>
+    private string? TryBackUp(MessageBroker broker, BackupKind kind) => Record.Exception(
+        () => BackupContent.Take(_node.Log, _node.Archive, _node.Store, broker, new("wiber", "n1"), kind).Dispose())?.Message;
 
     private void Apply(params BrokerCommand[] commands)
     {
