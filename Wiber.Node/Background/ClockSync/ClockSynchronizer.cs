@@ -104,8 +104,9 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
     public CalendarTime ToCalendar(Timestamp deadline) => new(ToCluster(deadline).Us - AheadUs + (Clock.CalendarStepUs ?? 0));
 
     /// <summary>Converts the time of a past event for display. Its timestamp is in the future while timestamps are ahead.</summary>
-    public CalendarTime FindDate(Timestamp past) =>
-        ToCluster(past).Us - Clock.Read().TimeUs > _skewUsMax ? ToCalendar(past) : Clock.FindDate(ToCluster(past));
+    public CalendarTime FindDate(Timestamp past) => ToCluster(past).Us - Clock.Read().TimeUs > _skewUsMax
+        ? ToCalendar(past)
+        : Clock.FindDate(new Timestamp(Rewinds().ToEventTime(past.Us)));
 
     /// <summary>Estimates the inverse of <see cref="FindDate"/>.</summary>
     public Timestamp FindTimestamp(CalendarTime date)
@@ -113,6 +114,14 @@ internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
         TimeRewinds rewinds = Rewinds();
         long differenceUs = FindDate(new Timestamp(rewinds.ToLog(date.Us))).Us - date.Us;
         return new Timestamp(rewinds.ToLog(date.Us - differenceUs));
+    }
+
+    /// <summary>Returns an upper bound of the timestamps that <see cref="FindDate"/> puts before a date.</summary>
+    public Timestamp FindLastTimestamp(CalendarTime date)
+    {
+        Timestamp first = FindTimestamp(date);
+        long clusterUs = ToCluster(first).Us;
+        return new Timestamp(first.Us + AheadUs + Rewinds().All.Where(each => each.ToUs >= clusterUs).Sum(each => each.ByUs));
     }
 
     /// <summary>Responds to another node's measurement. If that node's wall clock has jumped, this node measures too.</summary>

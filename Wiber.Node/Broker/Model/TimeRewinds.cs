@@ -41,6 +41,12 @@ internal readonly struct TimeRewinds(ImmutableArray<TimeRewind> all)
         return logUs;
     }
 
+    /// <summary>
+    /// Estimates the cluster time of an event. Unlike <see cref="ToCluster"/>, it keeps the ages of the events that were ahead at
+    /// a rewind, but not their order with earlier ones.
+    /// </summary>
+    public long ToEventTime(long logUs) => All.Aggregate(logUs, (us, rewind) => us > rewind.ToUs ? us - rewind.ByUs : us);
+
     /// <summary>Returns the earliest log time of a cluster time.</summary>
     public long ToLog(long clusterUs)
     {

@@ -87,8 +87,10 @@ public sealed class TimeGapTests : IAsyncLifetime
         await AssertKeptAfterAsync(TimeSpan.FromHours(2));
     }
 
-    [Fact]
-    public async Task Jobs_are_selected_by_the_times_that_they_show_while_timestamps_are_ahead()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Jobs_are_selected_by_the_times_that_they_show_after_a_wrong_date(bool rewinds)
     {
         using WiberClient client = Connect();
         await PassGapAsync(restarts: false);
@@ -104,7 +106,12 @@ public sealed class TimeGapTests : IAsyncLifetime
 
         IReadOnlyList<QueueJob> jobs = (await client.GetJobsAsync("mails")).Jobs;
         DateTimeOffset between = jobs[1].Since!.Value.AddMinutes(-10);
-        Assert.True(jobs[0].Since < between);
+        if (rewinds)
+        {
+            await client.RewindTimestampsAsync(default);
+        }
+
+        Assert.True((await client.GetJobsAsync("mails")).Jobs[0].Since < between);
         Assert.Equal("newer", await FindAsync(new JobFilter { Since = between }));
         Assert.Equal("older", await FindAsync(new JobFilter { Until = between }));
     }

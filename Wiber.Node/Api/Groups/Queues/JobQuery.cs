@@ -41,16 +41,14 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
     /// <exception cref="ProblemException">A parameter is not valid.</exception>
     public static JobQuery Parse(HttpRequest request, ScheduleTable schedules, ClockSynchronizer clocks, RunReader runs)
     {
-        // Jobs show calendar time, which differs from their timestamps after a clock step.
-        long? ToTimestamp(long? date) => date is { } us ? clocks.FindTimestamp(new CalendarTime(us)).Us : null;
-
         var period = new ShownPeriod(Query.Time(request, "since"), Query.Time(request, "until"), clocks);
         var query = new JobQuery(
             ParseStatus(request), Query.Utf8(request, "key", int.MaxValue),
             Query.Utf8(request, "id", MessageBatchLimits.IdBytesMax))
         {
-            SinceUs = ToTimestamp(period.SinceUs),
-            UntilUs = ToTimestamp(period.UntilUs) + clocks.AheadUs,
+            // Jobs show calendar time, which differs from their timestamps after a clock step.
+            SinceUs = period.SinceUs is { } since ? clocks.FindTimestamp(new CalendarTime(since)).Us : null,
+            UntilUs = period.UntilUs is { } until ? clocks.FindLastTimestamp(new CalendarTime(until)).Us : null,
             Period = period,
         };
         return Query.Text(request, "run") is not { } run ? query
