@@ -42,7 +42,7 @@ internal sealed class UsageMeter(MessageBroker broker, LogStore log, Archiver ar
             return sizes with
             {
                 StateBytes = Volatile.Read(ref _stateBytes),
-                CorruptFiles = archive.View.Files.Count(file => file.Corruption is not null),
+                CorruptFiles = archive.View.CorruptFiles,
                 MissingEntries = archive.Wanted > archive.View.Through ? (long)(archive.Wanted - archive.View.Through) : 0,
                 FetchedBytes = archive.FetchedBytes,
                 ReclaimRequestedIndex = (long)broker.ReclaimRequestedAt.Value,

@@ -25,6 +25,13 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
     /// <summary>Whether nothing up to <see cref="Through"/> is known to be missing or corrupt.</summary>
     public bool IsIntact => Gaps.IsEmpty && Files.All(file => file.Corruption is null);
 
+    /// <summary>The number of files that are lost, are known to be corrupt, or have a gap.</summary>
+    public int CorruptFiles => Files
+        .Where(file => file.Corruption is not null)
+        .Select(file => (file.Listed.After, file.Listed.Through))
+        .Union(Gaps.Select(gap => Align(gap.After, gap.Through)))
+        .Count();
+
     /// <summary>The total size of the files.</summary>
     public long Bytes => Files.Sum(file => file.Listed.Bytes);
 
