@@ -33,7 +33,8 @@ internal sealed class GapRepair(ArchiverParts parts, RangeRewriter rewriter)
         if (isStale && parts.Broker.AppliedIndex >= view.Through && view.Through >= parts.Log.PreviousIndex
             && !view.Files.Any(file => file.IsLost))
         {
-            ArchiveGap[] found = parts.Broker.FindGaps(view, readsAllBlocks: _hasFetched);
+            parts.Broker.AuditBlocks(view, readsAll: _hasFetched);
+            ArchiveGap[] found = parts.Broker.FindGaps(view);
             if (_hasFetched && found.SequenceEqual(view.Gaps))
             {
                 // The node that supplied the range lacks the same messages, and has not noticed yet.

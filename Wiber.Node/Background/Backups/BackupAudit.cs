@@ -7,9 +7,9 @@ using Wiber.Node.Storage.Archive;
 namespace Wiber.Node.Background.Backups;
 
 /// <summary>Compares the archive of a backup with the state, because checksums do not show a gap.</summary>
-/// <param name="HasGaps">Whether the archive lacks a message that the state retains.</param>
-/// <param name="IsInconclusive">Whether the state has not applied the archived entries, or a removal that may explain a gap.</param>
-internal readonly record struct BackupAudit(bool HasGaps, bool IsInconclusive)
+/// <param name="HasFailed">Whether a block was unreadable, or the archive lacks a message that the state retains.</param>
+/// <param name="AwaitedIndex">If a later removal may explain a gap, the entry that the state must apply first.</param>
+internal readonly record struct BackupAudit(bool HasFailed, LogIndex? AwaitedIndex)
 {
     private const int ReadBytes = 1024 * 1024;
 
@@ -18,9 +18,11 @@ internal readonly record struct BackupAudit(bool HasGaps, bool IsInconclusive)
     {
         try
         {
-            LogIndex applied = broker.AppliedIndex;
-            bool hasGaps = broker.FindGaps(archive, readsAllBlocks: true, cancellationToken) is [_, ..];
-            return new BackupAudit(hasGaps, applied < archive.Through || (hasGaps && applied < archive.Marks.OmittedAt));
+            bool isIntact = broker.AuditBlocks(archive, readsAll: true, cancellationToken);
+            LogIndex reflected = LogIndex.Max(archive.Through, archive.Marks.OmittedAt);
+            bool lags = broker.AppliedIndex < reflected;
+            bool hasGaps = broker.FindGaps(archive) is [_, ..];
+            return new BackupAudit(hasGaps || !isIntact, hasGaps && lags ? reflected : null);
         }
         catch (ObjectDisposedException exception)
         {
@@ -34,12 +36,12 @@ internal readonly record struct BackupAudit(bool HasGaps, bool IsInconclusive)
         MessageBroker broker, ArchiveView archive, LogStore log, CancellationToken cancellationToken)
     {
         BackupAudit audit = Run(broker, archive, cancellationToken);
-        if (!audit.IsInconclusive)
+        if (audit.AwaitedIndex is not { } awaited)
         {
             return audit;
         }
 
-        LogIndex last = LogIndex.Min(LogIndex.Max(archive.Through, archive.Marks.OmittedAt), log.LastIndex);
+        LogIndex last = LogIndex.Min(awaited, log.LastIndex);
         while (broker.AppliedIndex < last && log.Read(broker.AppliedIndex.Next, last, ReadBytes) is { Count: > 0 } entries)
         {
             cancellationToken.ThrowIfCancellationRequested();

@@ -165,17 +165,17 @@ internal sealed class BackupContent : IDisposable
                     + $"log index {marks.OmittedAt}); back up another node, or retry later");
             }
 
-            if (audit.IsInconclusive)
+            if (audit.AwaitedIndex is { } awaited)
             {
                 throw new BackupException(
-                    $"node {identity.Node} cannot verify its archive until it has caught up; "
-                    + "back up another node, retry later, or stop the node and add --offline (PowerShell: -Offline)");
+                    $"node {identity.Node} cannot verify its archive until it has applied entry {awaited}, which needs a "
+                    + "majority; back up another node, retry later, or stop the node and add --offline (PowerShell: -Offline)");
             }
 
             ArchiveView view = pin.View.Within(previous.Index, last);
             VerifyIndexes(view);
             bool lacksRange = trim?.LastRemoved < previous.Index && view.Through < previous.Index;
-            if (!allowsCorruption && (lacksRange || audit.HasGaps || !view.IsIntact))
+            if (!allowsCorruption && (lacksRange || audit.HasFailed || !view.IsIntact))
             {
                 throw new BackupException(
                     $"node {identity.Node} cannot create a backup now: its archive is incomplete or corrupt; {CorruptionRemedy}");

@@ -22,19 +22,13 @@ internal sealed class ArchiveAudit(ILogReader log, ArchiveView archive)
             return [];
         }
 
-        // A removal is final, but an offset that is not retained yet will be.
-        bool isApplied = partition.Bounds.LastIndex >= block.LastIndex;
-        ArchiveGap[] gaps =
+        // A removal is final, but an offset that is not applied yet will be retained.
+        long end = partition.Bounds.HighWatermark;
+        return location.File.Gaps[location.Slot] =
         [
             .. (known ?? ListOmitted(block.Partition, read()))
-                .Where(gap => partition.CountRetained(gap.FirstOffset, gap.EndOffset) > 0),
+                .Where(gap => gap.EndOffset > end || partition.CountRetained(gap.FirstOffset, gap.EndOffset) > 0),
         ];
-        if (isApplied)
-        {
-            location.File.Gaps[location.Slot] = gaps;
-        }
-
-        return gaps;
     }
 
     /// <summary>Finds the gaps between blocks, and those inside the audited blocks. It reads no block.</summary>

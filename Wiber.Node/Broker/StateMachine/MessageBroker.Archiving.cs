@@ -94,30 +94,34 @@ internal sealed partial class MessageBroker
             : null;
 
     /// <summary>Compares an archive with the state. If that lags the archive, a later removal looks like a gap.</summary>
+    public ArchiveGap[] FindGaps(ArchiveView archive) =>
+        [.. _state.Topics.ToArray().SelectMany(topic => topic.Partitions).SelectMany(new ArchiveAudit(_log, archive).FindIn)];
+
+    /// <summary>Records the gaps inside blocks for the next comparison. Returns false if a block is corrupt.</summary>
     /// <param name="archive">The archive.</param>
-    /// <param name="readsAllBlocks">Whether to audit every block, and not only those whose message count shows a gap.</param>
+    /// <param name="readsAll">Whether to audit every block, and not only those whose message count shows a gap.</param>
     /// <param name="cancellationToken">Cancels the reads.</param>
     /// <exception cref="ObjectDisposedException">A file was deleted.</exception>
-    public ArchiveGap[] FindGaps(ArchiveView archive, bool readsAllBlocks, CancellationToken cancellationToken = default)
+    public bool AuditBlocks(ArchiveView archive, bool readsAll, CancellationToken cancellationToken = default)
     {
+        bool isIntact = true;
         foreach (ArchiveFile file in archive.Files)
         {
             for (int slot = 0; slot < file.Blocks.Length; slot++)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                if (readsAllBlocks || FindLive(file.Blocks[slot])?.Messages > file.Blocks[slot].MessageCount)
+                if (readsAll || FindLive(file.Blocks[slot])?.Messages > file.Blocks[slot].MessageCount)
                 {
-                    Audit(new BlockLocation(file, slot));
+                    isIntact &= Audit(new BlockLocation(file, slot));
                 }
             }
         }
 
-        var audit = new ArchiveAudit(_log, archive);
-        return [.. _state.Topics.ToArray().SelectMany(topic => topic.Partitions).SelectMany(audit.FindIn)];
+        return isIntact;
     }
 
-    /// <summary>Records the gaps inside a block in its file.</summary>
-    public void Audit(BlockLocation location)
+    /// <summary>Records the gaps inside a block in its file. Returns false if the block is corrupt.</summary>
+    public bool Audit(BlockLocation location)
     {
         ArchivedPartition key = location.Block.Partition;
         try
@@ -127,10 +131,13 @@ internal sealed partial class MessageBroker
                 using var memory = new RentedMemory();
                 ArchiveAudit.FindInBlock(partition, location, () => location.File.ReadEntries(location.Slot, memory.Take));
             }
+
+            return true;
         }
         catch (ArchiveCorruptException)
         {
             // The file has recorded it for the repair.
+            return false;
         }
     }
 

@@ -51,8 +51,10 @@ public sealed class ArchiveGapTests
 
         Assert.Equal("t/0: lost offsets 90 to 91 (count 2)", Assert.Single(_node.Archiver.CorruptOffsets).ToString());
         Assert.False(_node.Archiver.Status.IsComplete);
+        Assert.Equal(1, _node.Archive.View.CorruptFiles);
         Apply(new DeleteMessage(0, 0, 90), new DeleteMessage(0, 0, 91));
         _node.Settle();
+        Assert.Equal(0, _node.Archive.View.CorruptFiles);
         Assert.True(_node.Archiver.Status.IsComplete);
         Assert.Equal(Offsets(_peer), Offsets(_node));
     }
@@ -136,6 +138,31 @@ public sealed class ArchiveGapTests
         Assert.Contains("cannot verify", TryBackUp(stored, BackupKind.Unconfirmed), StringComparison.Ordinal);
         string? error = TryBackUp(stored, BackupKind.Offline);
         Assert.Equal(hasGap ? true : null, error?.Contains("incomplete", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_killed_node_without_a_majority_creates_a_backup_if_its_archive_omits_nothing()
+    {
+        _log.AppendTopic("t", TopicConfig.Default);
+        Apply();
+        _node.Work();
+        var stored = new MessageBroker(_node.Store, new StoreLogReader(_node.Log, _node.Archive));
+        _log.AppendMessages("t", new TestMessage("a"));
+        Apply(new Reclaim());
+        _node.Settle();
+
+        Assert.True(stored.AppliedIndex < _node.Archive.View.Through);
+        Assert.Equal(default, BackupAudit.Run(stored, _node.Archive.View, default));
+    }
+
+    [Fact]
+    public void A_read_error_does_not_hide_a_gap_from_a_backup()
+    {
+        CreateGap("deletion");
+        _node.Work();
+        _node.IsUnreadable = _ => true;
+
+        Assert.True(BackupAudit.Run(_node.Broker, _node.Archive.View, default).HasFailed);
     }
 
     /// <summary>Every read is complete or fails, while removals, rewrites and restarts change the blocks.</summary>
