@@ -7,8 +7,8 @@ namespace Wiber.Node.Replica;
 
 /// <summary>
 /// Applies committed entries to the broker in order, outside the loop's rounds, and completes their proposals. It has no thread:
-/// the thread whose round committed the entries applies small jobs, and the thread pool those that are large or must wait for a
-/// checkpoint. A small job can still read the state store.
+/// the thread whose round committed the entries applies small jobs, and the thread pool those that are large, may read the state
+/// store or must wait for a checkpoint. A peer connection or storage thread that blocked would cause an election.
 /// </summary>
 internal sealed class Applier : IAsyncDisposable
 {
@@ -101,7 +101,7 @@ internal sealed class Applier : IAsyncDisposable
             isLast = _isOver;
             while (TakeNext() is { } job)
             {
-                if (inlineJobsMax is not null && (done.Count == inlineJobsMax || !IsLight(job)))
+                if (inlineJobsMax is not null && (done.Count == inlineJobsMax || !MayRunInline(job)))
                 {
                     _deferred = job;
 
@@ -141,6 +141,8 @@ internal sealed class Applier : IAsyncDisposable
         _deferred = null;
         return job is not null || _jobs.TryDequeue(out job) ? job : null;
     }
+
+    private bool MayRunInline(ApplierJob job) => IsLight(job) && !((ApplyJob)job).Entries!.Any(_broker.MayReadStore);
 
     private bool IsLight(ApplierJob job) => job is ApplyJob { Bytes: <= LightBytesMax, Entries.Count: <= LightEntriesMax }
         && !_broker.MayWait;

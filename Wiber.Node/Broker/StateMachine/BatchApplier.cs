@@ -18,6 +18,15 @@ namespace Wiber.Node.Broker.StateMachine;
 /// </summary>
 internal sealed partial class BatchApplier(AppliedState state)
 {
+    /// <summary>Whether applying a batch looks up ids, keys or jobs. It disregards the lookup of a retry's original.</summary>
+    public static bool MayReadStore(ReadOnlySpan<byte> body, AppliedState state) =>
+        !MessageBatchReader.TryOpen(body, out MessageBatchReader batch, out _)
+        || BatchKinds.Of(batch) != BatchKind.Plain
+        || state.Topics.Find(batch.Topic)?.FindPartition(batch.Partition) is { TracksKeys: true }
+        || !BatchSummary.TryRead(batch, out BatchSummary summary, out _)
+        || summary.HasIds
+        || ((summary.Fields & MessageFields.Headers) != 0 && JobArrival.MayBeIn(body));
+
     /// <summary>Applies a messages entry.</summary>
     /// <param name="entry">The entry. It was checked before it was proposed, so damage here stops the node.</param>
     public ApplyOutcome Apply(LogEntry entry)

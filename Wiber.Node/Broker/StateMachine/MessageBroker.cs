@@ -167,6 +167,10 @@ internal sealed partial class MessageBroker
     /// <summary>Whether applying may have to wait until what was applied is stored.</summary>
     public bool MayWait => _state.Changes.Count >= BrokerLimits.ChangesMax - BrokerLimits.ChangesPerCheckpoint;
 
+    /// <summary>Whether applying an entry may read the state store, which takes seconds on a slow disk.</summary>
+    public bool MayReadStore(LogEntry entry) => entry.Kind == EntryKind.Command
+        || (entry.Kind == EntryKind.Messages && BatchApplier.MayReadStore(entry.Body.Span, _state));
+
     /// <summary>A value that changes whenever a topic is created or deleted.</summary>
     public (int, int) TopicNamesVersion => (_state.Topics.NextNumber, _state.Topics.Count);
 

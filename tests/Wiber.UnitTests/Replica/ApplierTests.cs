@@ -1,6 +1,11 @@
+using System.Collections;
 using System.Runtime.CompilerServices;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.UnitTests.Broker;
 using Wiber.UnitTests.Broker.Archiving;
 
 namespace Wiber.UnitTests.Replica;
@@ -20,13 +25,56 @@ public sealed class ApplierTests
         Assert.False(job.IsAlive);
     }
 
+    [Theory]
+    [InlineData("plain", true)]
+    [InlineData("id", false)]
+    [InlineData("compacted", false)]
+    [InlineData("command", false)]
+    public async Task Only_a_job_that_reads_no_state_store_runs_on_the_committing_thread(string kind, bool isInline)
+    {
+        var (node, log) = (new ArchivingNode(), new TestLog());
+        log.AppendCommand(new RaiseVersion(ClusterVersion.JobRows, LogIndex.Zero));
+        log.AppendTopic("t", TopicConfig.Default with { Compaction = kind == "compacted" ? CompactionConfig.Default : null });
+        node.Follow(log);
+        LogEntry entry = kind == "command"
+            ? log.AppendTopic("other")
+            : log.AppendMessages("t", new TestMessage("text", Id: kind == "id" ? "1" : null, Key: "key"));
+        await using var applier = new Applier(node.Broker, node.Log, _ => { }, _ => { });
+        var entries = new ThreadNotingList(entry);
+
+        applier.Enqueue(new ApplyJob(entry.Index, entry.Index, entries, []));
+        int caller = Environment.CurrentManagedThreadId;
+        applier.RunQueued(mayInline: true);
+        Assert.True(SpinWait.SpinUntil(() => applier.AppliedIndex == entry.Index, TimeSpan.FromMinutes(1)));
+
+        Assert.Equal(isInline, entries.LastThread == caller);
+    }
+
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static WeakReference ApplyInline(Applier applier)
     {
-        LogEntry entry = new Broker.TestLog().AppendTopic("t");
+        LogEntry entry = new TestLog().AppendNoOp();
         var job = new ApplyJob(entry.Index, entry.Index, [entry], []);
         applier.Enqueue(job);
         applier.RunQueued(mayInline: true);
         return new WeakReference(job);
+    }
+
+    /// <summary>The thread that enumerates the entries last is the one that applies them.</summary>
+    private sealed class ThreadNotingList(LogEntry entry) : IReadOnlyList<LogEntry>
+    {
+        public int LastThread { get; private set; }
+
+        public int Count => 1;
+
+        public LogEntry this[int index] => entry;
+
+        public IEnumerator<LogEntry> GetEnumerator()
+        {
+            LastThread = Environment.CurrentManagedThreadId;
+            yield return entry;
+        }
+
+        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
     }
 }
