@@ -146,8 +146,8 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         IReadOnlyList<JobRange> jobs, TimeSpan? timeout, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         // Polling continues while the caller is busy, so that a slow caller does not cause the timeout. Only the states
-        // accumulate.
-        var released = Channel.CreateUnbounded<QueueJob>();
+        // accumulate. The jobs of one poll are one item, so that their outputs share requests.
+        var released = Channel.CreateUnbounded<List<QueueJob>>();
         var turns = new JobTurns();
         var reader = new JobStatusReader(client, queue) { ExpectsOutput = true, KeepsOutput = KeepsOutput };
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -165,9 +165,9 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
             while (await released.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
             {
                 var ended = new List<QueueJob>();
-                while (released.Reader.TryRead(out QueueJob? job))
+                while (released.Reader.TryRead(out List<QueueJob>? polled))
                 {
-                    ended.Add(job);
+                    ended.AddRange(polled);
                 }
 
                 await foreach (var result in AddOutputsAsync(reader, ended, timeout, cancellationToken).ConfigureAwait(false))
@@ -184,7 +184,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
             await closing.ConfigureAwait(false);
         }
 
-        void Release(List<QueueJob> ended) => ended.ForEach(job => released.Writer.TryWrite(job));
+        void Release(List<QueueJob> ended) => released.Writer.TryWrite(ended);
     }
 
     /// <summary>Yields jobs whose states were just read, each with the output of its last attempt.</summary>
