@@ -58,7 +58,10 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
             (await received).Select(each => $"{each.Job.State} {each.Output?.GetText()}"));
         Assert.Equal(
             isOlderNode ? jobs.Length : 0, _requests.Count(path => path.Contains("/messages", StringComparison.Ordinal)));
-        Assert.InRange(_requests.Count(path => path.Contains("output=true", StringComparison.Ordinal)), isOlderNode ? 0 : 1, 2);
+
+        // A long poll for the last job includes its output too, and can time out any number of times.
+        int batches = _requests.Count(path => path.EndsWith("?waitMs=0&output=true", StringComparison.Ordinal));
+        Assert.InRange(batches, isOlderNode ? 0 : 1, 2);
     }
 
     [Fact]
@@ -133,8 +136,9 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
 
     private async Task<GroupConsumer> WorkAsync(Action<Message> handle)
     {
+        var retry = new RetryOptions { FirstPause = 5 * Minute, LongestPause = 5 * Minute };
         GroupConsumer worker = await GroupConsumer.JoinAsync(
-            _client, _queue, new() { Topics = [_queue], Queue = true, SessionTimeout = LongTimeouts.Session });
+            _client, _queue, new() { Topics = [_queue], Queue = true, SessionTimeout = LongTimeouts.Session, Retry = retry });
         _ = worker.HandleAsync(
             (job, _) =>
             {
