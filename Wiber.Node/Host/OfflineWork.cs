@@ -92,7 +92,7 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
             Path.Combine(node.DataDirectory, StorageLayout.Broker), identity, log.LastIndex, loggers.CreateLogger(node.Id));
         var broker = new MessageBroker(store, new StoreLogReader(log, archive));
         using BackupContent content =
-            BackupContent.Take(log, archive, store, broker, identity, BackupKind.Offline, cancellationToken: cancellationToken);
+            BackupContent.Take(log, archive, store, broker, identity, isConfirmed: false, cancellationToken: cancellationToken);
         BackupSummary summary = await BackupWriter.WriteFileAsync(content, target, cancellationToken);
         LastBackup.Record(node.DataDirectory, loggers.CreateLogger(node.Id));
         return summary;

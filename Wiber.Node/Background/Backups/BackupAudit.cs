@@ -7,9 +7,7 @@ using Wiber.Node.Storage.Archive;
 namespace Wiber.Node.Background.Backups;
 
 /// <summary>Compares the archive of a backup with the state, because checksums do not show a gap.</summary>
-/// <param name="HasFailed">Whether a block was unreadable, or the archive lacks a message that the state retains.</param>
-/// <param name="AwaitedIndex">If a later removal may explain a gap, the entry that the state must apply first.</param>
-internal readonly record struct BackupAudit(bool HasFailed, LogIndex? AwaitedIndex)
+internal readonly record struct BackupAudit(bool IsReadable, bool HasGaps)
 {
     private const int ReadBytes = 1024 * 1024;
 
@@ -18,11 +16,8 @@ internal readonly record struct BackupAudit(bool HasFailed, LogIndex? AwaitedInd
     {
         try
         {
-            bool isIntact = broker.AuditBlocks(archive, readsAll: true, cancellationToken);
-            LogIndex reflected = LogIndex.Max(archive.Through, archive.Marks.OmittedAt);
-            bool lags = broker.AppliedIndex < reflected;
-            bool hasGaps = broker.FindGaps(archive) is [_, ..];
-            return new BackupAudit(hasGaps || !isIntact, hasGaps && lags ? reflected : null);
+            bool isReadable = broker.AuditBlocks(archive, readsAll: true, cancellationToken);
+            return new BackupAudit(isReadable, broker.FindGaps(archive) is [_, ..]);
         }
         catch (ObjectDisposedException exception)
         {
@@ -30,27 +25,27 @@ internal readonly record struct BackupAudit(bool HasFailed, LogIndex? AwaitedInd
         }
     }
 
-    /// <summary>A killed node has not stored its last changes. If they matter, this applies them again, in memory.</summary>
-    /// <inheritdoc cref="Run"/>
-    public static BackupAudit RunOffline(
-        MessageBroker broker, ArchiveView archive, LogStore log, CancellationToken cancellationToken)
+    /// <summary>
+    /// Whether a gap remains after the log's entries up to <paramref name="last"/>. A killed node has lost its last changes, and
+    /// cannot apply them without a majority, so a message that it has deleted looks like a gap.
+    /// </summary>
+    public static bool HasGapsAt(
+        LogIndex last, MessageBroker broker, LogStore log, ArchiveView archive, CancellationToken cancellationToken)
     {
-        BackupAudit audit = Run(broker, archive, cancellationToken);
-        if (audit.AwaitedIndex is not { } awaited)
-        {
-            return audit;
-        }
+        return broker.UseTemporaryCopy(Replay, cancellationToken);
 
-        LogIndex last = LogIndex.Min(awaited, log.LastIndex);
-        while (broker.AppliedIndex < last && log.Read(broker.AppliedIndex.Next, last, ReadBytes) is { Count: > 0 } entries)
+        bool Replay(MessageBroker copy)
         {
-            cancellationToken.ThrowIfCancellationRequested();
-            foreach (LogEntry entry in entries)
+            while (copy.AppliedIndex < last && log.Read(copy.AppliedIndex.Next, last, ReadBytes) is { Count: > 0 } entries)
             {
-                broker.Apply(entry, cancellationToken);
+                cancellationToken.ThrowIfCancellationRequested();
+                foreach (LogEntry entry in entries)
+                {
+                    copy.Apply(entry, cancellationToken);
+                }
             }
-        }
 
-        return Run(broker, archive, cancellationToken);
+            return copy.FindGaps(archive) is [_, ..];
+        }
     }
 }

@@ -45,26 +45,12 @@ internal sealed class BackupSource(
 
         // What retention removes at this moment was asked for before the hold.
         storage.WaitForRemovals();
-        BackupKind kind = isConfirmed ? BackupKind.Confirmed : BackupKind.Unconfirmed;
-        return BackupContent.Take(log, archive, store, broker, identity, kind, allowsCorruption, cancellationToken);
+        return BackupContent.Take(log, archive, store, broker, identity, isConfirmed, allowsCorruption, cancellationToken);
     }
 
     /// <summary>The caller must have the hold, because all salvages use the same work folder.</summary>
     public Salvage StartSalvage(string dataFolder, CancellationToken cancellationToken) =>
         new(Salvage.WorkFolderIn(dataFolder), archive.Space, cancellationToken);
-}
-
-/// <summary>What the node knows about the end of its log.</summary>
-internal enum BackupKind
-{
-    /// <summary>A majority has confirmed the applied entries, and the backup ends with them.</summary>
-    Confirmed,
-
-    /// <summary>The node runs without that confirmation, so the backup has the whole log.</summary>
-    Unconfirmed,
-
-    /// <summary>The node is stopped. The backup has the whole log, and only the stored state counts as applied.</summary>
-    Offline,
 }
 
 /// <summary>
@@ -106,9 +92,9 @@ internal sealed class BackupContent : IDisposable
     /// <param name="log">The log.</param>
     /// <param name="archive">The archive.</param>
     /// <param name="store">The lookups.</param>
-    /// <param name="broker">The state. An offline backup may apply entries to it.</param>
+    /// <param name="broker">The state.</param>
     /// <param name="identity">Whose they are.</param>
-    /// <param name="kind">Decides where the backup ends.</param>
+    /// <param name="isConfirmed">Whether the backup ends with the applied entries. Otherwise, it has the whole log.</param>
     /// <param name="allowsCorruption">Whether the archive may be corrupt or incomplete.</param>
     /// <param name="cancellationToken">Cancels the audit of the archive.</param>
     /// <exception cref="BackupException">The lookups do not reach up to the log's beginning.</exception>
@@ -120,7 +106,7 @@ internal sealed class BackupContent : IDisposable
         IBrokerStore store,
         MessageBroker broker,
         BrokerStoreIdentity identity,
-        BackupKind kind,
+        bool isConfirmed,
         bool allowsCorruption = false,
         CancellationToken cancellationToken = default)
     {
@@ -134,9 +120,7 @@ internal sealed class BackupContent : IDisposable
         try
         {
             // Before the snapshot, which needs more space the longer it is open.
-            BackupAudit audit = allowsCorruption ? default
-                : kind == BackupKind.Offline ? BackupAudit.RunOffline(broker, pin.View, log, cancellationToken)
-                : BackupAudit.Run(broker, pin.View, cancellationToken);
+            BackupAudit audit = allowsCorruption ? default : BackupAudit.Run(broker, pin.View, cancellationToken);
             state = store.CreateSnapshot();
             if ((state as ISqliteSnapshot)?.FindProblem(identity.Cluster) is { } problem)
             {
@@ -146,8 +130,8 @@ internal sealed class BackupContent : IDisposable
             }
 
             LogIndex stateIndex = state.Applied.Index;
-            LogIndex applied = kind == BackupKind.Offline ? stateIndex : broker.AppliedIndex;
-            LogIndex last = kind == BackupKind.Confirmed ? applied : LogIndex.Max(applied, log.LastIndex);
+            LogIndex applied = broker.AppliedIndex;
+            LogIndex last = isConfirmed ? applied : LogIndex.Max(applied, log.LastIndex);
             if (stateIndex < previous.Index)
             {
                 throw new BackupException(
@@ -165,17 +149,12 @@ internal sealed class BackupContent : IDisposable
                     + $"log index {marks.OmittedAt}); back up another node, or retry later");
             }
 
-            if (audit.AwaitedIndex is { } awaited)
-            {
-                throw new BackupException(
-                    $"node {identity.Node} cannot verify its archive until it has applied entry {awaited}, which needs a "
-                    + "majority; back up another node, retry later, or stop the node and add --offline (PowerShell: -Offline)");
-            }
-
             ArchiveView view = pin.View.Within(previous.Index, last);
             VerifyIndexes(view);
             bool lacksRange = trim?.LastRemoved < previous.Index && view.Through < previous.Index;
-            if (!allowsCorruption && (lacksRange || audit.HasFailed || !view.IsIntact))
+            bool hasGaps =
+                audit.HasGaps && (applied == last || BackupAudit.HasGapsAt(last, broker, log, pin.View, cancellationToken));
+            if (!allowsCorruption && (lacksRange || hasGaps || !audit.IsReadable || !view.IsIntact))
             {
                 throw new BackupException(
                     $"node {identity.Node} cannot create a backup now: its archive is incomplete or corrupt; {CorruptionRemedy}");

@@ -171,6 +171,20 @@ internal sealed partial class MessageBroker
     public bool MayReadStore(LogEntry entry) => entry.Kind == EntryKind.Command
         || (entry.Kind == EntryKind.Messages && BatchApplier.MayReadStore(entry.Body.Span, _state));
 
+    /// <summary>
+    /// Lends a second broker with the stored state, whose changes are discarded. Both read the same store, so this broker neither
+    /// applies nor stores anything until <paramref name="use"/> returns.
+    /// </summary>
+    /// <exception cref="BrokerStoreException">The store cannot be read.</exception>
+    public T UseTemporaryCopy<T>(Func<MessageBroker, T> use, CancellationToken cancellationToken)
+    {
+        lock (_applyGate)
+        {
+            WaitWhile(() => _isWriting, cancellationToken);
+            return use(new MessageBroker(_store, _log, Groups.Bounds));
+        }
+    }
+
     /// <summary>A value that changes whenever a topic is created or deleted.</summary>
     public (int, int) TopicNamesVersion => (_state.Topics.NextNumber, _state.Topics.Count);
 

@@ -86,5 +86,5 @@ public sealed class BackupContentTests : IDisposable
     }
 
     private BackupContent Take(LogStore log, IBrokerStore store) =>
-        BackupContent.Take(log, _node.Archive, store, _node.Broker, Identity, BackupKind.Unconfirmed);
+        BackupContent.Take(log, _node.Archive, store, _node.Broker, Identity, isConfirmed: false);
 }

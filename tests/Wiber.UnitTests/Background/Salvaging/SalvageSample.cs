@@ -67,7 +67,7 @@ public sealed class SalvageSample : IAsyncLifetime
 
             using var backup = new MemoryStream();
             using BackupContent content =
-                BackupContent.Take(_node.Log, _node.Archive, store, broker, Identity, BackupKind.Offline);
+                BackupContent.Take(_node.Log, _node.Archive, store, broker, Identity, isConfirmed: false);
             await new BackupWriter((bytes, token) => backup.WriteAsync(bytes, token).AsTask()).WriteAsync(content, default);
             Files[Backup] = backup.ToArray();
         }

@@ -4,6 +4,7 @@ using Wiber.Node.Background.Backups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
@@ -95,9 +96,9 @@ public sealed class ArchiveBackupTests
             _follower.Log,
             _follower.Archive,
             _follower.Store,
-            _follower.Broker,
+            isOffline ? new MessageBroker(_follower.Store, _log) : _follower.Broker,
             new BrokerStoreIdentity("wiber", "n2"),
-            isOffline ? BackupKind.Offline : BackupKind.Confirmed);
+            isConfirmed: !isOffline);
         return content.Last;
     }
 }

@@ -116,11 +116,11 @@ public sealed class ArchiveGapTests
         CreateGap("deletion");
         _node.Work();
 
-        Assert.Contains("incomplete", TryBackUp(_node.Broker, BackupKind.Confirmed), StringComparison.Ordinal);
+        Assert.Contains("incomplete", TryBackUp(_node.Broker), StringComparison.Ordinal);
 
         _node.Peers.Add(_peer);
         _node.Work();
-        Assert.Null(TryBackUp(_node.Broker, BackupKind.Confirmed));
+        Assert.Null(TryBackUp(_node.Broker));
     }
 
     [Theory]
@@ -135,24 +135,21 @@ public sealed class ArchiveGapTests
         MergeWithout(15, 16, new ArchiveMarks(_log.LastIndex));
         var stored = new MessageBroker(_node.Store, new StoreLogReader(_node.Log, _node.Archive));
 
-        Assert.Contains("cannot verify", TryBackUp(stored, BackupKind.Unconfirmed), StringComparison.Ordinal);
-        string? error = TryBackUp(stored, BackupKind.Offline);
+        string? error = TryBackUp(stored);
+
         Assert.Equal(hasGap ? true : null, error?.Contains("incomplete", StringComparison.Ordinal));
+        Assert.Equal(_log.LastIndex.Previous, stored.AppliedIndex);
     }
 
     [Fact]
-    public void A_killed_node_without_a_majority_creates_a_backup_if_its_archive_omits_nothing()
+    public void A_killed_node_creates_a_backup_if_the_loss_of_its_gap_was_accepted_but_not_stored()
     {
-        _log.AppendTopic("t", TopicConfig.Default);
-        Apply();
-        _node.Work();
+        CreateGap("nothing");
+        Apply(new DeleteMessage(0, 0, 90), new DeleteMessage(0, 0, 91));
         var stored = new MessageBroker(_node.Store, new StoreLogReader(_node.Log, _node.Archive));
-        _log.AppendMessages("t", new TestMessage("a"));
-        Apply(new Reclaim());
-        _node.Settle();
 
-        Assert.True(stored.AppliedIndex < _node.Archive.View.Through);
-        Assert.Equal(default, BackupAudit.Run(stored, _node.Archive.View, default));
+        Assert.True(BackupAudit.Run(stored, _node.Archive.View, default).HasGaps);
+        Assert.Null(TryBackUp(stored));
     }
 
     [Fact]
@@ -162,7 +159,7 @@ public sealed class ArchiveGapTests
         _node.Work();
         _node.IsUnreadable = _ => true;
 
-        Assert.True(BackupAudit.Run(_node.Broker, _node.Archive.View, default).HasFailed);
+        Assert.False(BackupAudit.Run(_node.Broker, _node.Archive.View, default).IsReadable);
     }
 
     /// <summary>Every read is complete or fails, while removals, rewrites and restarts change the blocks.</summary>
@@ -257,8 +254,8 @@ public sealed class ArchiveGapTests
     }
 
     /// <summary>Returns the error, or null.</summary>
-    private string? TryBackUp(MessageBroker broker, BackupKind kind) => Record.Exception(
-        () => BackupContent.Take(_node.Log, _node.Archive, _node.Store, broker, new("wiber", "n1"), kind).Dispose())?.Message;
+    private string? TryBackUp(MessageBroker broker) => Record.Exception(() => BackupContent.Take(
+        _node.Log, _node.Archive, _node.Store, broker, new("wiber", "n1"), isConfirmed: false).Dispose())?.Message;
 
     private void Apply(params BrokerCommand[] commands)
     {
