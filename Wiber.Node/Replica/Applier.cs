@@ -7,8 +7,8 @@ namespace Wiber.Node.Replica;
 
 /// <summary>
 /// Applies committed entries to the broker in order, outside the loop's rounds, and completes their proposals. It has no thread:
-/// the thread whose round committed the entries applies small jobs, and the thread pool those that are large, may read the state
-/// store or must wait for a checkpoint. A peer connection or storage thread that blocked would cause an election.
+/// the thread whose round committed the entries applies small jobs, and the thread pool those that are large, or may wait for the
+/// state store or a checkpoint. A peer connection or storage thread that blocked would cause an election.
 /// </summary>
 internal sealed class Applier : IAsyncDisposable
 {
@@ -101,7 +101,11 @@ internal sealed class Applier : IAsyncDisposable
             isLast = _isOver;
             while (TakeNext() is { } job)
             {
-                if (inlineJobsMax is not null && (done.Count == inlineJobsMax || !MayRunInline(job)))
+                if (inlineJobsMax is null)
+                {
+                    RunGuarded(job);
+                }
+                else if (done.Count == inlineJobsMax || !TryRunInline(job))
                 {
                     _deferred = job;
 
@@ -111,7 +115,6 @@ internal sealed class Applier : IAsyncDisposable
                     return;
                 }
 
-                RunGuarded(job);
                 if (job is ApplyJob apply)
                 {
                     done.Add(apply);
@@ -142,7 +145,8 @@ internal sealed class Applier : IAsyncDisposable
         return job is not null || _jobs.TryDequeue(out job) ? job : null;
     }
 
-    private bool MayRunInline(ApplierJob job) => IsLight(job) && !((ApplyJob)job).Entries!.Any(_broker.MayReadStore);
+    private bool TryRunInline(ApplierJob job) =>
+        IsLight(job) && _broker.TryApplyInMemory(((ApplyJob)job).Entries!, () => RunGuarded(job));
 
     private bool IsLight(ApplierJob job) => job is ApplyJob { Bytes: <= LightBytesMax, Entries.Count: <= LightEntriesMax }
         && !_broker.MayWait;

@@ -18,14 +18,30 @@ namespace Wiber.Node.Broker.StateMachine;
 /// </summary>
 internal sealed partial class BatchApplier(AppliedState state)
 {
-    /// <summary>Whether applying a batch looks up ids, keys or jobs. It disregards the lookup of a retry's original.</summary>
-    public static bool MayReadStore(ReadOnlySpan<byte> body, AppliedState state) =>
-        !MessageBatchReader.TryOpen(body, out MessageBatchReader batch, out _)
-        || BatchKinds.Of(batch) != BatchKind.Plain
-        || state.Topics.Find(batch.Topic)?.FindPartition(batch.Partition) is { TracksKeys: true }
-        || !BatchSummary.TryRead(batch, out BatchSummary summary, out _)
-        || summary.HasIds
-        || ((summary.Fields & MessageFields.Headers) != 0 && JobArrival.MayBeIn(body));
+    /// <summary>
+    /// Whether the batches among consecutive entries may look up ids, keys, jobs or the start of a filter block. It disregards the
+    /// lookup of a retry's original.
+    /// </summary>
+    public static bool MayReadStore(IReadOnlyList<LogEntry> entries, AppliedState state)
+    {
+        // Counts the messages of all partitions, which is an upper bound for each.
+        long added = 0;
+        foreach (LogEntry entry in entries.Where(entry => entry.Kind == EntryKind.Messages))
+        {
+            if (!MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out _)
+                || BatchKinds.Of(batch) != BatchKind.Plain
+                || state.Topics.Find(batch.Topic)?.FindPartition(batch.Partition) is not { TracksKeys: false } partition
+                || BlockFilterBuilder.MayReadStore(partition, added += batch.Count)
+                || !BatchSummary.TryRead(batch, out BatchSummary summary, out _)
+                || summary.HasIds
+                || ((summary.Fields & MessageFields.Headers) != 0 && JobArrival.MayBeIn(entry.Body.Span)))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>Applies a messages entry.</summary>
     /// <param name="entry">The entry. It was checked before it was proposed, so damage here stops the node.</param>

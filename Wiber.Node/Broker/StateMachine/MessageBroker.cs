@@ -167,9 +167,32 @@ internal sealed partial class MessageBroker
     /// <summary>Whether applying may have to wait until what was applied is stored.</summary>
     public bool MayWait => _state.Changes.Count >= BrokerLimits.ChangesMax - BrokerLimits.ChangesPerCheckpoint;
 
-    /// <summary>Whether applying an entry may read the state store, which takes seconds on a slow disk.</summary>
-    public bool MayReadStore(LogEntry entry) => entry.Kind == EntryKind.Command
-        || (entry.Kind == EntryKind.Messages && BatchApplier.MayReadStore(entry.Body.Span, _state));
+    /// <summary>
+    /// Calls <paramref name="applyEntries"/> only if it cannot wait for the state store, either directly or for a reader that holds
+    /// the gate. Such a wait takes seconds on a slow disk.
+    /// </summary>
+    public bool TryApplyInMemory(IReadOnlyList<LogEntry> entries, Action applyEntries)
+    {
+        if (!Monitor.TryEnter(_applyGate))
+        {
+            return false;
+        }
+
+        try
+        {
+            if (entries.Any(entry => entry.Kind == EntryKind.Command) || BatchApplier.MayReadStore(entries, _state))
+            {
+                return false;
+            }
+
+            applyEntries();
+            return true;
+        }
+        finally
+        {
+            Monitor.Exit(_applyGate);
+        }
+    }
 
     /// <summary>
     /// Lends a second broker with the stored state, whose changes are discarded. Both read the same store, so this broker neither

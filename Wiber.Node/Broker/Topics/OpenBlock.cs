@@ -183,6 +183,10 @@ internal sealed class BlockFilterBuilder(IBrokerStore store)
         changes.NoteBlockValues(added + block.Values.Length);
     }
 
+    /// <summary>Whether adding messages closes a block whose start is in the store.</summary>
+    public static bool MayReadStore(PartitionState partition, long count) => partition.OpenBlock is not { IsContinued: false }
+        && (partition.EndOffset % BrokerLimits.OffsetsPerBlock) + count >= BrokerLimits.OffsetsPerBlock;
+
     private static OpenBlock Open(PartitionState partition, long offset, BrokerChanges changes)
     {
         OpenBlock block = partition.OpenBlock ??= new OpenBlock(

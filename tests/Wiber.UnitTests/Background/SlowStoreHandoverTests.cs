@@ -1,6 +1,5 @@
 using System.Net.Http.Json;
 using System.Runtime.CompilerServices;
-using System.Security.Cryptography;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Node.Broker.Indexes;
@@ -43,8 +42,6 @@ public sealed class SlowStoreHandoverTests : IAsyncLifetime
             store = new SlowStore(store, () => loop.Status.Role == Role.Leader);
         }
 
-        // A small entry can be applied inline on the storage thread, where the delay would look like a hanging log disk.
-        string payload = RandomNumberGenerator.GetHexString(300_000);
         await TestCluster.WaitUntilAsync(
             async () =>
             {
@@ -52,7 +49,7 @@ public sealed class SlowStoreHandoverTests : IAsyncLifetime
                     && leader.Get<ReplicaLoop>().Status.LastIndex.Value < leader.Broker.AppliedIndex.Value + BacklogEntries)
                 {
                     using HttpResponseMessage response = await leader.Http.PostAsJsonAsync(
-                        "/v1/topics/t/messages?acks=none", new { id = $"{Guid.NewGuid()}", payload });
+                        "/v1/topics/t/messages?acks=none", new { id = $"{Guid.NewGuid()}", payload = "x" });
                 }
 
                 return _nodes.Any(HasHandedOver);
