@@ -19,8 +19,8 @@ namespace Wiber.Node.Broker.StateMachine;
 internal sealed partial class BatchApplier(AppliedState state)
 {
     /// <summary>
-    /// Whether the batches among consecutive entries may look up ids, keys, jobs or the start of a filter block. It disregards the
-    /// lookup of a retry's original.
+    /// Whether the batches among consecutive entries may look up ids, keys, jobs or the start of a filter block. It disregards
+    /// the lookup of a retry's original.
     /// </summary>
     public static bool MayReadStore(IReadOnlyList<LogEntry> entries, AppliedState state)
     {

@@ -168,8 +168,8 @@ internal sealed partial class MessageBroker
     public bool MayWait => _state.Changes.Count >= BrokerLimits.ChangesMax - BrokerLimits.ChangesPerCheckpoint;
 
     /// <summary>
-    /// Calls <paramref name="applyEntries"/> only if it cannot wait for the state store, either directly or for a reader that holds
-    /// the gate. Such a wait takes seconds on a slow disk.
+    /// Calls <paramref name="applyEntries"/> only if it cannot wait for the state store, either directly or for a reader that
+    /// holds the gate. Such a wait takes seconds on a slow disk.
     /// </summary>
     public bool TryApplyInMemory(IReadOnlyList<LogEntry> entries, Action applyEntries)
     {
