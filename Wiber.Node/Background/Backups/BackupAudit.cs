@@ -26,13 +26,15 @@ internal readonly record struct BackupAudit(bool IsReadable, bool HasGaps)
     }
 
     /// <summary>
-    /// Whether a gap remains after the log's entries up to <paramref name="last"/>. A killed node has lost its last changes, and
-    /// cannot apply them without a majority, so a message that it has deleted looks like a gap.
+    /// Whether a gap is real. To a state that lags the archive, a deleted message looks like one. A killed node has such a state,
+    /// and cannot catch up without a majority, so the missing entries are applied to a copy.
     /// </summary>
-    public static bool HasGapsAt(
-        LogIndex last, MessageBroker broker, LogStore log, ArchiveView archive, CancellationToken cancellationToken)
+    public static bool ConfirmGaps(MessageBroker broker, LogStore log, ArchiveView archive, CancellationToken cancellationToken)
     {
-        return broker.UseTemporaryCopy(Replay, cancellationToken);
+        LogIndex last = LogIndex.Min(LogIndex.Max(archive.Through, archive.Marks.OmittedAt), log.LastIndex);
+        return broker.AppliedIndex < last
+            ? broker.UseTemporaryCopy(Replay, cancellationToken)
+            : broker.FindGaps(archive) is [_, ..];
 
         bool Replay(MessageBroker copy)
         {

@@ -152,9 +152,8 @@ internal sealed class BackupContent : IDisposable
             ArchiveView view = pin.View.Within(previous.Index, last);
             VerifyIndexes(view);
             bool lacksRange = trim?.LastRemoved < previous.Index && view.Through < previous.Index;
-            bool hasGaps =
-                audit.HasGaps && (applied == last || BackupAudit.HasGapsAt(last, broker, log, pin.View, cancellationToken));
-            if (!allowsCorruption && (lacksRange || hasGaps || !audit.IsReadable || !view.IsIntact))
+            if (!allowsCorruption && (lacksRange || !audit.IsReadable || !view.IsIntact
+                || (audit.HasGaps && BackupAudit.ConfirmGaps(broker, log, pin.View, cancellationToken))))
             {
                 throw new BackupException(
                     $"node {identity.Node} cannot create a backup now: its archive is incomplete or corrupt; {CorruptionRemedy}");

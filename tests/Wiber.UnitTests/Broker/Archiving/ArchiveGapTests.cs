@@ -142,14 +142,19 @@ public sealed class ArchiveGapTests
     }
 
     [Fact]
-    public void A_killed_node_creates_a_backup_if_the_loss_of_its_gap_was_accepted_but_not_stored()
+    public void A_node_that_catches_up_after_the_audit_has_no_gap()
     {
         CreateGap("nothing");
-        Apply(new DeleteMessage(0, 0, 90), new DeleteMessage(0, 0, 91));
+        _node.Peers.Add(_peer);
+        _node.Work();
+        Apply(new DeleteMessage(0, 0, 15));
+        MergeWithout(15, 16, new ArchiveMarks(_log.LastIndex));
         var stored = new MessageBroker(_node.Store, new StoreLogReader(_node.Log, _node.Archive));
-
         Assert.True(BackupAudit.Run(stored, _node.Archive.View, default).HasGaps);
-        Assert.Null(TryBackUp(stored));
+
+        stored.ApplyAll(_log);
+
+        Assert.False(BackupAudit.ConfirmGaps(stored, _node.Log, _node.Archive.View, default));
     }
 
     [Fact]
