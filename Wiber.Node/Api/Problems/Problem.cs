@@ -57,7 +57,8 @@ internal sealed record Problem(int Status, string Code, string Detail)
     public static Problem ArchiveUnavailable() => new(
         StatusCodes.Status503ServiceUnavailable,
         ProblemCode.ArchiveUnavailable,
-        "this node's copy of the requested messages is corrupt or missing, and the node is fetching them from another node; "
+        "this node's copy of the requested messages is corrupt or missing, and the node is fetching them from another node, "
+        + "or the node was killed and needs a majority to catch up; "
         + "retry shortly or read from another node, and run `wiber doctor` if the error persists")
     {
         RetryAfterSeconds = 1,

@@ -188,5 +188,6 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
 
     private static Problem NotConfirmed() =>
         Problem.NoLeader() with { Detail =
-            "the leader did not confirm that this node is up to date; retry, or use consistency=local to accept a possibly stale read" };
+            "the leader did not confirm that this node is up to date; retry, or, if the request has that option, "
+            + "use consistency=local to accept a possibly stale read" };
 }

@@ -104,7 +104,8 @@ internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, CancellationToken,
             if (entries.Count == 0 || !entries.All(chain.TryAdd))
             {
                 throw next <= content.Log.PreviousIndex
-                    ? new BackupException($"retention removed entry {next} before the backup could copy it; start the backup again")
+                    ? new BackupException(
+                        $"a snapshot or retention removed entry {next} before the backup could copy it; start the backup again")
                     : BackupContent.LogReplaced();
             }
 
