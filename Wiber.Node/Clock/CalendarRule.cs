@@ -18,6 +18,12 @@ internal sealed class CalendarRule(string self)
     private long? _stepUs;
     private long? _wallStepUs;
 
+    /// <summary>
+    /// Whether calendar time is ahead of cluster time, and no majority of the wall clocks is that far ahead. On its way back from
+    /// an implausible date, calendar time can stop at one wrong clock.
+    /// </summary>
+    public bool IsAheadOfMajority { get; private set; }
+
     public void BeginRound(ClockMoment now) => (_roundStart, _isRoundOver) = (now, false);
 
     public void EndRound() => _isRoundOver = true;
@@ -38,7 +44,9 @@ internal sealed class CalendarRule(string self)
             && (_stepUs is not null || _isRoundOver || range.HalfWidthUs < StepUsMin / 2))
         {
             long offsetUs = clock.OffsetUs(nowUs);
-            _wallStepUs = IgnoreSmall(range.Shift(-offsetUs).Clamp(_wallStepUs ?? steppedUs));
+            ClockInterval walls = range.Shift(-offsetUs);
+            _wallStepUs = IgnoreSmall(walls.Clamp(_wallStepUs ?? steppedUs));
+            IsAheadOfMajority = _wallStepUs - Math.Max(walls.LowUs, steppedUs) >= StepUsMin;
             _stepUs = reference?.Shift(-offsetUs).Clamp(_stepUs ?? steppedUs) is { } stepUs && Math.Abs(stepUs - _wallStepUs.Value) <= CorrectionUsMax
                 ? IgnoreSmall(stepUs)
                 : _wallStepUs;

@@ -178,7 +178,8 @@ internal sealed class ClockDiscipline
             if (_clock.MayStep())
             {
                 long? leaderUs = _verdict.State == ClockState.Following ? FindBestPeer()?.SteppedUs : null;
-                _clock.SteppedUs = _steps.Decide(_clock.SteppedUs, stepUs, leaderUs, view.Latest.Us - nowUs - setting.Line.OffsetUs(nowUs));
+                long logUs = view.Latest.Us - nowUs - setting.Line.OffsetUs(nowUs);
+                _clock.SteppedUs = _steps.Decide(_clock.SteppedUs, stepUs, leaderUs, logUs, _calendar.IsAheadOfMajority);
             }
 
             _clock.SetCalendarStep(stepUs);

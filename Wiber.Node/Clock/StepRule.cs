@@ -1,8 +1,8 @@
 namespace Wiber.Node.Clock;
 
 /// <summary>
-/// Decides whether a node's synchronized clock follows a step of calendar time. It follows every step except an implausible one,
-/// because timestamps cannot go back. All steps are relative to the <see cref="ClockLine"/>.
+/// Decides whether a node's synchronized clock follows a step of calendar time. It follows every step except an implausible or
+/// unconfirmed one, because timestamps cannot go back. All steps are relative to the <see cref="ClockLine"/>.
 /// </summary>
 internal sealed class StepRule
 {
@@ -16,11 +16,13 @@ internal sealed class StepRule
     /// <param name="calendarUs">The step to calendar time.</param>
     /// <param name="leaderUs">The leader's step. A follower prefers it, so that its error bound holds.</param>
     /// <param name="logUs">The step to the timestamp of the last log entry.</param>
-    public long Decide(long ownUs, long calendarUs, long? leaderUs, long logUs)
+    /// <param name="isAheadOfMajority">See <see cref="CalendarRule.IsAheadOfMajority"/>.</param>
+    public long Decide(long ownUs, long calendarUs, long? leaderUs, long logUs, bool isAheadOfMajority)
     {
         _highestUs = Math.Max(_highestUs, ownUs);
+        bool isDoubtful = isAheadOfMajority || calendarUs - Math.Max(_highestUs, logUs) > ForwardUsMax;
         return leaderUs is { } ledUs && Math.Abs(calendarUs - ledUs) < CalendarRule.StepUsMin ? ledUs
-            : Math.Abs(calendarUs - ownUs) < CalendarRule.StepUsMin || calendarUs - Math.Max(_highestUs, logUs) > ForwardUsMax ? ownUs
+            : Math.Abs(calendarUs - ownUs) < CalendarRule.StepUsMin || isDoubtful ? ownUs
             : calendarUs;
     }
 }

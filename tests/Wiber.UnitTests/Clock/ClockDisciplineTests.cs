@@ -358,6 +358,32 @@ public sealed class ClockDisciplineTests
     }
 
     [Fact]
+    public void After_an_implausible_date_cluster_time_moves_forward_only_with_a_majority()
+    {
+        const int TenDays = 864_000;
+        double ClusterSeconds() => Math.Round((_clock.Read().TimeUs - _source.WallUs) / 1e6);
+        Become(term: 1);
+        MeasureCalendar(31_536_000, 31_536_000);
+
+        Assert.Equal(TenDays, MeasureCalendar(TenDays, null));
+        Assert.Equal(0, ClusterSeconds());
+
+        MeasureCalendar(TenDays, TenDays);
+        Assert.Equal(TenDays, ClusterSeconds());
+    }
+
+    [Fact]
+    public void Cluster_time_follows_NTP_while_the_remaining_wall_clocks_disagree()
+    {
+        Become(term: 1);
+        _discipline.SetReference(new ClusterTimeRange(ClockInterval.Around(ClusterOffsetUs + 30_000_000, 2_000), _source.MonotonicUs));
+
+        MeasureCalendar(-5, null);
+
+        Assert.Equal(30, Math.Round((_clock.Read().TimeUs - _source.WallUs) / 1e6));
+    }
+
+    [Fact]
     public void A_restarted_node_takes_the_steps_and_the_settled_time_of_its_leader()
     {
         long nowUs = _source.MonotonicUs;
