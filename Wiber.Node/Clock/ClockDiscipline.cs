@@ -179,11 +179,30 @@ internal sealed class ClockDiscipline
             {
                 long? leaderUs = _verdict.State == ClockState.Following ? FindBestPeer()?.SteppedUs : null;
                 long logUs = view.Latest.Us - nowUs - setting.Line.OffsetUs(nowUs);
-                _clock.SteppedUs = _steps.Decide(_clock.SteppedUs, stepUs, leaderUs, logUs, _calendar.IsAheadOfMajority);
+                long steppedUs = _steps.Decide(_clock.SteppedUs, stepUs, leaderUs, logUs, _calendar.IsAheadOfMajority);
+                _clock.SteppedUs = _verdict.State == ClockState.Leading ? steppedUs : LimitToLeader(steppedUs, nowUs, setting);
             }
 
             _clock.SetCalendarStep(stepUs);
         }
+    }
+
+    /// <summary>
+    /// Keeps a follower from stepping past its leader's cluster time. It would finish its wait after the gap while timestamps are
+    /// still behind, and as the next leader it would delete new messages at once.
+    /// </summary>
+    private long LimitToLeader(long steppedUs, long nowUs, ClockSetting setting)
+    {
+        long limitUs = _clock.SteppedUs;
+        if (_peers.Values.Where(peer => peer.Claim is { IsLeading: true }).MaxBy(peer => peer.Claim!.Reign) is { Claim: { } claim } leader
+            && claim.Reign >= setting.Reign)
+        {
+            // The two lines differ after one of the machines was suspended.
+            long apartUs = claim.Range.At(nowUs, _clock.Drift).MidpointUs - setting.Line.OffsetUs(nowUs);
+            limitUs = leader.Announced!.SteppedUs + (Math.Abs(apartUs) < CalendarRule.StepUsMin ? 0 : apartUs);
+        }
+
+        return steppedUs - limitUs < CalendarRule.StepUsMin ? steppedUs : limitUs;
     }
 
     /// <summary>The latest leader, or else the synchronized peer that is closest to it.</summary>

@@ -23,6 +23,8 @@ public sealed class ClockDisciplineTests
 
     private long ClusterOffsetUs => _clock.Setting!.Line.OffsetUs(_source.MonotonicUs);
 
+    private double ClusterSeconds => Math.Round((_clock.Read().TimeUs - _source.WallUs) / 1e6);
+
     [Fact]
     public void A_leader_that_nobody_tells_cluster_time_takes_the_middle_of_the_walls()
     {
@@ -361,15 +363,14 @@ public sealed class ClockDisciplineTests
     public void After_an_implausible_date_cluster_time_moves_forward_only_with_a_majority()
     {
         const int TenDays = 864_000;
-        double ClusterSeconds() => Math.Round((_clock.Read().TimeUs - _source.WallUs) / 1e6);
         Become(term: 1);
         MeasureCalendar(31_536_000, 31_536_000);
 
         Assert.Equal(TenDays, MeasureCalendar(TenDays, null));
-        Assert.Equal(0, ClusterSeconds());
+        Assert.Equal(0, ClusterSeconds);
 
         MeasureCalendar(TenDays, TenDays);
-        Assert.Equal(TenDays, ClusterSeconds());
+        Assert.Equal(TenDays, ClusterSeconds);
     }
 
     [Fact]
@@ -380,7 +381,44 @@ public sealed class ClockDisciplineTests
 
         MeasureCalendar(-5, null);
 
-        Assert.Equal(30, Math.Round((_clock.Read().TimeUs - _source.WallUs) / 1e6));
+        Assert.Equal(30, ClusterSeconds);
+    }
+
+    [Fact]
+    public void A_follower_steps_forward_only_with_its_leader_and_back_without_it()
+    {
+        FollowRound(walls: 7_200, leaderStep: 0);
+        Assert.Equal(0, ClusterSeconds);
+
+        FollowRound(walls: 7_200, leaderStep: 7_200);
+        Assert.Equal(7_200, ClusterSeconds);
+
+        FollowRound(walls: 9_000, leaderStep: null);
+        Assert.Equal(7_200, ClusterSeconds);
+
+        FollowRound(walls: 0, leaderStep: null);
+        Assert.Equal(0, ClusterSeconds);
+    }
+
+    [Fact]
+    public void A_leader_that_is_deposed_after_its_step_returns_to_the_time_of_the_next_one()
+    {
+        Become(term: 1);
+        MeasureCalendar(7_200, 7_200);
+
+        FollowRound(walls: 7_200, leaderStep: 0);
+
+        Assert.Equal(0, ClusterSeconds);
+    }
+
+    [Fact]
+    public void A_follower_that_slept_alone_steps_to_the_time_of_its_leader()
+    {
+        FollowRound(walls: 0, leaderStep: 0);
+
+        FollowRound(walls: 7_200, leaderStep: 0, leaderLine: 7_200);
+
+        Assert.Equal(7_200, ClusterSeconds);
     }
 
     [Fact]
@@ -425,6 +463,25 @@ public sealed class ClockDisciplineTests
         return (int)Math.Round((_clock.ReadCalendar().Time.Us - _source.WallUs) / 1e6);
     }
 
+    /// <summary>Runs a follower's round, in seconds. Without <paramref name="leaderStep"/>, the leader n2 does not respond.</summary>
+    private void FollowRound(long walls, long? leaderStep, long leaderLine = 0)
+    {
+        _source.Pass(1_000);
+        _discipline.BeginRound(_source.Now);
+        if (leaderStep is { } step)
+        {
+            Hear("n2", walls * 1_000_000, clusterUs: leaderLine * 1_000_000, reign: 2, isLeading: true, steppedUs: step * 1_000_000);
+        }
+        else
+        {
+            _discipline.Miss("n2");
+        }
+
+        Hear("n3", walls * 1_000_000, clusterUs: leaderLine * 1_000_000, boundUs: 100, reign: 2);
+        Follow();
+        _discipline.EndRound(_source.Now, View(isLeading: false, term: 2));
+    }
+
     private static ClusterView View(bool isLeading, ulong term) => new(isLeading, term, Voters);
 
     private ClockVerdict Lead(ulong term) => _discipline.Decide(_source.Now, View(isLeading: true, term));
@@ -447,7 +504,8 @@ public sealed class ClockDisciplineTests
         ulong reign = 0,
         bool isLeading = false,
         long jumpUs = 0,
-        ulong epoch = 1)
+        ulong epoch = 1,
+        long steppedUs = 0)
     {
         const long PeerBeganUs = 77_000_000_000;
         long sentUs = _source.MonotonicUs;
@@ -464,6 +522,7 @@ public sealed class ClockDisciplineTests
             BoundUs = boundUs,
             Reign = reign,
             IsLeading = isLeading,
+            SteppedUs = steppedUs,
         };
         _discipline.Add(peer, new ClockExchange(sentUs, peerUs, peerUs, _source.MonotonicUs), announcement);
     }
