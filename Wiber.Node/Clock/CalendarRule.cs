@@ -19,10 +19,10 @@ internal sealed class CalendarRule(string self)
     private long? _wallStepUs;
 
     /// <summary>
-    /// Whether calendar time is ahead of cluster time, and no majority of the wall clocks is that far ahead. On its way back from
-    /// an implausible date, calendar time can stop at one wrong clock.
+    /// The step that a majority of the wall clocks has reached in the latest round, or that NTP confirms; null without a majority.
+    /// Calendar time can be ahead of it: on its way back from an implausible date, it can stop at one wrong clock.
     /// </summary>
-    public bool IsAheadOfMajority { get; private set; }
+    public long? ConfirmedUs { get; private set; }
 
     public void BeginRound(ClockMoment now) => (_roundStart, _isRoundOver) = (now, false);
 
@@ -39,6 +39,8 @@ internal sealed class CalendarRule(string self)
     {
         long IgnoreSmall(long us) => Math.Abs(us - steppedUs) < StepUsMin ? steppedUs : us;
 
+        ConfirmedUs = null;
+
         // The first decision has no earlier one to fall back on, so it waits for the remaining voters if the clocks disagree.
         if (FindRange(nowUs, view, peers) is { } range
             && (_stepUs is not null || _isRoundOver || range.HalfWidthUs < StepUsMin / 2))
@@ -46,10 +48,10 @@ internal sealed class CalendarRule(string self)
             long offsetUs = clock.OffsetUs(nowUs);
             ClockInterval walls = range.Shift(-offsetUs);
             _wallStepUs = IgnoreSmall(walls.Clamp(_wallStepUs ?? steppedUs));
-            IsAheadOfMajority = _wallStepUs - Math.Max(walls.LowUs, steppedUs) >= StepUsMin;
-            _stepUs = reference?.Shift(-offsetUs).Clamp(_stepUs ?? steppedUs) is { } stepUs && Math.Abs(stepUs - _wallStepUs.Value) <= CorrectionUsMax
-                ? IgnoreSmall(stepUs)
-                : _wallStepUs;
+            (_stepUs, ConfirmedUs) =
+                reference?.Shift(-offsetUs).Clamp(_stepUs ?? steppedUs) is { } stepUs && Math.Abs(stepUs - _wallStepUs.Value) <= CorrectionUsMax
+                    ? (IgnoreSmall(stepUs), stepUs)
+                    : (_wallStepUs.Value, walls.LowUs);
         }
 
         return _stepUs;

@@ -24,6 +24,7 @@ internal sealed class ClockDiscipline
     private long _attempts;
     private long _successes;
     private long? _lastSyncUs;
+    private bool _awaitsLeaderStep;
 
     public ClockDiscipline(string self, SynchronizedClock clock, DisciplineOptions options)
     {
@@ -37,8 +38,8 @@ internal sealed class ClockDiscipline
     /// <summary>The names of the peers that are measured.</summary>
     public IReadOnlyCollection<string> Peers => _peers.Keys;
 
-    /// <summary>Whether there are enough samples of every peer that answers to know its drift.</summary>
-    public bool IsSettled => _peers.Values.All(peer => !peer.IsReached || peer.Window.Count >= SettledSamples);
+    /// <summary>Whether there are enough samples of every peer that answers to know its drift, and no step is pending.</summary>
+    public bool IsSettled => !_awaitsLeaderStep && _peers.Values.All(peer => !peer.IsReached || peer.Window.Count >= SettledSamples);
 
     /// <summary>From now on these are measured; what is known of others is forgotten.</summary>
     public void SetPeers(IReadOnlyCollection<string> names)
@@ -179,11 +180,12 @@ internal sealed class ClockDiscipline
             {
                 long? leaderUs = _verdict.State == ClockState.Following ? FindBestPeer()?.SteppedUs : null;
                 long logUs = view.Latest.Us - nowUs - setting.Line.OffsetUs(nowUs);
-                long steppedUs = _steps.Decide(_clock.SteppedUs, stepUs, leaderUs, logUs, _calendar.IsAheadOfMajority);
+                long steppedUs = _steps.Decide(_clock.SteppedUs, stepUs, leaderUs, logUs, _calendar.ConfirmedUs);
                 _clock.SteppedUs = _verdict.State == ClockState.Leading ? steppedUs : LimitToLeader(steppedUs, nowUs, setting);
+                _awaitsLeaderStep = _clock.SteppedUs != steppedUs;
             }
 
-            _clock.SetCalendarStep(stepUs);
+            _clock.SetCalendarStep(stepUs, _awaitsLeaderStep);
         }
     }
 

@@ -1,8 +1,8 @@
 namespace Wiber.Node.Clock;
 
 /// <summary>
-/// Decides whether a node's synchronized clock follows a step of calendar time. It follows every step except an implausible or
-/// unconfirmed one, because timestamps cannot go back. All steps are relative to the <see cref="ClockLine"/>.
+/// Decides whether a node's synchronized clock follows a step of calendar time. It follows no implausible step, and moves forward
+/// only as far as a majority confirms, because timestamps cannot go back. All steps are relative to the <see cref="ClockLine"/>.
 /// </summary>
 internal sealed class StepRule
 {
@@ -16,13 +16,13 @@ internal sealed class StepRule
     /// <param name="calendarUs">The step to calendar time.</param>
     /// <param name="leaderUs">The leader's step. A follower prefers it, so that its error bound holds.</param>
     /// <param name="logUs">The step to the timestamp of the last log entry.</param>
-    /// <param name="isAheadOfMajority">See <see cref="CalendarRule.IsAheadOfMajority"/>.</param>
-    public long Decide(long ownUs, long calendarUs, long? leaderUs, long logUs, bool isAheadOfMajority)
+    /// <param name="confirmedUs">See <see cref="CalendarRule.ConfirmedUs"/>.</param>
+    public long Decide(long ownUs, long calendarUs, long? leaderUs, long logUs, long? confirmedUs)
     {
         _highestUs = Math.Max(_highestUs, ownUs);
-        bool isDoubtful = isAheadOfMajority || calendarUs - Math.Max(_highestUs, logUs) > ForwardUsMax;
+        long targetUs = Math.Min(calendarUs, Math.Max(ownUs, confirmedUs ?? ownUs));
         return leaderUs is { } ledUs && Math.Abs(calendarUs - ledUs) < CalendarRule.StepUsMin ? ledUs
-            : Math.Abs(calendarUs - ownUs) < CalendarRule.StepUsMin || isDoubtful ? ownUs
-            : calendarUs;
+            : Math.Abs(targetUs - ownUs) < CalendarRule.StepUsMin || calendarUs - Math.Max(_highestUs, logUs) > ForwardUsMax ? ownUs
+            : targetUs;
     }
 }

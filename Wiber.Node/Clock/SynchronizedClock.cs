@@ -64,9 +64,14 @@ internal sealed class SynchronizedClock(IClockSource source, DriftLimit drift)
         ClockAnnouncement.Of(epoch, now, Setting, drift) with { SteppedUs = SteppedUs, SettledUs = SettledUs };
 
     /// <param name="stepUs">Calendar time minus the line.</param>
-    public void SetCalendarStep(long stepUs)
+    /// <param name="awaitsLeaderStep">Whether this clock may lag the timestamps, so that its distance says nothing of their dates.</param>
+    public void SetCalendarStep(long stepUs, bool awaitsLeaderStep)
     {
-        _steps.Note(new Timestamp(Read().TimeUs), stepUs - SteppedUs);
+        if (!awaitsLeaderStep)
+        {
+            _steps.Note(new Timestamp(Read().TimeUs), stepUs - SteppedUs);
+        }
+
         Volatile.Write(ref _calendarStepUs, stepUs);
     }
 

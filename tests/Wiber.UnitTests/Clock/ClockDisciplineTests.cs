@@ -369,6 +369,10 @@ public sealed class ClockDisciplineTests
         Assert.Equal(TenDays, MeasureCalendar(TenDays, null));
         Assert.Equal(0, ClusterSeconds);
 
+        _source.WallUs += 7_200_000_000;
+        MeasureCalendar(TenDays, null);
+        Assert.Equal(0, ClusterSeconds);
+
         MeasureCalendar(TenDays, TenDays);
         Assert.Equal(TenDays, ClusterSeconds);
     }
@@ -407,6 +411,38 @@ public sealed class ClockDisciplineTests
         MeasureCalendar(7_200, 7_200);
 
         FollowRound(walls: 7_200, leaderStep: 0);
+
+        Assert.Equal(0, ClusterSeconds);
+    }
+
+    [Fact]
+    public void A_follower_that_waits_for_the_step_of_its_leader_measures_again_soon_and_keeps_its_dates()
+    {
+        for (int i = 0; i < SampleWindow.SamplesMax; i++)
+        {
+            FollowRound(walls: 0, leaderStep: 0);
+        }
+
+        Assert.True(_discipline.IsSettled);
+        FollowRound(walls: 7_200, leaderStep: 0);
+        Assert.False(_discipline.IsSettled);
+
+        var stamped = new Timestamp(_source.WallUs + 7_200_000_000);
+        _source.Pass(2_000_000);
+        FollowRound(walls: 7_200, leaderStep: 7_200);
+
+        Assert.True(_discipline.IsSettled);
+        Assert.Equal(stamped.Us, _clock.FindDate(stamped).Us);
+    }
+
+    [Fact]
+    public void A_new_leader_does_not_step_on_the_measurements_of_an_earlier_round()
+    {
+        FollowRound(walls: 7_200, leaderStep: 0);
+        _source.Pass(1_000);
+        _discipline.BeginRound(_source.Now);
+
+        Lead(term: 3);
 
         Assert.Equal(0, ClusterSeconds);
     }
