@@ -217,6 +217,58 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
     }
 
     [BrowserTheory]
+    [InlineData("n", "#messages/closed-n")]
+    [InlineData("q", "#queues")]
+    public async Task A_shortcut_works_immediately_after_a_message_is_closed(string key, string address)
+    {
+        await Cluster.Client.PublishAsync($"closed-{key}", OutgoingMessage.Text("one"));
+        IPage page = await Browser.OpenAsync($"messages/closed-{key}");
+        await RowsOf(page).ClickAsync();
+        ILocator dialog = page.GetByRole(AriaRole.Dialog);
+
+        // The key arrives in the task that closes the message, before the browser can finish an asynchronous navigation.
+        string state = await dialog.EvaluateAsync<string>(
+            """
+            (dialog, key) => new Promise(resolve => {
+              dialog.addEventListener('close', () => {
+                document.body.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true }));
+                resolve(`${location.hash}, ${document.querySelectorAll('dialog[open]').length} dialogs`);
+              });
+              dialog.close();
+            })
+            """,
+            key);
+        Assert.Equal($"{address}, 0 dialogs", state);
+
+        // Each step is in the history, so none was undone.
+        if (key == "q")
+        {
+            await page.GoBackAsync();
+        }
+
+        await page.GoBackAsync();
+        await Expect(dialog).ToContainTextAsync("one");
+    }
+
+    [BrowserFact]
+    public async Task A_published_message_is_listed_although_another_was_opened_before_the_response()
+    {
+        await Cluster.Client.PublishAsync("overtaken", OutgoingMessage.Text("one"));
+        IPage page = await Browser.OpenAsync("messages/overtaken");
+        var publish = new TaskCompletionSource<IRoute>();
+        await page.RouteAsync("**/v1/topics/overtaken/messages", publish.SetResult);
+        ILocator write = await DashboardBrowser.OpenWriteAsync(page);
+        await write.GetByLabel("Payload", new() { Exact = true }).FillAsync("two");
+        await write.GetByRole(AriaRole.Button, new() { Name = "Publish" }).ClickAsync();
+
+        await RowsOf(page).ClickAsync();
+        await page.GetByRole(AriaRole.Dialog).WaitForAsync();
+        await (await publish.Task).ContinueAsync();
+
+        await Expect(RowsOf(page).Locator(".payload")).ToHaveTextAsync(["two", "one"]);
+    }
+
+    [BrowserTheory]
     [InlineData(390)]
     [InlineData(768)]
     [InlineData(1440)]

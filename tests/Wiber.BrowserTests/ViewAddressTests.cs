@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using Wiber.Client.Api;
 using static Microsoft.Playwright.Assertions;
@@ -74,7 +75,7 @@ public sealed class ViewAddressTests(DashboardFixture fixture) : DashboardTests(
         await page.GoForwardAsync();
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Close" }).ClickAsync();
         await Expect(dialog).ToHaveCountAsync(0);
-        Assert.DoesNotContain("message=", page.Url, StringComparison.Ordinal);
+        await Expect(page).Not.ToHaveURLAsync(new Regex("message="));
         Assert.Empty(Browser.Complaints);
     }
 }

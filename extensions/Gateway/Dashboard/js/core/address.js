@@ -27,11 +27,10 @@ export function addressOf(section, parts = [], parameters = {}) {
 /**
  * Goes to an address; back leads to where the page is now.
  * @param {string} address
- * @param {object} [state] kept for `history.state`
  */
-export function visit(address, state = null) {
+export function visit(address) {
   if (address !== location.hash) {
-    history.pushState(state, '', address);
+    history.pushState(null, '', address);
   }
 
   tell();
@@ -42,7 +41,7 @@ export function visit(address, state = null) {
  * @param {string} address
  */
 export function replaceAddress(address) {
-  history.replaceState(history.state, '', address);
+  history.replaceState(null, '', address);
   tell();
 }
 

@@ -19,7 +19,7 @@ import { addressOfView, describeConditions, viewOf, viewOfTopic } from './view.j
  */
 export function browserPanel(app, { tools, sendAgain }) {
   const form = viewForm(() => go(form.view()));
-  const table = new MessageTable(message => go({ ...view, open: placeOf(message) }, { isOpened: true }));
+  const table = new MessageTable(message => go({ ...view, open: placeOf(message) }));
   const status = h('p', { class: 'browse-status', role: 'status' });
   const stop = h('button', { type: 'button', class: 'plain', text: 'Stop', on: { click: () => asking.abort() } });
   const state = h('p', { class: 'state' });
@@ -42,13 +42,13 @@ export function browserPanel(app, { tools, sendAgain }) {
   const opened = new OpenedMessage();
 
   /** Shows a view; the same one is looked for again. */
-  function go(wanted, state) {
+  function go(wanted) {
     const address = addressOfView(wanted);
     if (address === location.hash) {
       shown = '';
       replaceAddress(address);
     } else {
-      visit(address, state);
+      visit(address);
     }
   }
 
@@ -93,7 +93,7 @@ export function browserPanel(app, { tools, sendAgain }) {
     opened.follow(
       view.open,
       closed => openMessage(table.find(view.open) ?? { topic: view.topic, partition, offset }, { changed: load, closed, sendAgain, find, beside }),
-      () => replaceAddress(addressOfView({ ...view, open: '' })));
+      () => visit(addressOfView({ ...view, open: '' })));
   }
 
   /** Goes to the message above or below the one that is open; null where there is none. */
@@ -237,6 +237,9 @@ export function browserPanel(app, { tools, sendAgain }) {
      */
     async showStored(stored) {
       const wanted = stored.topic === view?.topic ? { ...view, from: 'latest', page: '', open: '' } : viewOfTopic(stored.topic);
+
+      // Reload the list even if only the open message changes.
+      shown = '';
       go(wanted);
       const conditions = describeConditions(wanted);
       if (conditions === '' || stored.offset === null || !await isHidden(wanted, stored) || view.topic !== stored.topic) {
@@ -245,7 +248,7 @@ export function browserPanel(app, { tools, sendAgain }) {
 
       hiddenLine.replaceChildren(`Your message was stored, but the filter hides it: ${conditions}. `,
         h('button', { type: 'button', class: 'plain', text: 'Show it', on: {
-          click: () => go({ ...view, open: placeOf(stored) }, { isOpened: true }),
+          click: () => go({ ...view, open: placeOf(stored) }),
         } }));
       setHidden(hiddenLine, false);
     },

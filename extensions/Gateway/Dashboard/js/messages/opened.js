@@ -1,6 +1,6 @@
 // The message that is open stands in the address: back closes it, and reload or a link opens it again.
 
-import { note, parseAddress, visit, addressOf } from '../core/address.js';
+import { parseAddress, visit, addressOf } from '../core/address.js';
 import { openMessage } from './detail.js';
 
 export class OpenedMessage {
@@ -36,16 +36,10 @@ export class OpenedMessage {
     dialog?.close();
   }
 
-  /** The user closed the message: back is where it was opened, unless a link led here. */
+  /** The user closed the message. `history.back()` is asynchronous, so it would undo the user's next navigation. */
   #left(shown, leave) {
-    if (this.#shown !== shown) {
-      return;
-    }
-
-    this.#shown = null;
-    if (history.state?.isOpened) {
-      history.back();
-    } else {
+    if (this.#shown === shown) {
+      this.#shown = null;
       leave();
     }
   }
@@ -60,9 +54,8 @@ let known = null;
  * @param {object} message a message or its head
  */
 export function showMessage(message) {
-  const { section, parts, query } = parseAddress(location.hash);
   known = message;
-  visit(addressOf(section, parts, { ...Object.fromEntries(query), message: placeIn(message) }), { isOpened: true });
+  visitMessage(placeIn(message));
 }
 
 /** The address has changed. */
@@ -71,7 +64,13 @@ export function followMessage() {
   const [, topic, partition, offset] = /^(.+)\/(\d+)@(\d+)$/.exec(place) ?? [];
   over.follow(topic === undefined ? '' : place, closed => openMessage(
     known !== null && placeIn(known) === place ? known : { topic, partition: Number(partition), offset: Number(offset) }, { closed }),
-  () => note({ message: '' }));
+  () => visitMessage(''));
+}
+
+/** @param {string} place empty for the section without a message */
+function visitMessage(place) {
+  const { section, parts, query } = parseAddress(location.hash);
+  visit(addressOf(section, parts, { ...Object.fromEntries(query), message: place }));
 }
 
 function placeIn({ topic, partition, offset }) {
