@@ -226,16 +226,14 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
         await RowsOf(page).ClickAsync();
         ILocator dialog = page.GetByRole(AriaRole.Dialog);
 
-        // The key arrives in the task that closes the message, before the browser can finish an asynchronous navigation.
+        // The key arrives in the task that clicks Close, before any asynchronous event or navigation.
         string state = await dialog.EvaluateAsync<string>(
             """
-            (dialog, key) => new Promise(resolve => {
-              dialog.addEventListener('close', () => {
-                document.body.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true }));
-                resolve(`${location.hash}, ${document.querySelectorAll('dialog[open]').length} dialogs`);
-              });
-              dialog.close();
-            })
+            (dialog, key) => {
+              dialog.querySelector('.dialog-buttons').lastElementChild.click();
+              document.body.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true }));
+              return `${location.hash}, ${document.querySelectorAll('dialog[open]').length} dialogs`;
+            }
             """,
             key);
         Assert.Equal($"{address}, 0 dialogs", state);
@@ -263,7 +261,7 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
 
         await RowsOf(page).ClickAsync();
         await page.GetByRole(AriaRole.Dialog).WaitForAsync();
-        await (await publish.Task).ContinueAsync();
+        await (await publish.Task.WaitAsync(TimeSpan.FromMilliseconds(DashboardBrowser.PatienceMs))).ContinueAsync();
 
         await Expect(RowsOf(page).Locator(".payload")).ToHaveTextAsync(["two", "one"]);
     }

@@ -21,7 +21,7 @@ const charsMax = 200_000;
  * @param {object} message a message, its head, or only topic, partition and offset
  * @param {object} [actions] what the place that opens it can do
  * @param {() => void} [actions.changed] the message was deleted
- * @param {() => void} [actions.closed]
+ * @param {() => void} [actions.closed] can be called more than once
  * @param {(message: object) => void} [actions.sendAgain] takes the whole message
  * @param {(topic: string, conditions: object) => void} [actions.find] shows the messages of these conditions
  * @param {(step: number) => (() => void) | null} [actions.beside] goes to the message above (-1) or below (1)
@@ -54,20 +54,27 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
     button('Copy payload', () => withWhole(whole => copyText(whole.payload))),
     sendAgain
       ? button('Send again', () => withWhole(whole => {
-        dialog.close();
+        close();
         sendAgain(whole);
       }))
       : button('Show in Messages', () => {
-        dialog.close();
+        close();
         visit(addressOfView({ ...viewOfTopic(topic), open: `${partition}@${offset}` }));
       }),
-    button('Close', () => dialog.close(), { class: 'plain', autofocus: true }),
+    button('Close', close, { class: 'plain', autofocus: true }),
   ]);
   dialog.classList.add('message-dialog');
+  dialog.addEventListener('cancel', closed);
   dialog.addEventListener('close', closed);
   dialog.addEventListener('keydown', event => steps.find(step => step.key === event.key)?.element.click());
   if (known.payload === undefined || known.areFieldsCut || (known.isCut && known.payloadChars <= charsMax)) {
     ask(charsMax).then(show, error => content.replaceChildren(h('p', { class: 'state error', text: error.message })));
+  }
+
+  /** The event `close` is asynchronous, so it can arrive after the user's next action. */
+  function close() {
+    dialog.close();
+    closed();
   }
 
   /** Asks for the message; for all of it without a limit. */
@@ -108,7 +115,7 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
       ? button(`Load all ${count(known.payloadChars)} characters`, () => withWhole(show))
       : null;
     content.replaceChildren(payloadView(known), rest ?? '', fieldList(known, conditions => {
-      dialog.close();
+      close();
       find(topic, conditions);
     }));
   }
@@ -135,12 +142,12 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
       },
       () => `deleted ${place}`);
     if (answer) {
-      dialog.close();
+      close();
       changed();
     }
   }
 
-  return { close: () => dialog.close(), refresh };
+  return { close, refresh };
 }
 
 function findElsewhere(topic, conditions) {
