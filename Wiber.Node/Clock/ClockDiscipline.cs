@@ -87,7 +87,7 @@ internal sealed class ClockDiscipline
     /// <summary>Decides anew, and sets the clock.</summary>
     public ClockVerdict Decide(ClockMoment now, ClusterView view)
     {
-        _clock.PeersSettledUs = _peers.Values.Max(peer => peer.Announced?.SettledUs) ?? 0;
+        _clock.PeersSettled = [.. _peers.Values.Where(peer => view.Voters.Contains(peer.Name)).Select(peer => peer.Settled)];
         ClockSetting? own = _clock.Setting;
         _verdict = view.IsLeading && !(own?.Reign > view.Term)
             ? _leader.Decide(now, view, own, _peers.Values, _reference?.At(now.MonotonicUs, _clock.Drift), _clock.SteppedUs)

@@ -21,6 +21,9 @@ internal sealed class PeerClock(string name, DriftLimit drift)
     /// <summary>What it said last; nothing if it was not reached.</summary>
     public ClockAnnouncement? Announced => IsReached ? _latest : null;
 
+    /// <summary>Its last announced settled time; the default if it was not reached.</summary>
+    public SettledTime Settled { get; private set; }
+
     public void Add(ClockExchange sample, ClockAnnouncement announcement)
     {
         if (_latest is { } before && before.Epoch != announcement.Epoch)
@@ -30,6 +33,7 @@ internal sealed class PeerClock(string name, DriftLimit drift)
 
         _latest = announcement;
         IsReached = true;
+        Settled = new SettledTime(announcement.SettledUs, sample.SentUs);
         JumpUs = Window.Add(sample);
         ClockInterval offset = Window.FindOffset(sample.ReceivedUs)!.Value;
         Claim = announcement.ClusterOffsetUs is not { } clusterOffsetUs
@@ -47,6 +51,7 @@ internal sealed class PeerClock(string name, DriftLimit drift)
     {
         IsReached = false;
         Claim = null;
+        Settled = default;
         JumpUs = 0;
     }
 
@@ -54,6 +59,9 @@ internal sealed class PeerClock(string name, DriftLimit drift)
     public ClockInterval? FindWall(long nowUs) =>
         Announced is { } announced ? Window.FindOffset(nowUs)?.Shift(announced.WallOffsetUs) : null;
 }
+
+/// <summary>A peer's <see cref="ClockAnnouncement.SettledUs"/>, and this node's monotonic time when it requested it.</summary>
+internal readonly record struct SettledTime(long Us, long RequestedUs);
 
 /// <summary>What a node says of its clocks when another one asks for the time.</summary>
 internal sealed record ClockAnnouncement

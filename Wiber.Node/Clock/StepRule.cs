@@ -22,7 +22,7 @@ internal sealed class StepRule
         _highestUs = Math.Max(_highestUs, ownUs);
         long targetUs = Math.Min(calendarUs, Math.Max(ownUs, confirmedUs ?? ownUs));
         return leaderUs is { } ledUs && Math.Abs(calendarUs - ledUs) < CalendarRule.StepUsMin ? ledUs
-            : Math.Abs(targetUs - ownUs) < CalendarRule.StepUsMin || calendarUs - Math.Max(_highestUs, logUs) > ForwardUsMax ? ownUs
+            : Math.Abs(targetUs - ownUs) < CalendarRule.StepUsMin || targetUs - Math.Max(_highestUs, logUs) > ForwardUsMax ? ownUs
             : targetUs;
     }
 }

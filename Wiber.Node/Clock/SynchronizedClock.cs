@@ -35,8 +35,8 @@ internal sealed class SynchronizedClock(IClockSource source, DriftLimit drift)
     /// <inheritdoc cref="ClockAnnouncement.SettledUs"/>
     public long SettledUs { get; set; }
 
-    /// <summary>The highest <see cref="SettledUs"/> of the reachable peers.</summary>
-    public long PeersSettledUs { get; set; }
+    /// <summary>The <see cref="SettledUs"/> of each other voter.</summary>
+    public IReadOnlyList<SettledTime> PeersSettled { get; set; } = [];
 
     public IClockSource Source => source;
 

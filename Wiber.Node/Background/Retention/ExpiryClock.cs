@@ -6,9 +6,9 @@ namespace Wiber.Node.Background.Retention;
 /// <summary>
 /// The clock of every deletion by age: cluster time without recent gaps. A gap is cluster time that passed while this node did not
 /// run, whether through sleep, downtime or a wrong date. It counts after <see cref="WaitMsMax"/> of running time, or after the age in
-/// question if that is shorter.
+/// question if that is shorter. Until cluster time has been steady for that long on this node, a majority of the voters decides.
 /// </summary>
-/// <remarks>Any thread can read it. An outdated file only makes a gap or its wait longer.</remarks>
+/// <remarks>Any thread can read it.</remarks>
 internal sealed class ExpiryClock : IJob
 {
     public const long WaitMsMax = TimeSpan.MillisecondsPerHour;
@@ -34,6 +34,10 @@ internal sealed class ExpiryClock : IJob
     private long _offsetUs;
     private long _runningUs;
     private long _elapsedUs;
+
+    /// <summary>The running time at the last jump of cluster time in either direction. A start counts as a jump.</summary>
+    private long _steadySinceUs;
+    private IReadOnlyList<SettledTime> _peers = [];
     private (long RunningUs, long OffsetUs, long LatestUs, bool HasGaps) _saved;
 
     /// <param name="disk">The node's folder.</param>
@@ -60,6 +64,8 @@ internal sealed class ExpiryClock : IJob
     /// <summary>Time without a leader is a gap too, because no consumer can finish its work then.</summary>
     public Func<bool> HasLeader { get; init; } = () => true;
 
+    private long SteadyUs => _runningUs - _steadySinceUs;
+
     public ExpiryReading Read(long ageMs = WaitMsMax)
     {
         lock (_gate)
@@ -69,8 +75,7 @@ internal sealed class ExpiryClock : IJob
                 return new ExpiryReading(null, 0, _runningUs);
             }
 
-            // A peer that kept running proves that this node's downtime was not a gap for the cluster.
-            long settledUs = Math.Min(nowUs, Math.Max(FindSettledUs(ageMs), _clock.PeersSettledUs));
+            long settledUs = SteadyUs / 1_000 >= Math.Min(ageMs, WaitMsMax) ? nowUs : Math.Min(nowUs, FindMajorityUs(ageMs));
             return new ExpiryReading(settledUs, nowUs - settledUs, _runningUs);
         }
     }
@@ -136,7 +141,9 @@ internal sealed class ExpiryClock : IJob
             AddGap();
         }
 
+        _steadySinceUs = Math.Abs(offsetUs - _offsetUs) >= GapUsMin ? _runningUs : _steadySinceUs;
         _offsetUs = offsetUs;
+        ReadPeers();
         while (_gaps is [.., var corrected] && offsetUs <= corrected.OffsetUs)
         {
             _gaps.RemoveAt(_gaps.Count - 1);
@@ -161,6 +168,35 @@ internal sealed class ExpiryClock : IJob
             _gaps[later - 1] = (_gaps[later - 1].OffsetUs, _gaps[later].EndUs);
             _gaps.RemoveAt(later);
         }
+    }
+
+    private void ReadPeers()
+    {
+        IReadOnlyList<SettledTime> peers = _clock.PeersSettled;
+        if (peers.Count < _peers.Count && SteadyUs / 1_000 < WaitMsMax)
+        {
+            // The removed voters may be the only ones that know of a gap, so it becomes this node's own, and is saved in the next round.
+            long settledUs = Math.Min(FindMajorityUs(WaitMsMax), FindSettledUs(WaitMsMax));
+            _gaps.Clear();
+            _gaps.Add((settledUs - _runningUs, _steadySinceUs));
+            _saved = default;
+        }
+
+        _peers = peers;
+    }
+
+    /// <summary>
+    /// The settled time that a majority of the voters has reached. One node's value is not enough: its downtime need not be a gap for
+    /// the cluster, and it may have missed the correction of a wrong date. Every majority has a voter that saw that correction, if
+    /// a message was committed after it.
+    /// </summary>
+    private long FindMajorityUs(long ageMs)
+    {
+        long monotonicUs = _clock.Source.MonotonicUs;
+        return _peers.Select(FindCurrentUs).Append(FindSettledUs(ageMs)).Order().ElementAt(_peers.Count / 2);
+
+        // A value from before the last jump may be as outdated as this node's.
+        long FindCurrentUs(SettledTime peer) => monotonicUs - peer.RequestedUs is var sinceUs && sinceUs <= SteadyUs ? peer.Us + sinceUs : 0;
     }
 
     private long FindSettledUs(long ageMs)

@@ -23,7 +23,8 @@ internal sealed class SimulatedReadings(World world, SimulatedClock machine, Mes
 
     public override ClockReading ReadForExpiry()
     {
-        Clock.PeersSettledUs = world.Mutant == Mutant.RetentionFollowsSteps ? long.MaxValue : Clock.PeersSettledUs;
+        var settled = new SettledTime(long.MaxValue / 2, Machine.MonotonicUs);
+        Clock.PeersSettled = world.Mutant == Mutant.RetentionFollowsSteps ? [settled, settled] : Clock.PeersSettled;
         return IsSynchronized ? base.ReadForExpiry() : new ClockReading(Machine.WallUs, 0);
     }
 

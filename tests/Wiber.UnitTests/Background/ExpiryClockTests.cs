@@ -101,14 +101,101 @@ public sealed class ExpiryClockTests
     }
 
     [Fact]
-    public void A_node_without_the_file_waits_unless_a_peer_kept_running()
+    public void A_node_without_the_file_waits_unless_a_majority_kept_running()
     {
         _disk = new SimulatedDisk();
         _clock = Start();
         Assert.Equal(0, _clock.Read(WeekMs).TimeUs);
 
-        _synchronized.PeersSettledUs = _source.WallUs + 5;
+        Hear(_source.WallUs + 5, _source.WallUs + 9);
         Assert.Equal(_source.WallUs, _clock.Read(WeekMs).TimeUs);
+    }
+
+    [Fact]
+    public void One_peer_cannot_end_the_wait()
+    {
+        long beforeUs = _source.WallUs;
+        _source.WallUs += GapUs;
+        Hear(beforeUs, _source.WallUs);
+
+        Assert.Equal(GapUs, GapsUs);
+    }
+
+    [Theory]
+    [InlineData(true, 100, WeekMs, 3_600)]
+    [InlineData(true, 0, WeekMs, 3_600)]
+    [InlineData(false, 100, WeekMs, 3_600)]
+    [InlineData(false, -100, WeekMs, 3_600)]
+    [InlineData(false, 100, 5_000, 5)]
+    public void A_node_that_missed_a_correction_waits_with_the_majority(bool isDowntime, int absentSeconds, long ageMs, int waitSeconds)
+    {
+        _source.WallUs += GapUs;
+        Run(3_700);
+        _clock.Save();
+
+        // Without this node, the others corrected the date, stored messages, and then had a gap.
+        long correctedUs = _source.WallUs - GapUs;
+        _source.WallUs += absentSeconds * TimeSpan.MicrosecondsPerSecond;
+        _clock = isDowntime ? Start() : _clock;
+        Hear(correctedUs, correctedUs);
+
+        Run(waitSeconds - 1);
+        Assert.Equal(correctedUs + ((waitSeconds - 1) * TimeSpan.MicrosecondsPerSecond), _clock.Read(ageMs).TimeUs);
+        Run(1);
+        Assert.Equal(_source.WallUs, _clock.Read(ageMs).TimeUs);
+    }
+
+    [Theory]
+    [InlineData(7, new long[] { 7 })]
+    [InlineData(7, new long[] { 0, 7 })]
+    [InlineData(8, new long[] { 9, 7, 8 })]
+    [InlineData(8, new long[] { 0, 9, 7, 8 })]
+    public void The_settled_time_is_the_highest_that_a_majority_has_reached(long expectedUs, long[] peersUs)
+    {
+        _source.WallUs += GapUs;
+        Hear(peersUs);
+
+        Assert.Equal(expectedUs, _clock.Read(WeekMs).TimeUs);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Removing_the_voters_that_know_a_gap_does_not_end_the_wait(bool crashes)
+    {
+        _source.WallUs += 100_000_000;
+        Hear(_source.WallUs - GapUs, _source.WallUs - GapUs);
+        Run(610);
+
+        Hear();
+        Run(0);
+        _clock = crashes ? Start() : _clock;
+
+        Run(2_989);
+        Assert.Equal(GapUs, GapsUs);
+        Run(1);
+        Assert.Equal(0, GapsUs);
+    }
+
+    [Fact]
+    public void A_peer_confirms_nothing_with_a_value_from_before_a_jump()
+    {
+        Hear(_source.WallUs, _source.WallUs);
+        _source.Pass(600_000_000);
+
+        Assert.Equal(0, _clock.Read(WeekMs).TimeUs);
+    }
+
+    [Fact]
+    public void A_corrected_date_leaves_no_gap_between_two_measurements()
+    {
+        _source.WallUs += GapUs;
+        Run(10);
+        _source.WallUs -= GapUs;
+        Hear(_source.WallUs, _source.WallUs);
+        Run(29);
+
+        Assert.Equal(0, GapsUs);
     }
 
     private ExpiryClock Start() =>
@@ -116,6 +203,12 @@ public sealed class ExpiryClockTests
         {
             HasLeader = () => _hasLeader,
         };
+
+    private void Hear(params long[] peersUs)
+    {
+        Run(0);
+        _synchronized.PeersSettled = [.. peersUs.Select(us => new SettledTime(us, _source.MonotonicUs))];
+    }
 
     private void Run(int seconds)
     {

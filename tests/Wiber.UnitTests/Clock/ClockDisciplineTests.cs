@@ -436,6 +436,20 @@ public sealed class ClockDisciplineTests
     }
 
     [Fact]
+    public void An_implausible_calendar_time_does_not_block_the_step_that_a_majority_confirms()
+    {
+        const int Year = 31_536_000;
+        Become(term: 1);
+        MeasureCalendar(Year, Year);
+        MeasureCalendar(Year, null);
+
+        _source.WallUs += 7_200_000_000;
+        MeasureCalendar(Year, null);
+
+        Assert.Equal(0, ClusterSeconds);
+    }
+
+    [Fact]
     public void A_new_leader_does_not_step_on_the_measurements_of_an_earlier_round()
     {
         FollowRound(walls: 7_200, leaderStep: 0);
@@ -458,14 +472,20 @@ public sealed class ClockDisciplineTests
     }
 
     [Fact]
-    public void A_restarted_node_takes_the_steps_and_the_settled_time_of_its_leader()
+    public void A_restarted_node_takes_the_steps_of_its_leader_and_the_settled_times_of_the_voters()
     {
+        _discipline.SetPeers(["n2", "n3", "learner"]);
         long nowUs = _source.MonotonicUs;
         var leader = new ClockAnnouncement { Epoch = 1, WallOffsetUs = 0, ClusterOffsetUs = 0, Reign = 1, IsLeading = true };
         _discipline.Add("n2", new ClockExchange(nowUs, 0, 0, nowUs), leader with { SteppedUs = 2 * StepRule.ForwardUsMax, SettledUs = 7 });
         Follow();
 
-        Assert.Equal((2 * StepRule.ForwardUsMax, 7), (_clock.Read().TimeUs, _clock.PeersSettledUs));
+        Assert.Equal(2 * StepRule.ForwardUsMax, _clock.Read().TimeUs);
+        Assert.Equal([new SettledTime(7, nowUs), default], _clock.PeersSettled);
+
+        _discipline.Miss("n2");
+        Follow();
+        Assert.Equal([default, default], _clock.PeersSettled);
     }
 
     [Fact]
