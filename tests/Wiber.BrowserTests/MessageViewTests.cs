@@ -249,6 +249,19 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
     }
 
     [BrowserFact]
+    public async Task Escape_removes_a_message_from_the_address_before_its_dialog_closes()
+    {
+        await Cluster.Client.PublishAsync("escaped", OutgoingMessage.Text("one"));
+        IPage page = await Browser.OpenAsync("messages/escaped");
+        await RowsOf(page).ClickAsync();
+        await page.GetByRole(AriaRole.Dialog).EvaluateAsync("dialog => dialog.addEventListener('cancel', () => window.address = location.hash)");
+
+        await page.Keyboard.PressAsync("Escape");
+
+        Assert.Equal("#messages/escaped", await page.EvaluateAsync<string>("window.address"));
+    }
+
+    [BrowserFact]
     public async Task A_published_message_is_listed_although_another_was_opened_before_the_response()
     {
         await Cluster.Client.PublishAsync("overtaken", OutgoingMessage.Text("one"));

@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using Wiber.Client.Api;
 using static Microsoft.Playwright.Assertions;
@@ -75,7 +74,7 @@ public sealed class ViewAddressTests(DashboardFixture fixture) : DashboardTests(
         await page.GoForwardAsync();
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Close" }).ClickAsync();
         await Expect(dialog).ToHaveCountAsync(0);
-        await Expect(page).Not.ToHaveURLAsync(new Regex("message="));
+        Assert.DoesNotContain("message=", page.Url, StringComparison.Ordinal);
         Assert.Empty(Browser.Complaints);
     }
 }
