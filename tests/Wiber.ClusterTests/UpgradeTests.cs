@@ -18,7 +18,7 @@ namespace Wiber.ClusterTests;
 /// <c>0.2.0</c> of that release (commit 9e051f0). <c>version-3</c> has an archive, and <c>0.3.0</c> is of commit e7f775d.
 /// <c>version-4</c> has the formats that commit 2f88a8b introduced, and <c>version-5</c> those of b6d6d8a.
 /// <c>0.4.0</c> is of commit 1d6b129. <c>version-6</c> is of commit 32de74f3. <c>version-7</c> has a declared queue.
-/// <c>0.6.0</c> is of commit ae5bad7, and has a job in every state.
+/// <c>0.6.0</c> is of commit ae5bad7, and has a job in every state. <c>0.7.0</c> is of commit 17863f1, and has runs.
 /// </summary>
 public sealed class UpgradeTests
 {
@@ -31,6 +31,7 @@ public sealed class UpgradeTests
     [InlineData("0.4.0")]
     [InlineData("0.5.0")]
     [InlineData("0.6.0")]
+    [InlineData("0.7.0")]
     public async Task A_folder_of_an_older_build_opens_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
@@ -55,6 +56,7 @@ public sealed class UpgradeTests
     [InlineData("0.4.0")]
     [InlineData("0.5.0")]
     [InlineData("0.6.0")]
+    [InlineData("0.7.0")]
     public async Task A_backup_of_an_older_build_is_restored_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(prepare: config => RestoreAsync(sample, config));
@@ -81,6 +83,8 @@ public sealed class UpgradeTests
     [InlineData("0.5.0", true)]
     [InlineData("0.6.0", false)]
     [InlineData("0.6.0", true)]
+    [InlineData("0.7.0", false)]
+    [InlineData("0.7.0", true)]
     public async Task Transactions_compacted_topics_queues_and_tokens_of_a_release_survive_the_upgrade(
         string sample, bool fromBackup)
     {
@@ -102,6 +106,8 @@ public sealed class UpgradeTests
     [InlineData("0.5.0", true)]
     [InlineData("0.6.0", false)]
     [InlineData("0.6.0", true)]
+    [InlineData("0.7.0", false)]
+    [InlineData("0.7.0", true)]
     public async Task Conditional_messages_and_conflicts_of_an_older_build_keep_their_outcomes(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
@@ -124,6 +130,8 @@ public sealed class UpgradeTests
     [InlineData("0.5.0", true)]
     [InlineData("0.6.0", false)]
     [InlineData("0.6.0", true)]
+    [InlineData("0.7.0", false)]
+    [InlineData("0.7.0", true)]
     public async Task Jobs_schedules_and_quotas_of_an_older_build_survive_the_upgrade(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
@@ -142,6 +150,8 @@ public sealed class UpgradeTests
     [InlineData("0.5.0", true)]
     [InlineData("0.6.0", false)]
     [InlineData("0.6.0", true)]
+    [InlineData("0.7.0", false)]
+    [InlineData("0.7.0", true)]
     public async Task Locks_start_offsets_and_skipped_occurrences_of_an_older_build_survive_the_upgrade(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
@@ -156,6 +166,8 @@ public sealed class UpgradeTests
     [InlineData("0.5.0", true)]
     [InlineData("0.6.0", false)]
     [InlineData("0.6.0", true)]
+    [InlineData("0.7.0", false)]
+    [InlineData("0.7.0", true)]
     public async Task Job_output_and_errors_of_an_older_build_survive_the_upgrade(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
@@ -169,6 +181,8 @@ public sealed class UpgradeTests
     [InlineData("version-7", true)]
     [InlineData("0.6.0", false)]
     [InlineData("0.6.0", true)]
+    [InlineData("0.7.0", false)]
+    [InlineData("0.7.0", true)]
     public async Task Declared_queues_and_schedule_runs_of_an_older_build_survive_the_upgrade(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
@@ -180,28 +194,53 @@ public sealed class UpgradeTests
     }
 
     [Theory]
-    [InlineData("0.6.0", false)]
-    [InlineData("0.6.0", true)]
-    public async Task Jobs_in_every_state_survive_the_upgrade(string sample, bool fromBackup)
+    [InlineData("0.6.0", false, 6)]
+    [InlineData("0.6.0", true, 6)]
+    [InlineData("0.7.0", false, 1)]
+    [InlineData("0.7.0", true, 1)]
+    public async Task Jobs_in_every_state_survive_the_upgrade(string sample, bool fromBackup, int retried)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
             fromBackup ? RestoreAsync(sample, config) : UnpackAsync(sample, "folder.zip", config.Nodes[0].DataDirectory));
 
         Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
         string[] jobs = await JobStateSampleData.ReadAsync(cluster.Client);
+
+        // In 0.6.0, a retry appended a copy of the job.
+        int added = Math.Max(retried + 1, 6);
         Assert.Equal(
             [
                 "0 dead: dead, attempts 1 no such customer",
-                "6 sent-back: unfinished, attempts 0",
+                $"{retried} sent-back: unfinished, attempts 0",
                 "2 retrying: unfinished, attempts 1 timed out",
                 "3 after-key: unfinished, attempts 0",
                 "4 postponed: unfinished, attempts 0",
                 "5 done: done, attempts 1",
-                "7 waiting: unfinished, attempts 0",
-                "8 cancelled: cancelled, attempts 0",
+                $"{added} waiting: unfinished, attempts 0",
+                $"{added + 1} cancelled: cancelled, attempts 0",
                 "delayed: True",
             ],
             jobs);
+    }
+
+    [Theory]
+    [InlineData("0.7.0", false)]
+    [InlineData("0.7.0", true)]
+    public async Task Runs_survive_the_upgrade(string sample, bool fromBackup)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
+            fromBackup ? RestoreAsync(sample, config) : UnpackAsync(sample, "folder.zip", config.Nodes[0].DataDirectory));
+
+        Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
+        string[] runs = await RunSampleData.ReadAsync(cluster.Client);
+        Assert.Equal(
+            [
+                "ended: dead, 3 done, 1 dead, 0 unfinished",
+                "ended: done", "ended/good: done", "ended/bad: dead", "ended/summary: done",
+                "open: running, 2 done, 0 dead, 2 unfinished",
+                "open: done", "open/good: done", "open/late: postponed", "open/summary: postponed",
+            ],
+            runs);
     }
 
     [Theory]

@@ -64,7 +64,8 @@ public static class SampleData
         IReadOnlyList<TopicDescription> topics = await client.GetTopicsAsync();
         IEnumerable<string> names = topics.Select(topic => topic.Topic)
             .Except([KafkaTopic, ConditionSampleData.Topic, JobSampleData.Name, .. WorkerSampleData.Topics, .. TeamSampleData.Topics])
-            .Except([.. LockSampleData.Topics, .. OutputSampleData.Topics, .. QueueSampleData.Topics, .. JobStateSampleData.Topics]);
+            .Except([.. LockSampleData.Topics, .. OutputSampleData.Topics, .. QueueSampleData.Topics, .. JobStateSampleData.Topics])
+            .Except(RunSampleData.Topics);
         Check("topics", "bulk, plain, produced, shared", string.Join(", ", names.Order()));
         TopicDescription plain = await client.GetTopicAsync("plain");
         Check("settings of plain", (1_000L, 4_096), (plain.RetentionMessages, plain.MessageBytesMax));

@@ -28,6 +28,7 @@ internal static class SampleFolder
         await OutputSampleData.FillAsync(cluster.Client);
         await QueueSampleData.FillAsync(cluster.Client);
         await JobStateSampleData.FillAsync(cluster.Client);
+        await RunSampleData.FillAsync(cluster.Client);
         WriteTransactions(cluster, "archived");
         await cluster.Client.CreateTopicAsync(new() { Topic = ConditionSampleData.Topic, CleanupPolicy = "compact" });
         await ConditionSampleData.PublishAsync(cluster.Client, offset: 0);
