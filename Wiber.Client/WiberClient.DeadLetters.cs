@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Text;
 
 namespace Wiber.Client;
@@ -52,7 +51,7 @@ public sealed partial class WiberClient
             JobRange position = new() { Topic = letter.Topic, Partition = letter.Partition, Offset = letter.Offset };
             return await SendJobsAsync(letter.Group, "status", [position], cancellationToken).ConfigureAwait(false)
                 is [{ Status: JobStatus.Cancelled, LastError: not null } job]
-                ? TerminalText.Escape($"job {JobControl.PositionOf(job)} of queue {job.Queue} was cancelled, and runs again")
+                ? TerminalText.Escape($"job {JobNames.Of(job)} of queue {job.Queue} was cancelled, and runs again")
                 : null;
         }
         catch (Exception error) when (error is WiberApiException { IsTransient: false } or ArgumentException)

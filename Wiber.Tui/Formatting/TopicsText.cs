@@ -104,7 +104,7 @@ internal static class GroupsText
         {
             table.Add(
                 new Cell(group.Group),
-                State(GroupDescription.DescribeState(group.State, group.Paused, group.Failing, group is { Kind: "queue", Lag: > 0 })),
+                State(group.DisplayState),
                 Cell.Of(group.MemberCount),
                 Cell.Of(group.OffsetCount),
                 Cell.Of(group.Generation),

@@ -38,11 +38,11 @@ public sealed record GroupDescription
     public required IReadOnlyList<GroupPartition> Partitions { get; init; }
 
     /// <summary>The state that front ends show.</summary>
-    internal string DisplayState =>
-        DescribeState(State, Paused, Jobs is { Failing: true } || Partitions.Any(each => each.Stuck), Jobs is not null && Lag > 0);
+    internal string DisplayState => Jobs is null
+        ? DescribeState(State, Paused, Partitions.Any(each => each.Stuck))
+        : QueueSummary.StatusOf(Paused, Jobs.Failing, Lag > 0, Members.Count > 0);
 
-    internal static string DescribeState(string state, bool isPaused, bool isFailing, bool hasJobs) =>
-        isPaused ? "paused" : isFailing ? "failing" : hasJobs && state == "empty" ? "unattended" : state;
+    internal static string DescribeState(string state, bool isPaused, bool isFailing) => isPaused ? "paused" : isFailing ? "failing" : state;
 
     /// <summary>Returns the display name of a member, which may have left.</summary>
     internal string NameOf(string member) => WorkerName.Of(member, Members.FirstOrDefault(each => each.Member == member)?.Client);
@@ -136,6 +136,11 @@ public sealed record GroupSummary
     /// <summary>Gets a value indicating whether the group is paused.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Paused { get; init; }
+
+    /// <inheritdoc cref="GroupDescription.DisplayState"/>
+    internal string DisplayState => Kind == "queue"
+        ? QueueSummary.StatusOf(Paused, Failing, Lag > 0, MemberCount > 0)
+        : GroupDescription.DescribeState(State, Paused, Failing);
 }
 
 /// <summary>Describes a member of a consumer group.</summary>

@@ -24,7 +24,7 @@ internal sealed class FailedAttempts(Action<string>? report)
             {
                 string limit = _reported.Count == ReportedMax ? "; list the jobs to see further errors" : "";
                 string summary = JobError.Summarize(error, charsMax: 400);
-                report?.Invoke(TerminalText.Escape($"job {JobControl.PositionOf(job)} failed, and is retried: {summary}{limit}"));
+                report?.Invoke(TerminalText.Escape($"job {JobNames.Of(job)} failed, and is retried: {summary}{limit}"));
             }
         }
     }

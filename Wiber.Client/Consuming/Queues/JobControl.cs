@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Text;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client.Consuming.Queues;
@@ -42,11 +43,14 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
 
     public static string PositionOf(QueueJob job) => $"{job.Topic}[{job.Partition}]@{job.Offset}";
 
+    /// <summary>Returns <see cref="JobNames.Of(QueueJob)"/> for a message, with control characters escaped.</summary>
+    public static string NameOf(QueueJob job) => TerminalText.Escape(JobNames.Of(job));
+
     /// <param name="job">A job without output.</param>
     /// <param name="option">The front end's option that keeps output.</param>
     public static string DescribeMissingOutput(QueueJob job, string option) => job.Status == JobStatus.Done
-        ? $"job {PositionOf(job)} has no output: its worker ran without {option}, or retention has removed the output"
-        : $"job {PositionOf(job)} has no output, because it is {job.State}{(job.LastError is { } error ? $": {error}" : "")}";
+        ? $"job {NameOf(job)} has no output: its worker ran without {option}, or retention has removed the output"
+        : $"job {NameOf(job)} has no output, because it is {job.State}{(job.LastError is { } error ? $": {error}" : "")}";
 
     /// <summary>Counts jobs by state, as in "2 dead, 40 done".</summary>
     public static string Summarize(IEnumerable<QueueJob> jobs) =>
@@ -70,7 +74,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         IReadOnlyList<QueueJob> states = await client.CancelJobsAsync(queue, jobs, cancellationToken).ConfigureAwait(false);
         foreach (QueueJob job in states.Where(each => each.Status is not (JobStatus.Cancelled or JobStatus.Cancelling)))
         {
-            Errors[job] = $"cannot cancel job {PositionOf(job)}, because "
+            Errors[job] = $"cannot cancel job {NameOf(job)}, because "
                 + (job.Status == JobStatus.Waiting ? "it waits for an open transaction" : $"its state is {job.State}");
         }
 
@@ -92,16 +96,16 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
             bool isUnchanged = before.HasEnded && job.HasEnded && job.ChangedAt == before.ChangedAt && job.Offset == before.Offset;
             if (job.WaitsFor is { } run)
             {
-                Errors[job] = $"cannot run job {PositionOf(job)} early, because it waits for run {run}";
+                Errors[job] = $"cannot run job {NameOf(job)} early, because it waits for run {run}";
             }
             else if (job is { Topic: PlannedDelivery.WaitingTopic, Status: JobStatus.Postponed })
             {
-                Errors[job] = $"cannot retry job {PositionOf(job)}, because another job has its ID, the topic rejects it, "
+                Errors[job] = $"cannot retry job {NameOf(job)}, because another job has its ID, the topic rejects it, "
                     + "or not all nodes are upgraded yet; cancel it, and start it again without a delay";
             }
             else if (isUnchanged || job.Status is JobStatus.Cancelling or JobStatus.Cancelled)
             {
-                Errors[job] = $"cannot retry job {PositionOf(job)}, because "
+                Errors[job] = $"cannot retry job {NameOf(job)}, because "
                     + (job.Status == JobStatus.Dead ? "its dead letter was removed" : $"its state is {job.State}")
                     + "; publish it again with a new ID";
             }

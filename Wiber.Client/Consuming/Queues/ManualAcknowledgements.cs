@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Consuming.Queues;
 
@@ -18,7 +19,7 @@ internal sealed class ManualAcknowledgements
         : throw new WiberApiException(
             "not_owner",
             null,
-            $"cannot acknowledge {message.Topic}[{message.Partition}]@{message.Offset}: the job was already reported as failed, "
+            $"cannot acknowledge job {JobNames.Of(message)}: it was already reported as failed, "
             + "or this consumer did not deliver it; pass the same Message object that this consumer returned");
 
     /// <summary>Includes a job in the next <see cref="TakeProcessed"/>, unless it already has a result.</summary>

@@ -30,7 +30,7 @@ public sealed class DelayedJobTests(SingleNode node) : IClassFixture<SingleNode>
         await _client.CreateQueueAsync(_queue);
         JobHandle job = await _client.StartJobAsync(_queue, Tomorrow with { Id = "ana" });
 
-        Assert.True(await _client.GetGroupAsync(_queue) is { Lag: 0, DisplayState: "empty", Jobs: { Waiting: 1, Postponed: 1 } });
+        Assert.True(await _client.GetGroupAsync(_queue) is { Lag: 0, DisplayState: "idle", Jobs: { Waiting: 1, Postponed: 1 } });
         QueueJob found = Assert.Single((await _client.GetJobsAsync(_queue, id: "ana")).Jobs);
         Assert.Equal((_queue, "postponed", job.Published.DeliverAt), (found.Topic, found.State, found.NextRetry));
 

@@ -1,0 +1,122 @@
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Text;
+
+namespace Wiber.Client.Consuming.Queues;
+
+/// <summary>
+/// Finds the jobs of a queue by the names that front ends show: an ID, QUEUE/ID, a handle, or a name that
+/// <see cref="JobNames.Shorten"/> has shortened.
+/// </summary>
+internal sealed class JobLookup(WiberClient client, string queue)
+{
+    /// <summary>The node has no index of shortened names, so the client reads the jobs.</summary>
+    private const int SearchedJobsMax = 100_000;
+
+    private const int ListedMatchesMax = 3;
+
+    private HashSet<string>? _topics;
+
+    /// <summary>Splits QUEUE/ID or a handle, for a command that has no queue. Returns null for any other text.</summary>
+    public static string? FindQueue(string name) =>
+        JobNames.ParseHandle(name) is { Topic: not PlannedDelivery.WaitingTopic } handle ? handle.Topic
+        : ParentJob.Split(name) is ({ Length: > 0 } first, { Length: > 0 }) && !first.Contains(JobNames.Ellipsis, StringComparison.Ordinal) ? first
+        : null;
+
+    /// <summary>Returns the positions of the named jobs, each once, in the given order. A handle is not checked.</summary>
+    /// <exception cref="WiberApiException">
+    /// A name matches no job or several (<see cref="WiberErrorCodes.UnknownJob"/>), or a request failed.
+    /// </exception>
+    public async Task<JobRange[]> FindAsync(IEnumerable<string> names, CancellationToken cancellationToken)
+    {
+        var jobs = new List<JobRange>();
+        foreach (string name in names)
+        {
+            jobs.Add(await FindAsync(name, cancellationToken).ConfigureAwait(false));
+        }
+
+        return [.. jobs.Distinct()];
+    }
+
+    /// <inheritdoc cref="FindAsync(IEnumerable{string}, CancellationToken)"/>
+    public async Task<JobRange> FindAsync(string name, CancellationToken cancellationToken)
+    {
+        JobRange? handle = JobNames.ParseHandle(name);
+        if (handle is not null && await MayReadAsync(handle.Topic, cancellationToken).ConfigureAwait(false))
+        {
+            return handle;
+        }
+
+        List<QueueJob> jobs = await ListAsync(name, cancellationToken).ConfigureAwait(false);
+        if (jobs.Count == 0 && ParentJob.Split(name) is var (owner, id) && owner == queue)
+        {
+            jobs = await ListAsync(id, cancellationToken).ConfigureAwait(false);
+        }
+
+        return jobs switch
+        {
+            [var job] => job.ToRange(),
+            [] => handle ?? throw Unknown($"queue {queue} has no job \"{name}\""),
+            _ => throw Unknown($"\"{name}\" matches several jobs of queue {queue}; specify one of them: " + string.Join(
+                ", ",
+                jobs.Take(ListedMatchesMax).Select(job => job.Id == jobs[0].Id && job.Id == jobs[1].Id
+                    ? JobNames.HandleOf(job.ToRange())
+                    : JobNames.Of(job)))),
+        };
+    }
+
+    private static WiberApiException Unknown(string text) => new(WiberErrorCodes.UnknownJob, 404, TerminalText.Escape(text));
+
+    /// <summary>A queue that has not had a worker yet may come to read any topic.</summary>
+    private async Task<bool> MayReadAsync(string topic, CancellationToken cancellationToken)
+    {
+        if (topic == queue || topic == PlannedDelivery.WaitingTopic)
+        {
+            return true;
+        }
+
+        try
+        {
+            _topics ??= [.. (await client.GetGroupAsync(queue, cancellationToken).ConfigureAwait(false)).Partitions.Select(each => each.Topic)];
+        }
+        catch (WiberApiException error) when (error.Code is WiberErrorCodes.UnknownGroup or WiberErrorCodes.Forbidden)
+        {
+            _topics = [];
+        }
+
+        return _topics.Count == 0 || _topics.Contains(topic);
+    }
+
+    private async Task<List<QueueJob>> ListAsync(string id, CancellationToken cancellationToken)
+    {
+        var jobs = new List<QueueJob>();
+        await foreach (IReadOnlyList<QueueJob> page in
+            client.ListJobsAsync(queue, new JobFilter { Id = id }, ListedMatchesMax, cancellationToken).ConfigureAwait(false))
+        {
+            jobs.AddRange(page);
+        }
+
+        if (jobs.Count > 0 || !id.Contains(JobNames.Ellipsis, StringComparison.Ordinal))
+        {
+            return jobs;
+        }
+
+        int searched = 0;
+        var all = new JobFilter { Since = DateTimeOffset.UnixEpoch };
+        await foreach (IReadOnlyList<QueueJob> page in client.ListJobsAsync(queue, all, long.MaxValue, cancellationToken).ConfigureAwait(false))
+        {
+            jobs.AddRange(page.Where(job => JobNames.Matches(id, JobNames.Of(job))));
+            if (jobs.Count > 1)
+            {
+                break;
+            }
+
+            if ((searched += page.Count) > SearchedJobsMax)
+            {
+                throw Unknown($"queue {queue} has too many jobs to search for the shortened name \"{id}\"; specify the whole ID");
+            }
+        }
+
+        return jobs;
+    }
+}
