@@ -2,7 +2,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Groups;
-using Wiber.Node.Api.Groups.Queues;
+using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Ordering;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Quotas;

@@ -10,7 +10,7 @@ using Wiber.Node.Api.Compatibility.Lines;
 using Wiber.Node.Api.Compatibility.Seeds;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Forwarding;
-using Wiber.Node.Api.Groups.Queues;
+using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Limits;
@@ -62,7 +62,7 @@ internal sealed class NodeWebServer(
     private static IServiceCollection AddSharedServices(IServiceCollection services) => services
         .AddSingleton<LogProposer>().AddSingleton<Publisher>().AddSingleton<RelayPublisher>().AddSingleton<ProducerIds>()
         .AddSingleton<TopicChanges>().AddSingleton<MemberChanges>().AddSingleton<TokenChanges>()
-        .AddSingleton<QueueStepRunner>().AddSingleton<DeadJobSender>().AddSingleton<Groups.Queues.Legacy.DelayedMessages>()
+        .AddSingleton<QueueStepRunner>().AddSingleton<DeadJobSender>().AddSingleton<Jobs.Legacy.DelayedMessages>()
         .AddSingleton<JobSteering>()
         .AddSingleton<StorageStatusWriter>().AddSingleton<WorkStatusWriter>().AddSingleton<InjectedFaults>().AddSingleton<RetiredPeers>()
         .AddSingleton<ClusterGate>().AddSingleton<LeaderForwarder>().AddSingleton<RequestKinds>().AddSingleton<SessionServices>()

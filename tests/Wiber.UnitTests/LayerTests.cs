@@ -13,6 +13,9 @@ public sealed partial class LayerTests
 {
     private const string Root = "Wiber.Node.";
 
+    /// <summary>The folders that form one layer with Broker/Jobs/.</summary>
+    private const string JobInternals = @"\.(Transitions|Runs|Legacy)";
+
     private static readonly Assembly Node = typeof(RaftCore).Assembly;
     private static readonly Lazy<Types> NodeTypes = new(() => Types.InAssembly(Node));
 
@@ -36,8 +39,8 @@ public sealed partial class LayerTests
         "", "Model", "Indexes",
         "StateStore", "StateStore.Checksums", "StateStore.Tries", "StateStore.Legacy", "StateStore.Sqlite",
         "Commands",
-        "Queues.State.Legacy", "Queues.State", "Groups.State", "Topics",
-        "Reading", "Queues", "Queues.Legacy", "Groups", "Schedules", "Owners", "Transactions", "Archiving", "Retention", "Retention.Legacy",
+        "Jobs.Rows.Legacy", "Jobs.Rows", "Groups.State", "Topics",
+        "Reading", "Jobs", "Groups", "Schedules", "Owners", "Transactions", "Archiving", "Retention", "Retention.Legacy",
         "StateMachine",
     ];
 
@@ -75,11 +78,11 @@ public sealed partial class LayerTests
         string[] order = [.. BrokerFolders.Select(folder => $"{Root}Broker.{folder}".TrimEnd('.'))];
         ILookup<string, string> types = Node.GetTypes()
             .Where(type => !type.IsNested && type.Namespace?.StartsWith(order[0], StringComparison.Ordinal) == true)
-            .ToLookup(type => type.Namespace!, type => type.FullName!);
+            .ToLookup(type => Regex.Replace(type.Namespace!, $"(?<=Jobs){JobInternals}$", ""), type => type.FullName!);
 
         // By type name, because a namespace would also match its children.
         IEnumerable<string> violations = order[..^1].SelectMany((folder, position) => NodeTypes.Value
-            .That().ResideInNamespaceMatching($"^{Regex.Escape(folder)}$")
+            .That().ResideInNamespaceMatching($"^{Regex.Escape(folder)}((?<=Jobs){JobInternals})?$")
             .ShouldNot().HaveDependencyOnAny([.. order.Skip(position + 1).SelectMany(above => types[above])])
             .GetResult().FailingTypeNames ?? []);
 

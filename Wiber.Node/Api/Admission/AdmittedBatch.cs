@@ -3,7 +3,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Quotas;
-using Wiber.Node.Background.Queues;
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;

@@ -3,7 +3,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background.Consumers;
-using Wiber.Node.Background.Leases;
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Background.Retention;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.StateMachine;

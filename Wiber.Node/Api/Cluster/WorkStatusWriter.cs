@@ -6,7 +6,7 @@ using Wiber.Node.Api.Schedules;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background.Consumers;
 using Wiber.Node.Background.Delays;
-using Wiber.Node.Background.Leases;
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Background.Retention;
 using Wiber.Node.Broker.StateMachine;
 

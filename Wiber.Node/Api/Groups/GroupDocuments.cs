@@ -197,7 +197,7 @@ internal sealed class QueueLimit
 [JsonSerializable(typeof(GroupAttempt))]
 [JsonSerializable(typeof(GroupReset))]
 [JsonSerializable(typeof(LeaseRequest))]
-[JsonSerializable(typeof(Queues.JobSelection))]
+[JsonSerializable(typeof(Jobs.JobSelection))]
 [JsonSerializable(typeof(QueueLimit))]
 [JsonSerializable(typeof(QueuePolicy))]
 internal sealed partial class GroupsJsonContext : JsonSerializerContext;

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
-using Wiber.Node.Api.Groups.Queues;
+using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Tokens;

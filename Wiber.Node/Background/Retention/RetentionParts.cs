@@ -1,5 +1,7 @@
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Background.DiskSpace;
+using Wiber.Node.Background.Jobs;
+using Wiber.Node.Background.Jobs.Legacy;
 using Wiber.Node.Background.Legacy;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;

@@ -1,6 +1,6 @@
 using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues;
 
 namespace Wiber.Node.Broker.Groups;
 

@@ -1,6 +1,7 @@
 using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Jobs;
+using Wiber.Node.Broker.Jobs.Transitions;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 

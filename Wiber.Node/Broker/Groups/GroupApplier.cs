@@ -1,6 +1,7 @@
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
-using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Jobs;
+using Wiber.Node.Broker.Jobs.Transitions;
 
 namespace Wiber.Node.Broker.Groups;
 

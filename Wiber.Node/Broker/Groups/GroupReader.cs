@@ -1,7 +1,7 @@
 using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Jobs;
+using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues;
-using Wiber.Node.Broker.Queues.State;
 
 namespace Wiber.Node.Broker.Groups;
 

@@ -1,7 +1,8 @@
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Jobs;
+using Wiber.Node.Broker.Jobs.Transitions;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues;
 
 namespace Wiber.Node.Broker.Groups;
 

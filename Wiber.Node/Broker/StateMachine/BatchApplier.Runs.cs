@@ -2,8 +2,9 @@ using System.Text;
 using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Jobs;
+using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.StateMachine;

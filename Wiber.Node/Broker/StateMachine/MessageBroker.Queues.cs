@@ -1,9 +1,9 @@
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Jobs;
+using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues;
-using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Node.Broker.StateMachine;

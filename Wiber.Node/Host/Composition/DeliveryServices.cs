@@ -7,7 +7,7 @@ using Wiber.Node.Background;
 using Wiber.Node.Background.Consumers;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.DiskSpace;
-using Wiber.Node.Background.Leases;
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Background.Retention;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Model;

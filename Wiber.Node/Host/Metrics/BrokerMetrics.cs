@@ -1,5 +1,5 @@
 using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Metrics;

@@ -1,7 +1,7 @@
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Background.Consumers;
-using Wiber.Node.Background.Leases;
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Background.Retention;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.StateMachine;

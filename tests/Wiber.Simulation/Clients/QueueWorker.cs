@@ -1,6 +1,5 @@
 using Wiber.Client.Transport;
-using Wiber.Node.Background.Leases;
-using Wiber.Node.Background.Queues;
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;

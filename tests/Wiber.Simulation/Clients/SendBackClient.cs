@@ -1,8 +1,8 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Background.Queues;
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Models;

@@ -1,10 +1,10 @@
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Background;
-using Wiber.Node.Background.Leases;
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Jobs;
+using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues;
-using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;

@@ -1,6 +1,6 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Background;
-using Wiber.Node.Background.Queues;
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;

@@ -1,7 +1,7 @@
-using Wiber.Node.Background.Leases;
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
-using Wiber.UnitTests.Broker.Groups.Queues;
+using Wiber.UnitTests.Broker.Jobs;
 
 namespace Wiber.UnitTests.Background;
 

@@ -1,11 +1,11 @@
-using Wiber.Node.Background.Leases;
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker.Commands;
-using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker;
-using Wiber.UnitTests.Broker.Groups.Queues;
+using Wiber.UnitTests.Broker.Jobs;
 
 namespace Wiber.UnitTests.Background;
 

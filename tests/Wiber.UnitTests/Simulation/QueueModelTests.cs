@@ -1,6 +1,6 @@
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks.Models;
 

@@ -1,6 +1,6 @@
+using Wiber.Node.Broker.Jobs.Rows;
+using Wiber.Node.Broker.Jobs.Rows.Legacy;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues.State;
-using Wiber.Node.Broker.Queues.State.Legacy;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 

@@ -1,5 +1,5 @@
+using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues.State;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups.State;

@@ -1,7 +1,7 @@
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Queues;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;

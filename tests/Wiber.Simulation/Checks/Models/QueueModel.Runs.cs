@@ -1,8 +1,9 @@
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Jobs;
+using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues;
 using Wiber.Node.Raft;
 using JobStatus = Wiber.Client.Api.Groups.JobStatus;
 

@@ -2,8 +2,8 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues;
 using Wiber.Node.Raft;
 using JobStatus = Wiber.Client.Api.Groups.JobStatus;
 

@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Api;
 using Wiber.Node.Api.Admission;
-using Wiber.Node.Api.Groups.Queues;
+using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;

@@ -38,7 +38,7 @@ public sealed class ConsumerWatchTests
     [Fact]
     public void A_postponed_job_needs_no_worker()
     {
-        var queue = new Queues.QueueBench("a");
+        var queue = new Jobs.QueueBench("a");
         queue.Publish("a", key: 0);
         queue.Lease("a");
         queue.Send(queue.Command("a") with

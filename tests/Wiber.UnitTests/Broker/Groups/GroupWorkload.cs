@@ -1,8 +1,8 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.Queues;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.UnitTests.Broker.Topics;

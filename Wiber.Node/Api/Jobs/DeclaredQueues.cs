@@ -1,0 +1,63 @@
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Text;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Groups;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
+
+namespace Wiber.Node.Api.Jobs;
+
+/// <summary>Describes declared queues to clients.</summary>
+internal static class DeclaredQueues
+{
+    /// <summary>Null unless the group is a declared queue.</summary>
+    public static QueueDescription? Describe(MessageBroker broker, string queue) => broker.Groups.FindPolicy(queue) is not { } policy
+        ? null
+        : new QueueDescription
+        {
+            Queue = queue,
+            Topic = policy.Topic,
+            Paused = broker.Groups.IsPaused(queue),
+            Policy = new QueuePolicy
+            {
+                Attempts = policy.Attempts,
+                PauseMs = policy.Backoff.FirstMs,
+                PauseMsMax = policy.Backoff.LongestMs,
+                TimeLimitMs = policy.TimeLimitMs,
+                RetentionMs = broker.FindConfig(policy.Topic)?.RetentionMs ?? 0,
+                KeepOutput = policy.KeepsOutput,
+                MaxRunning = broker.Groups.FindMaxRunning(queue) is > 0 and int limit ? limit : null,
+            },
+        };
+
+    /// <summary>A worker that may not store output keeps none, because it could never acknowledge a job otherwise.</summary>
+    public static QueuePolicy? FindWorkerPolicy(MessageBroker broker, Caller worker, string name) =>
+        Describe(broker, name) is not { } queue ? null
+        : worker.May(ClientAction.Publish, queue.Topic + JobOutput.TopicSuffix) ? queue.Policy
+        : queue.Policy with { KeepOutput = false };
+
+    /// <summary>The error for a name that is not declared. It suggests only a queue that the caller may see.</summary>
+    public static ProblemException Unknown(MessageBroker broker, Caller caller, string queue)
+    {
+        string? nearest = Spelling.FindNearest(
+            queue, broker.Groups.ListDeclared().Select(each => each.Queue).Where(name => caller.May(ClientAction.DescribeGroup, name)));
+        string detail = broker.Groups.TryFindJobs(queue, _ => true, out _)
+            ? $"queue \"{queue}\" has no policy; {Remedies.SetPolicy}"
+            : nearest is null ? $"queue \"{queue}\" does not exist; {Remedies.DeclareQueue}"
+            : $"queue \"{queue}\" does not exist; did you mean \"{nearest}\"?";
+        return new ProblemException(GroupProblems.Of(GroupStatus.UnknownGroup, queue) with { Detail = detail });
+    }
+
+    /// <summary>Applies the values of a request, other than the retention and the running limit.</summary>
+    /// <exception cref="ProblemException">A value is out of range.</exception>
+    public static StoredPolicy Merge(StoredPolicy policy, QueuePolicy changes)
+    {
+        GroupProblems.RequireRange(changes.TimeLimitMs, "timeLimitMs", 0, StoredPolicy.TimeLimitMsMax);
+        var retry = RetrySettings.OfQueue(policy, changes.Attempts, changes.PauseMs, changes.PauseMsMax, deadTopic: null);
+        return new StoredPolicy(
+            policy.Topic, retry.Attempts ?? 0, retry.Backoff, changes.TimeLimitMs ?? policy.TimeLimitMs, changes.KeepOutput ?? policy.KeepsOutput);
+    }
+}

@@ -1,0 +1,99 @@
+using Wiber.Client;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Schedules;
+using Wiber.Node.Background.ClockSync;
+using Wiber.Node.Broker.Jobs;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Clock;
+
+namespace Wiber.Node.Api.Jobs;
+
+/// <summary>Selects jobs. Without any condition, it selects the unfinished ones.</summary>
+internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
+{
+    private const int LimitDefault = 100;
+
+    /// <summary>The id of a run, or any other prefix of ids.</summary>
+    public string? Run { get; private init; }
+
+    /// <summary>No selected job was published, or has failed, before this timestamp.</summary>
+    public long? SinceUs { get; private init; }
+
+    /// <summary>No selected job was published at or after this timestamp.</summary>
+    public long? UntilUs { get; private init; }
+
+    private ShownPeriod? Period { get; init; }
+
+    public bool HasPeriod => Run is not null || (SinceUs ?? UntilUs) is not null;
+
+    public static JobStatus? ParseStatus(HttpRequest request) =>
+        Query.Text(request, "state") is null
+            ? null
+            : JobStatusNames.Parse(Query.Choice(request, "state", JobStatusNames.All.AsSpan(..^1)));
+
+    public static int ParseLimit(HttpRequest request) =>
+        (int)(Query.Number(request, "limit", 1, WiberClient.JobsPerRequest) ?? LimitDefault);
+
+    /// <exception cref="ProblemException">A parameter is not valid.</exception>
+    public static JobQuery Parse(HttpRequest request, ScheduleTable schedules, ClockSynchronizer clocks, RunReader runs)
+    {
+        var period = new ShownPeriod(Query.Time(request, "since"), Query.Time(request, "until"), clocks);
+        var query = new JobQuery(
+            ParseStatus(request), Query.Utf8(request, "key", int.MaxValue),
+            Query.Utf8(request, "id", MessageBatchLimits.IdBytesMax))
+        {
+            // Jobs show calendar time, which differs from their timestamps after a clock step.
+            SinceUs = period.SinceUs is { } since ? clocks.FindTimestamp(new CalendarTime(since)).Us : null,
+            UntilUs = period.UntilUs is { } until ? clocks.FindLastTimestamp(new CalendarTime(until)).Us : null,
+            Period = period,
+        };
+        return Query.Text(request, "run") is not { } run ? query
+            : run.Contains('/', StringComparison.Ordinal) ? query with { Run = runs.Find(run)?.Id ?? run }
+            : query.WithRun(run, schedules, Caller.Of(request));
+    }
+
+    public bool IsInPeriod(FoundJob job, JobMessage? message)
+    {
+        // A job whose message was removed counts by its last change.
+        long? publishedUs = message?.TimestampUs ?? job.State?.TimeUs;
+        return (SinceUs is null || publishedUs >= SinceUs || job.State?.FailedUs >= SinceUs)
+            && Period?.Contains(publishedUs, job.State?.FailedUs) != false;
+    }
+
+    /// <summary>Whether a message has the id of <see cref="Run"/>, alone or before a slash.</summary>
+    public bool HasPrefix(JobMessage? message) => $"{message?.Id}/".StartsWith($"{Run}/", StringComparison.Ordinal);
+
+    /// <summary>The time of a recent run saves the search through all earlier jobs.</summary>
+    private JobQuery WithRun(string run, ScheduleTable schedules, Caller caller)
+    {
+        string name = run.Split('@')[0];
+        RecentRun[]? runs = schedules.Find(name) is { } schedule && caller.May(ClientAction.ReadTopic, schedule.Definition.Topic)
+            ? schedule.RecentRuns
+            : null;
+        if (runs?.Where(each => run == name || each.Id == run).ToArray() is [var recent, ..])
+        {
+            return this with { Run = recent.Id, SinceUs = Math.Max(SinceUs ?? 0, recent.TimestampUs) };
+        }
+
+        return run != name ? this with { Run = run }
+            : runs is null ? throw ScheduleProblems.Unknown(name)
+            : throw new ProblemException(Problem.InvalidArgument(
+                $"schedule \"{name}\" has no recorded run yet; for an earlier run, specify its message id, {name}@TIME"));
+    }
+
+    /// <summary>
+    /// The requested period. It is compared with the times that jobs show, also while their timestamps are ahead.
+    /// </summary>
+    private sealed record ShownPeriod(long? SinceUs, long? UntilUs, ClockSynchronizer Clocks)
+    {
+        public bool Contains(long? publishedUs, long? failedUs) =>
+            (SinceUs is null || Show(publishedUs) >= SinceUs || Show(failedUs) >= SinceUs)
+            && (UntilUs is null || Show(publishedUs) < UntilUs);
+
+        private long? Show(long? timestampUs) => timestampUs is { } us ? Clocks.FindDate(new Timestamp(us)).Us : null;
+    }
+}

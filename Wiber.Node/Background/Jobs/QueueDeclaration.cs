@@ -1,0 +1,190 @@
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Messages;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
+
+namespace Wiber.Node.Background.Jobs;
+
+/// <summary>
+/// The steps that declare a queue or change its policy. The topics of its jobs, dead letters and records are created with it, so that
+/// no job depends on automatic creation or on a free quota later.
+/// </summary>
+/// <param name="broker">The leader's state. No other change of topic settings may be in flight.</param>
+/// <param name="queue">The queue.</param>
+/// <param name="change">Applies the requested values to the current or default policy.</param>
+internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<StoredPolicy, StoredPolicy> change)
+{
+    public const long RetentionMsMax = 36_500 * TimeSpan.MillisecondsPerDay;
+
+    private const long RetentionMsDefault = 7 * TimeSpan.MillisecondsPerDay;
+
+    /// <summary>The requested retention. With null, an existing topic deletes no more than before.</summary>
+    public long? RetentionMs { get; init; }
+
+    /// <summary>The requested limit of running jobs, or null to keep it.</summary>
+    public int? MaxRunning { get; init; }
+
+    /// <summary>Whether a new queue runs the messages that its topic already has.</summary>
+    public bool RunsExisting { get; init; }
+
+    /// <summary>The outcome of a topic that could not be created or altered, or null.</summary>
+    public ApplyOutcome? TopicFailure { get; private set; }
+
+    /// <summary>Unless a topic has failed, <see cref="GroupStatus.Steered"/> or the reason for the rejection.</summary>
+    public GroupStatus Status { get; private set; }
+
+    public string? Warning { get; private set; }
+
+    public IEnumerable<QueueStep> Run()
+    {
+        // A publisher can create a topic after the plan was made.
+        do
+        {
+            TopicFailure = null;
+            foreach (QueueStep step in Declare())
+            {
+                yield return step;
+            }
+        }
+        while (TopicFailure?.Status == ApplyStatus.TopicExists);
+    }
+
+    /// <summary>Without any limit, <see cref="TopicConfig.DeletesFinished"/> would delete done jobs within minutes.</summary>
+    private static TopicConfig KeepUnfinished(TopicConfig config, long? retentionMs)
+    {
+        config = config with { RetentionMs = retentionMs ?? config.RetentionMs };
+        return config with { DeletesFinished = config.HasRetention || (config.DeletesFinished && retentionMs is null) };
+    }
+
+    private IEnumerable<QueueStep> Declare()
+    {
+        var group = broker.Groups.DescribeGroup(queue);
+        if (group is { Jobs: null, Members.Count: > 0 })
+        {
+            Status = GroupStatus.PartitionsAssigned;
+            yield break;
+        }
+
+        string[] read = group is null
+            ? []
+            : [.. group.Partitions.Select(each => each.Topic).Union(group.Members.SelectMany(each => each.Member.Topics))];
+        StoredPolicy? known = broker.Groups.FindPolicy(queue);
+        if (known is null && read.Length > 1)
+        {
+            yield return new QueueStep.Reject(
+                $"queue \"{queue}\" reads {read.Length} topics, but a declared queue has one; declare a queue for each topic");
+        }
+
+        StoredPolicy policy = change(known ?? StoredPolicy.CreateDefault(read.FirstOrDefault(queue)));
+        if (FindProblem(policy.Topic) is { } problem)
+        {
+            yield return new QueueStep.Reject($"cannot declare a queue on topic \"{policy.Topic}\": {problem}");
+        }
+
+        // A topic that already deletes finished messages would delete the skipped ones because of this declaration.
+        QueueStart start = RunsExisting || read.Length > 0 || broker.FindConfig(policy.Topic) is not { } config ? QueueStart.Earliest
+            : config.DeletesFinished && RetentionMs is null ? QueueStart.LatestKeepingEarlier
+            : QueueStart.Latest;
+        var declare = new DeclareQueue(queue, policy, start);
+        foreach (QueueStep step in Propose(declare, PlanTopics(new QueueTopics(policy.Topic))))
+        {
+            yield return step;
+        }
+
+        // The limit is last, because it would create the queue of a rejected declaration.
+        if (TopicFailure is null && Status == GroupStatus.Steered && MaxRunning is { } count
+            && count != broker.Groups.FindMaxRunning(queue))
+        {
+            var limit = new QueueStep.Propose(new LimitQueue(queue, count));
+            yield return limit;
+            Status = limit.Outcome!.Group!.Status;
+        }
+
+        Warning = RunsExisting && read.Length > 0
+            ? $"queue {queue} already existed and keeps its position; to run earlier messages, reset it to earliest"
+            : DescribeSkipped(declare);
+    }
+
+    private IEnumerable<QueueStep> Propose(DeclareQueue declare, TopicConfigCommand[] topics)
+    {
+        BrokerCommand[] commands = [declare with { Topics = topics }];
+        if (!broker.Supports(ClusterFeature.JobRows))
+        {
+            // An older cluster needs an entry for each topic, so at least a missing right must not leave some of them behind.
+            commands = [.. topics, declare];
+            foreach (BrokerCommand command in topics.Prepend<BrokerCommand>(declare))
+            {
+                yield return new QueueStep.Validate(command);
+            }
+        }
+
+        foreach (QueueStep.Propose propose in commands.Select(command => new QueueStep.Propose(command)))
+        {
+            yield return propose;
+            if (propose.Outcome!.Group is { } group)
+            {
+                Status = group.Status;
+            }
+            else if (propose.Outcome.Status is not (ApplyStatus.TopicCreated or ApplyStatus.TopicAltered))
+            {
+                TopicFailure = propose.Outcome;
+                yield break;
+            }
+        }
+    }
+
+    /// <summary>Returns only the commands that are still needed, so a request that was interrupted can be repeated.</summary>
+    private TopicConfigCommand[] PlanTopics(QueueTopics topics)
+    {
+        TopicConfigCommand? Change(string name, Func<TopicConfig, TopicConfig> alter) =>
+            broker.FindConfig(name) is not { } known ? new CreateTopic(name, alter(TopicDefaults.Of(name, partitions: 1)))
+            : alter(known) != known ? new AlterTopic(name, alter(known))
+            : null;
+
+        // A limit that an operator puts on the dead letters of a declared queue is deliberate.
+        bool isDeclared = broker.Groups.ListDeclared().Any(each => each.Topic == topics.Jobs);
+        TopicConfig KeepLetters(TopicConfig config) =>
+            isDeclared ? config : config with { RetentionMs = 0, RetentionBytes = 0, RetentionMessages = 0, DeletesFinished = false };
+
+        long? retentionMs = RetentionMs ?? (broker.FindConfig(topics.Jobs) is null ? RetentionMsDefault : null);
+        TopicConfigCommand?[] commands =
+        [
+            Change(topics.Jobs, config => KeepUnfinished(config, retentionMs)),
+            Change(topics.Dead, KeepLetters),
+            broker.FindConfig(topics.Fallback) is null ? null : Change(topics.Fallback, KeepLetters),
+            Change(topics.Records, config => config with { RetentionMs = retentionMs ?? config.RetentionMs }),
+        ];
+        return [.. commands.OfType<TopicConfigCommand>()];
+    }
+
+    private string? FindProblem(string topic) =>
+        topic is PlannedDelivery.WaitingTopic or ReplyAddress.RepliesTopic
+            || topic.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal)
+            || topic.EndsWith(JobOutput.TopicSuffix, StringComparison.Ordinal) ? "Wiber uses that name itself; choose another one"
+        : broker.FindConfig(topic)?.Compaction is not null ? "it is compacted, so jobs with the same key would replace each other"
+        : !TopicName.TryValidate(topic, out string problem) ? problem
+        : JobOutput.FindTopicProblem(topic) ?? FindConflict(new QueueTopics(topic));
+
+    private string? FindConflict(QueueTopics topics) => (
+        from name in new[] { topics.Dead, topics.Records }
+        let config = broker.FindConfig(name)
+        let problem = config is null ? null : topics.FindProblem(name, config)
+        where problem is not null
+        select $"alter or delete topic \"{name}\" first: {problem}").FirstOrDefault();
+
+    private string? DescribeSkipped(DeclareQueue declared)
+    {
+        string topic = declared.Policy.Topic;
+        long? skipped = broker.Groups.FindOffsets(queue)?.Sum(
+            each => each.Value.Offset - broker.FindBounds(topic, each.Key.Partition)?.FirstOffset);
+        return declared.Start == QueueStart.Earliest || !(skipped > 0) ? null
+            : $"the existing messages of topic {topic} ({skipped}) will not run; to run them, reset the queue to earliest"
+                + (declared.Start == QueueStart.Latest
+                    ? ""
+                    : ". Until you reset it to earliest or latest, they can keep done jobs from being deleted");
+    }
+}

@@ -1,0 +1,83 @@
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Jobs.Rows;
+using Wiber.Node.Broker.Model;
+
+namespace Wiber.Node.Broker.Jobs.Transitions;
+
+/// <summary>
+/// Changes the jobs of a queue within one entry, counts each job once, and moves the offsets. <see cref="JobTransitions"/> does
+/// this from <see cref="ClusterFeature.JobRows"/> on.
+/// </summary>
+internal abstract class JobLedger(GroupStep step, GroupEdit edit)
+{
+    /// <summary>The low bits of <see cref="JobState.Sequence"/> number the jobs of one entry; the others are its index.</summary>
+    protected const int SequenceBits = 12;
+
+    public GroupStep Step => step;
+
+    public GroupEdit Edit => edit;
+
+    public JobQueue Queue => edit.Group.Queue!;
+
+    public bool HasJobControl { get; } = step.Table.Supports(ClusterFeature.JobControl);
+
+    public OutcomeTotals Totals { get; set; } = edit.Group.Totals;
+
+    /// <summary>The scan offset of each partition that the entry has changed.</summary>
+    protected SortedDictionary<TopicPartition, long> ScanOffsets { get; } = [];
+
+    public void CountFailure() => Totals = Totals with { FailureStreak = Totals.FailureStreak + 1 };
+
+    /// <summary>How a job ends whose message no longer exists, or null if it exists.</summary>
+    public JobPhase? FindRemoval(JobId id) =>
+        id.Offset < step.Topics.FindBounds(id.Partition)?.FirstOffset ? JobPhase.Expired
+        : step.Topics.CountRetained(id.Partition, id.Offset, id.Offset + 1) == 0 ? JobPhase.Cancelled
+        : null;
+
+    /// <summary>Ends a job that succeeded.</summary>
+    public abstract void Acknowledge(Job job);
+
+    /// <summary>Ends a job as dead, cancelled or expired.</summary>
+    public abstract void End(Job job, JobPhase phase, JobId? letter = null);
+
+    /// <summary>Takes a job from its holder. It ends instead of waiting if it was cancelled or its message was removed.</summary>
+    public abstract void Return(Job job, JobState state);
+
+    /// <summary>Adds the jobs of a scan that starts at the scan offsets.</summary>
+    public abstract void Add(JobScan scan);
+
+    /// <summary>Brings up to this many due jobs of each of a member's topics into memory.</summary>
+    public abstract void LoadDue(GroupMember member, int count);
+
+    /// <summary>Cancels and retries jobs, and notes those that were sent back.</summary>
+    public abstract GroupOutcome Steer(SteerJobs command);
+
+    /// <summary>
+    /// Ends a job whose message was deleted, or after a compaction those in backoff, which would block their keys until it ends.
+    /// The other jobs of removed messages end when they are leased or returned.
+    /// </summary>
+    public abstract void EndRemoved(int topic, JobId? deleted);
+
+    /// <summary>Ends the jobs that retention is about to remove. A running job can still succeed.</summary>
+    public abstract void Expire(TopicPartition partition, long firstOffset);
+
+    /// <summary>Stores the offsets and totals. Call it once, after all changes.</summary>
+    public void Complete()
+    {
+        foreach ((TopicPartition partition, long scanOffset) in ScanOffsets)
+        {
+            long first = Math.Min(Queue.FindFirstUnfinished(partition) ?? scanOffset, scanOffset);
+            edit.SetOffset(partition, new CommittedOffset(first, "") { ScanOffset = scanOffset }, keepsRows: true);
+        }
+
+        if (HasJobControl)
+        {
+            bool isResolved = Totals.Cancelled > edit.Group.Totals.Cancelled && Queue is { ErrorChars: 0, RetryingCount: 0 };
+            edit.SetTotals(isResolved ? Totals with { FailureStreak = 0 } : Totals);
+        }
+    }
+
+    /// <summary>Counts a death as one failure in the streak, however many attempts it took.</summary>
+    protected void CountDeath(int attempts) => Totals = Totals with { FailureStreak = Math.Max(0, Totals.FailureStreak - attempts) + 1 };
+}

@@ -1,0 +1,190 @@
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Jobs;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
+
+namespace Wiber.UnitTests.Broker.Jobs.Model;
+
+/// <summary>Starts children, and compares each run with a plain tree whose counts are added up anew.</summary>
+internal sealed class ModelFamilies(ModelWorld world)
+{
+    private readonly List<ModelMember> _roots = [];
+    private int _count;
+    private long _ageUs = TimeSpan.MicrosecondsPerDay;
+
+    private ModelQueue Model => world.Model;
+
+    private IEnumerable<ModelMember> Members => _roots.SelectMany(root => root.Run);
+
+    /// <summary>Mostly for a running job or a member, so that parents run again and runs grow deep.</summary>
+    public void StartChildren()
+    {
+        IEnumerable<ModelJob> candidates = Model.Current.Where(job => !Model.MayBeUnknown(job.First) && !job.WasDeletedUnread);
+        ModelJob? job = (world.Chance(50) ? world.Pick(candidates.Where(each => each.Worker is not null)) : null)
+            ?? (world.Chance(70) ? world.Pick(candidates.Where(each => Find(each) is not null)) : null)
+            ?? world.Pick(candidates);
+        if (job is null || Model is not { HasRows: true, Policy.IsDeclared: true })
+        {
+            return;
+        }
+
+        ModelMember parent = Find(job) ?? new ModelMember(job, $"member {++_count}", parent: null);
+        var link = new RunLink(
+            $"{ModelWorld.Queue}/{parent.Name}", job.Position.Partition.Partition, job.Position.Offset, world.Chance(30))
+        {
+            // An attempt from before every lease, one that is not older than any, or a sender from outside.
+            Lease = world.Chance(10) ? 1UL : world.Chance(20) ? ulong.MaxValue : 0,
+        };
+        int partition = world.Random.Next(world.Broker.FindConfig(ModelWorld.Topic)!.Partitions);
+        string? key = world.Chance(30) ? $"key {world.Random.Next(3)}" : null;
+        int lane = (2 * (key is null ? -1 : partition)) + (link.Waits ? 1 : 0);
+        (int Attempt, int Start, int Next) before = parent.PeekPosition(lane), position = before;
+        TestMessage[] messages =
+        [
+            .. Enumerable.Range(0, world.Random.Next(1, 4)).Select(i => new TestMessage(
+                $"child {world.Node.Log.Count} {i}", world.Chance(50) ? $"{parent.Name}/{world.Random.Next(4)}" : null, key)),
+        ];
+        string[] identities = Array.ConvertAll(messages, each => each.Id ?? $"{lane} {position.Next++}");
+        world.Note($"{(link.Waits ? "after" : "children of")} {parent.Name} ({job}): {string.Join(", ", identities)}");
+
+        ulong sequence = (ulong)world.Node.Log.Count;
+        ApplyOutcome outcome = world.Node.Publish(ModelWorld.Topic, partition, link, sequence, messages);
+        Assert.Equal(Expect(parent, identities.Except(parent.Children.Keys).Count(), link), outcome.Status);
+        if (!outcome.IsStored)
+        {
+            return;
+        }
+
+        if (position != before)
+        {
+            parent.SetPosition(lane, position);
+        }
+
+        _roots.AddRange(Find(job) is null ? [parent] : []);
+        JobId[] positions = [.. messages.Select((message, i) => Add(parent, identities[i], message, outcome[i], link.Waits))];
+        if (world.Chance(20))
+        {
+            ApplyOutcome retry = world.Node.Publish(ModelWorld.Topic, partition, link, sequence, messages);
+            Assert.Equal(positions, messages.Select((_, i) => world.PositionOf(ModelWorld.Topic, retry[i])));
+        }
+    }
+
+    /// <summary>A run stays exactly as long as it is unfinished, has a dead job, or has the message of its first job.</summary>
+    public void RemoveOldRuns()
+    {
+        if (!Model.HasRows || _ageUs > long.MaxValue / 32)
+        {
+            return;
+        }
+
+        world.Note("remove old runs");
+
+        // A run that stays is checked again when it is twice as old.
+        Maintain(world.Node.WallUs + (_ageUs *= 3));
+        foreach (ModelMember root in _roots.ToArray())
+        {
+            bool isKept = world.Broker.Groups.ReadRuns(runs => runs.Table.Find($"{ModelWorld.Queue}/{root.Name}").Any());
+            JobId first = root.Job.Position;
+            bool hasMessage = world.Broker.FindTopicName(first.Partition.Topic) is not null
+                && world.Broker.FindMessage(ModelWorld.Topic, first.Partition.Partition, first.Offset) is not null;
+            Assert.Equal((root.Name, root.Counts is not { Unfinished: 0, Dead: 0 } || hasMessage), (root.Name, isKept));
+            _roots.RemoveAll(each => each == root && !isKept);
+        }
+
+        Assert.Equal(_roots.Count, world.Broker.Groups.ReadRuns(runs => runs.Table.Count));
+    }
+
+    /// <summary>Derives the outcomes from the jobs, ends the waits that must have ended, and compares the runs.</summary>
+    public void Follow()
+    {
+        Maintain(nowUs: 0);
+        var heldBefore = Members.ToDictionary(each => each, each => each.HeldCount);
+        foreach (ModelMember member in Members)
+        {
+            member.Outcome = OutcomeOf(member);
+            member.IsHeld &= member.Outcome == RunOutcome.Unfinished;
+        }
+
+        foreach (ModelMember parent in
+            Members.Where(each => each.HeldCount > 0 && each.HeldCount == each.Counts.Unfinished).ToArray())
+        {
+            // An operation of several entries can end the wait before it cancels a job that the counts omit while it is unfinished.
+            (RunCounts counts, long omittedMax) = (parent.Counts, Math.Max(0, heldBefore[parent] - parent.HeldCount));
+            foreach (ModelMember child in parent.Children.Values.Where(each => each.IsHeld))
+            {
+                (child.IsHeld, child.Job.Due) = (false, (JobState.ReleasedUs, JobState.ReleasedUs));
+                RunCounts awaited =
+                    world.Broker.Groups.ReadRuns(runs => runs.FindMember(ModelWorld.Queue, child.Job.Position)!.Awaited)!.Value;
+                Assert.Equal(counts with { Unfinished = 0, Cancelled = awaited.Cancelled }, awaited);
+                Assert.InRange(awaited.Cancelled, counts.Cancelled - omittedMax, counts.Cancelled);
+            }
+        }
+
+        foreach (ModelMember parent in Members.Where(each => each.Children.Count > 0))
+        {
+            Compare(parent);
+        }
+    }
+
+    private ApplyStatus Expect(ModelMember parent, int added, RunLink link) =>
+        link.Lease == 1 || (link.Lease > 0 && parent.Job.Current.Worker is null) ? ApplyStatus.ParentAttemptEnded
+        : added == 0 ? ApplyStatus.Stored
+        : parent.Job.Current.State is JobStatus.Cancelling or JobStatus.Cancelled ? ApplyStatus.ParentCancelled
+        : parent.Root.Counts.Total + added > world.Node.Bounds.JobsPerRun ? ApplyStatus.RunTooLarge
+        : parent.Depth >= world.Node.Bounds.RunDepth ? ApplyStatus.RunTooDeep
+        : link.Waits && parent.HeldCount + added > world.Node.Bounds.RowsPerEntry ? ApplyStatus.TooManyHeld
+        : ApplyStatus.Stored;
+
+    private JobId Add(ModelMember parent, string identity, TestMessage message, MessageOutcome stored, bool waits)
+    {
+        JobId position = world.PositionOf(ModelWorld.Topic, stored);
+        Assert.Equal(parent.Children.ContainsKey(identity), stored.Duplicate);
+        if (!stored.Duplicate)
+        {
+            Model.Start(position, message, waits ? JobState.HeldUs : null, isDuplicate: false);
+            parent.Children.Add(identity, new ModelMember(Model.Jobs[position], $"member {++_count}", parent) { IsHeld = waits });
+        }
+
+        Assert.Equal(parent.Children[identity].Job.Position, position);
+        return position;
+    }
+
+    private ModelMember? Find(ModelJob job) => Members.FirstOrDefault(member => member.Job.Current == job);
+
+    /// <summary>A job that went with its queue is cancelled, unless it was done.</summary>
+    private RunOutcome OutcomeOf(ModelMember member) => member.Job.Current switch
+    {
+        var job when Model.Jobs.GetValueOrDefault(job.Position) != job =>
+            job.State == JobStatus.Done ? RunOutcome.Done : RunOutcome.Cancelled,
+        var job when job.IsUnfinished || Model.IsUncounted(job) => RunOutcome.Unfinished,
+        { State: JobStatus.Done } => RunOutcome.Done,
+        { State: JobStatus.Dead } => RunOutcome.Dead,
+        _ => RunOutcome.Cancelled,
+    };
+
+    private void Compare(ModelMember parent)
+    {
+        (RunCounts counts, bool hasEnded, string[] members) = world.Broker.Groups.ReadRuns(runs =>
+        {
+            StoredRun run = Assert.Single(runs.Table.Find($"{ModelWorld.Queue}/{parent.Name}"));
+            return (run.Counts, run.EndedUs > 0, Enum.GetValues<RunOutcome>()
+                .SelectMany(
+                    outcome => runs.Table.ListMembers(run, outcome), (outcome, each) => $"{outcome} {ModelJob.Describe(each.Job)}")
+                .Order().ToArray());
+        });
+        Assert.Equal(
+            parent.Run.Select(each => $"{each.Outcome} {ModelJob.Describe(each.Job.Current.Position)}").Order(), members);
+        Assert.Equal((parent.Counts, parent.Counts.Unfinished == 0), (counts, hasEnded));
+    }
+
+    private void Maintain(long nowUs)
+    {
+        for (int entries = 0; world.Broker.Groups.ReadRuns(runs => runs.Table.HasUpkeep(nowUs)); entries++)
+        {
+            Assert.True(entries < 1_000, "the upkeep of runs does not end");
+            world.Node.Apply(new MaintainRuns(nowUs));
+            world.Interrupt();
+        }
+    }
+}
