@@ -2,7 +2,7 @@ namespace Wiber.Node.Background;
 
 /// <summary>Ages the pools and caches, which would otherwise fill for hours on a lightly loaded node.</summary>
 /// <param name="expirations">Each releases the memory that the last period did not need. They can block.</param>
-internal sealed class CacheExpiryJob(params Action[] expirations) : IJob
+internal sealed class CacheExpiryJob(params Action[] expirations) : IBackgroundTask
 {
     private const long PeriodMs = 30_000;
 

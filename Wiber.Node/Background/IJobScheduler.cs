@@ -9,8 +9,8 @@ internal interface IJobScheduler
     public CancellationToken Stopping { get; }
 
     /// <summary>Adds a <see cref="JobLane"/>.</summary>
-    public void Add(IReadOnlyList<IJob> jobs, JobSignal? signal = null);
+    public void Add(IReadOnlyList<IBackgroundTask> jobs, JobSignal? signal = null);
 
     /// <summary>Adds a job that blocks for long periods and proposes nothing.</summary>
-    public void AddBlocking(IJob job, JobSignal? signal = null);
+    public void AddBlocking(IBackgroundTask job, JobSignal? signal = null);
 }

@@ -4,14 +4,14 @@ namespace Wiber.Node.Background;
 /// Steps through jobs in order, and applies the <see cref="FailurePolicy"/> to each. The jobs of a lane share one timer, and can
 /// share state without locks. One thread at a time.
 /// </summary>
-internal sealed class JobLane(ILogger logger, params IReadOnlyList<IJob> jobs) : IDisposable
+internal sealed class JobLane(ILogger logger, params IReadOnlyList<IBackgroundTask> jobs) : IDisposable
 {
     private readonly RetryLog[] _retries = [.. jobs.Select(job => new RetryLog(job.Name, logger))];
     private IEnumerator<ProposalBatch>? _round;
     private int _position;
 
     /// <summary>Raised when a job completes a round without an error.</summary>
-    public event Action<IJob>? Succeeded;
+    public event Action<IBackgroundTask>? Succeeded;
 
     /// <summary>Whether a job failed in the last round.</summary>
     public bool HasFailed { get; private set; }
@@ -19,7 +19,7 @@ internal sealed class JobLane(ILogger logger, params IReadOnlyList<IJob> jobs) :
     /// <summary>The names of the jobs that keep failing. Any thread may read it.</summary>
     public IEnumerable<string> FailingJobs => jobs.Where((job, i) => job.KeepsFailing || _retries[i].KeepsFailing).Select(job => job.Name);
 
-    /// <inheritdoc cref="IJob.IntervalMs"/>
+    /// <inheritdoc cref="IBackgroundTask.IntervalMs"/>
     public int IntervalMs => HasFailed ? FailurePolicy.RetryMs : jobs.Min(job => job.IntervalMs);
 
     /// <summary>

@@ -28,14 +28,14 @@ internal sealed class JobRunner(Func<IReadOnlyList<PendingProposal>, bool> tryPr
     public IEnumerable<string> FailingJobs => _lanes.SelectMany(each => each.Lane.FailingJobs);
 
     /// <summary>Adds a <see cref="JobLane"/> that runs on the thread pool.</summary>
-    public void Add(IReadOnlyList<IJob> jobs, JobSignal? signal = null)
+    public void Add(IReadOnlyList<IBackgroundTask> jobs, JobSignal? signal = null)
     {
         JobLane lane = CreateLane(jobs);
         _lanes.Add((lane, () => Task.Run(() => RunAsync(lane, signal ?? new JobSignal()))));
     }
 
     /// <summary>Adds a job that runs on a dedicated thread.</summary>
-    public void AddBlocking(IJob job, JobSignal? signal = null)
+    public void AddBlocking(IBackgroundTask job, JobSignal? signal = null)
     {
         JobLane lane = CreateLane([job]);
         _lanes.Add((lane, () => Task.Factory.StartNew(
@@ -54,9 +54,9 @@ internal sealed class JobRunner(Func<IReadOnlyList<PendingProposal>, bool> tryPr
     private static int RemainingMs(JobLane lane, long startedMs) =>
         (int)Math.Max(0, startedMs + lane.IntervalMs - Environment.TickCount64);
 
-    private JobLane CreateLane(IReadOnlyList<IJob> jobs)
+    private JobLane CreateLane(IReadOnlyList<IBackgroundTask> jobs)
     {
-        foreach (IJob job in jobs)
+        foreach (IBackgroundTask job in jobs)
         {
             _lastSuccess[job.Name] = DateTimeOffset.UnixEpoch;
         }

@@ -1,7 +1,7 @@
 namespace Wiber.Node.Background;
 
 /// <summary>Skips rounds of a job that scans all partitions or groups, so that its CPU time does not grow with their number.</summary>
-internal sealed class PacedJob(IJob job, Func<int> countObjects) : IJob
+internal sealed class PacedJob(IBackgroundTask job, Func<int> countObjects) : IBackgroundTask
 {
     private readonly ScanPacer _pacer = new(ScanPacer.ObjectsPerSecond);
 

@@ -6,7 +6,7 @@ using Wiber.Node.Storage.Repair;
 namespace Wiber.Node.Background.Archiving;
 
 /// <summary>Runs the <see cref="Archiving.Archiver"/> with pacing and access to the other nodes, both of which block.</summary>
-internal sealed class ArchiveJob : IJob
+internal sealed class ArchiveJob : IBackgroundTask
 {
     private const long TransferIntervalMs = 5_000;
     private const int IdleIntervalMs = 500;

@@ -41,7 +41,7 @@ internal sealed class Archiver
     /// <inheritdoc cref="LogRelease.Removable"/>
     public LogIndex Removable => LogIndex.Max(_release.Removable, LogIndex.Min(_parts.Archive.View.Through, Outlook.SupersededIndex));
 
-    /// <inheritdoc cref="IJob.KeepsFailing"/>
+    /// <inheritdoc cref="IBackgroundTask.KeepsFailing"/>
     public bool KeepsFailing => _release.KeepsFailing || _deletions.KeepsFailing;
 
     /// <inheritdoc cref="LogArchiver.BacklogBytes"/>

@@ -10,7 +10,7 @@ namespace Wiber.Node.Background.Archiving;
 /// Measures the live and on-disk bytes of this node periodically, so that the cost of a request does not grow with the data. A
 /// small node is also measured on request, and so reports a message as soon as it is stored. Thread-safe.
 /// </summary>
-internal sealed class UsageMeter(MessageBroker broker, LogStore log, Archiver archiver, Func<long> measureState) : IJob
+internal sealed class UsageMeter(MessageBroker broker, LogStore log, Archiver archiver, Func<long> measureState) : IBackgroundTask
 {
     /// <summary>A request triggers a measurement only up to this many partitions, segments and archive files together.</summary>
     private const int OnRequestPartsMax = 1_000;

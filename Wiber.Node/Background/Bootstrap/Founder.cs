@@ -10,7 +10,7 @@ namespace Wiber.Node.Background.Bootstrap;
 /// Polls the other nodes while this one is not a member, and then bootstraps, rejoins, retires or waits, as
 /// <see cref="FoundingRule"/> decides. A member without a leader polls too, because it may have been removed while it was down.
 /// </summary>
-internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger logger) : IJob
+internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger logger) : IBackgroundTask
 {
     private const int PollMsMin = 10;
     private const int PollMsMax = 1_000;

@@ -5,7 +5,7 @@ using Wiber.Node.Replica;
 namespace Wiber.Node.Background.Bootstrap;
 
 /// <summary>Saves the <see cref="MemberMarker"/> of a service when the node is a member. Other nodes have no marker.</summary>
-internal sealed class MarkerJob(MemberMarker? marker, NodeId self, Func<ReplicaStatus> status, ILogger logger) : IJob
+internal sealed class MarkerJob(MemberMarker? marker, NodeId self, Func<ReplicaStatus> status, ILogger logger) : IBackgroundTask
 {
     private readonly RetryLog _saves = new("saving the member marker", logger);
     private bool _isSaved;

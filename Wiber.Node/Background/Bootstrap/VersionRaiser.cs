@@ -11,7 +11,8 @@ namespace Wiber.Node.Background.Bootstrap;
 /// On the leader, raises the <see cref="ClusterVersion"/> as soon as every member has said that it knows the newer one. A member
 /// that is away has said nothing: it may come back with an older build.
 /// </summary>
-internal sealed class VersionRaiser(MessageBroker broker, Func<ReplicaStatus> status, Func<int> allowedVersion, ILogger logger) : IJob
+internal sealed class VersionRaiser(MessageBroker broker, Func<ReplicaStatus> status, Func<int> allowedVersion, ILogger logger)
+    : IBackgroundTask
 {
     private const int ActiveIntervalMs = 100;
 

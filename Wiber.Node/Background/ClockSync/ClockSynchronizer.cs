@@ -12,7 +12,7 @@ namespace Wiber.Node.Background.ClockSync;
 /// Keeps a node's clock in step with the cluster's: measures the other nodes' clocks in rounds, and lets
 /// <see cref="ClockDiscipline"/> decide. It runs beside the replica's loop, which never waits for it.
 /// </summary>
-internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
+internal sealed class ClockSynchronizer : IBackgroundTask, IAsyncDisposable
 {
     private readonly ulong _epoch;
     private readonly CancellationTokenSource _stop = new();

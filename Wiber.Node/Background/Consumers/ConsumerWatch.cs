@@ -5,7 +5,7 @@ using Wiber.Node.Broker.Model;
 namespace Wiber.Node.Background.Consumers;
 
 /// <summary>Finds the queues and groups that need an operator, so that a status request scans none. Paused ones are exempt.</summary>
-internal sealed class ConsumerWatch(ConsumerGroups groups, Func<IEnumerable<StoredSchedule>> listSchedules) : IJob
+internal sealed class ConsumerWatch(ConsumerGroups groups, Func<IEnumerable<StoredSchedule>> listSchedules) : IBackgroundTask
 {
     /// <summary>A worker that restarts after a crash is back within this time.</summary>
     public const long GraceMs = 10_000;

@@ -9,7 +9,8 @@ using Wiber.Node.Replica;
 namespace Wiber.Node.Background.Consumers;
 
 /// <summary>On the leader, removes the members of consumer groups whose sessions have expired.</summary>
-internal sealed class GroupSessionWatch(MessageBroker broker, GroupSessions sessions, Func<ReplicaStatus> status, ILogger logger) : IJob
+internal sealed class GroupSessionWatch(MessageBroker broker, GroupSessions sessions, Func<ReplicaStatus> status, ILogger logger)
+    : IBackgroundTask
 {
     private const int ActiveIntervalMs = GroupSessions.LookIntervalMs;
     private const int IdleIntervalMs = 1_000;

@@ -9,7 +9,7 @@ using Wiber.Node.Replica;
 namespace Wiber.Node.Background.Consumers;
 
 /// <summary>On the leader, aborts the transactions that <see cref="TransactionTimeouts"/> finds.</summary>
-internal sealed class TransactionWatch(MessageBroker broker, Func<ReplicaStatus> status, ILogger logger) : IJob
+internal sealed class TransactionWatch(MessageBroker broker, Func<ReplicaStatus> status, ILogger logger) : IBackgroundTask
 {
     private const int ActiveIntervalMs = 250;
     private const int IdleIntervalMs = 1_000;

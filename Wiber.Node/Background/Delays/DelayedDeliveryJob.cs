@@ -22,7 +22,7 @@ internal sealed class DelayedDeliveryJob(
     DelayedDelivery delays,
     DiskBudget disk,
     ILogger logger,
-    Func<ScheduleDefinition, bool>? mustWait = null) : IJob
+    Func<ScheduleDefinition, bool>? mustWait = null) : IBackgroundTask
 {
     private const int IdleIntervalMs = 1_000;
     private const int RetryIntervalMs = 5;

@@ -7,7 +7,7 @@ namespace Wiber.Node.Background.Delays;
 /// Finds the schedules that keep skipping occurrences because one run does not end. A run that is merely longer than the interval is
 /// what skipping is for. Every node runs this job, so that a new leader has the counts.
 /// </summary>
-internal sealed class SkipWatch(MessageBroker broker) : IJob
+internal sealed class SkipWatch(MessageBroker broker) : IBackgroundTask
 {
     private const int SkipsMin = 3;
     private const long SkippingMsMin = TimeSpan.MillisecondsPerMinute;

@@ -10,7 +10,7 @@ namespace Wiber.Node.Background.Digests;
 /// Compares this node's state digests with those of the voters. Each node judges only itself. The public members other than
 /// <see cref="Run"/> are thread-safe. The design is in docs/internals/digests.md.
 /// </summary>
-internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
+internal sealed class DigestJob(DigestParts parts, ILogger logger) : IBackgroundTask
 {
     /// <summary>A node that diverges again within this time after a rebuild would probably do so indefinitely.</summary>
     public const long RebuildIntervalMs = 24 * 60 * 60 * 1_000;

@@ -14,7 +14,7 @@ namespace Wiber.Node.Background.DiskSpace;
 /// Measures this node's disk, polls the other voters for theirs, and keeps the <see cref="DiskBudget"/> current. Followers do so
 /// too, so that a new leader knows the budget from its first request.
 /// </summary>
-internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger logger) : IJob
+internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger logger) : IBackgroundTask
 {
     private const long PollIntervalMs = 1_000;
 

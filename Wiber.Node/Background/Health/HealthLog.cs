@@ -3,7 +3,7 @@ using Wiber.Node.Replica;
 namespace Wiber.Node.Background.Health;
 
 /// <summary>Logs each change of the node's health verdict, so that an incident can be found afterwards.</summary>
-internal sealed class HealthLog(Func<HealthVerdict> judge, ILogger logger) : IJob
+internal sealed class HealthLog(Func<HealthVerdict> judge, ILogger logger) : IBackgroundTask
 {
     private HealthVerdict _logged = HealthVerdict.Ok;
 

@@ -10,7 +10,7 @@ namespace Wiber.Node.Background.Jobs;
 /// good jobs. While a worker fails every job and another worker does not, it gets one job after each backoff. The state is not
 /// replicated, because a few failures rebuild it on a new leader. Thread-safe.
 /// </summary>
-internal sealed class FailingWorkers(ConsumerGroups groups, Func<bool> isLeader) : IJob
+internal sealed class FailingWorkers(ConsumerGroups groups, Func<bool> isLeader) : IBackgroundTask
 {
     /// <summary>Different jobs that fail in a row. The retries of a few bad jobs are no evidence against a worker.</summary>
     public const int JobsToBackOff = 5;

@@ -7,7 +7,7 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Background.Jobs;
 
 /// <summary>The latest progress that each worker has reported to this leader. It is never written to the log. Thread-safe.</summary>
-internal sealed class ProgressTable : IJob
+internal sealed class ProgressTable : IBackgroundTask
 {
     /// <summary>A report that is not repeated is stale after this many rounds of a second.</summary>
     private const int RoundsMax = 30;

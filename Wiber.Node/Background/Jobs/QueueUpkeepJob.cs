@@ -6,7 +6,7 @@ using Wiber.Node.Broker.StateMachine;
 namespace Wiber.Node.Background.Jobs;
 
 /// <summary>On the leader, ends and removes the rows of jobs that retention has passed, and maintains the runs.</summary>
-internal sealed class QueueUpkeepJob(RetentionParts parts) : IJob
+internal sealed class QueueUpkeepJob(RetentionParts parts) : IBackgroundTask
 {
     /// <summary>Leaves the lane to the other jobs in time.</summary>
     private const int EntriesPerQueueMax = 20;

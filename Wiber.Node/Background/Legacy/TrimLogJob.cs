@@ -7,7 +7,7 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Background.Legacy;
 
 /// <summary>On the leader of a cluster without an archive, enforces the log limits by removing a prefix of the log.</summary>
-internal sealed class TrimLogJob(RetentionParts parts) : IJob
+internal sealed class TrimLogJob(RetentionParts parts) : IBackgroundTask
 {
     private readonly SegmentTimes _times = new(parts.Log);
 

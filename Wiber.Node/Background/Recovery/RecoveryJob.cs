@@ -14,7 +14,7 @@ namespace Wiber.Node.Background.Recovery;
 /// Applies the <see cref="RecoveryRule"/> while the node serves. It patches corrupt records in place. The node closes its files
 /// only if the rule allows another repair right now, so a repair that must wait takes no voter away. It blocks.
 /// </summary>
-internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IJob
+internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IBackgroundTask
 {
     private readonly FactFinder _finder = new(parts);
     private readonly RecoveryProgress _progress = new(parts);

@@ -8,7 +8,7 @@ namespace Wiber.Node.Background.Recovery;
 /// corrupt log records to the <see cref="Recovery.RecoveryJob"/>. The archiver verifies its blocks and the checkpoint itself.
 /// </summary>
 internal sealed class ScrubJob(
-    OwnedDisk disk, LogStore log, ArchiveStore archive, Action<int> scrubState, RepairHistory repairs, ILogger logger) : IJob
+    OwnedDisk disk, LogStore log, ArchiveStore archive, Action<int> scrubState, RepairHistory repairs, ILogger logger) : IBackgroundTask
 {
     /// <summary>The average rate for each kind of file. It is low enough to run all the time.</summary>
     public const int BytesPerSecond = 256 * 1024;

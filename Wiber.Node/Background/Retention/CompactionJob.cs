@@ -3,7 +3,7 @@ using Wiber.Node.Broker.Commands;
 namespace Wiber.Node.Background.Retention;
 
 /// <summary>On the leader, removes superseded messages and expired tombstones from compacted topics.</summary>
-internal sealed class CompactionJob(RetentionParts parts) : IJob
+internal sealed class CompactionJob(RetentionParts parts) : IBackgroundTask
 {
     public string Name => "compaction";
 

@@ -13,7 +13,7 @@ namespace Wiber.Node.Background.Retention;
 /// Keeps an eye on entries whose times are ahead of the clock, and tells retention how old entries are. Every node does, for any
 /// may be the next leader, which decides what goes.
 /// </summary>
-internal sealed class EntryAgeWatch : IJob
+internal sealed class EntryAgeWatch : IBackgroundTask
 {
     /// <summary>Where times are ahead by less, as they are for a moment under much load, the clock is exact enough.</summary>
     private const long AheadUsMin = 1_000_000;

@@ -9,7 +9,7 @@ namespace Wiber.Node.Background.Retention;
 /// question if that is shorter. Until cluster time has been steady for that long on this node, a majority of the voters decides.
 /// </summary>
 /// <remarks>Any thread can read it.</remarks>
-internal sealed class ExpiryClock : IJob
+internal sealed class ExpiryClock : IBackgroundTask
 {
     public const long WaitMsMax = TimeSpan.MillisecondsPerHour;
 

@@ -3,7 +3,7 @@ using Wiber.Node.Broker.Groups;
 namespace Wiber.Node.Background.Retention;
 
 /// <summary>Logs the groups that have lost messages to retention.</summary>
-internal sealed class ExpiryReportJob(OvertakenGroups overtaken, ILogger logger) : IJob
+internal sealed class ExpiryReportJob(OvertakenGroups overtaken, ILogger logger) : IBackgroundTask
 {
     public string Name => "expiry_report";
 

@@ -4,7 +4,7 @@ using Wiber.Node.Broker.Commands;
 namespace Wiber.Node.Background.Retention;
 
 /// <summary>On the leader, trims the topics that have <see cref="Broker.Model.TopicConfig.DeletesFinished"/>.</summary>
-internal sealed class FinishedRetentionJob(RetentionParts parts) : IJob
+internal sealed class FinishedRetentionJob(RetentionParts parts) : IBackgroundTask
 {
     /// <summary>A removed message's id is forgotten, so a trim waits for the retries of producers, even after a failover.</summary>
     private const int GraceMs = 5_000;

@@ -7,7 +7,8 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Background.Retention;
 
 /// <summary>Finds the groups that lose unfinished messages once the <see cref="ExpiryClock"/> counts a recent gap.</summary>
-internal sealed class GapRiskWatch(MessageBroker broker, ExpiryClock clock, Func<long> logAgeMs, Func<LogIndex> sealedThrough) : IJob
+internal sealed class GapRiskWatch(MessageBroker broker, ExpiryClock clock, Func<long> logAgeMs, Func<LogIndex> sealedThrough)
+    : IBackgroundTask
 {
     private volatile GroupRisk[] _groups = [];
 

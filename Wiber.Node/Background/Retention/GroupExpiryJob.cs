@@ -4,7 +4,7 @@ using Wiber.Node.Broker.Model;
 namespace Wiber.Node.Background.Retention;
 
 /// <summary>On the leader, deletes the consumer groups that Kafka clients have abandoned.</summary>
-internal sealed class GroupExpiryJob(RetentionParts parts) : IJob
+internal sealed class GroupExpiryJob(RetentionParts parts) : IBackgroundTask
 {
     private const int GroupsPerBatch = 100;
 

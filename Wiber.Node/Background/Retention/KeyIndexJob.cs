@@ -6,7 +6,7 @@ namespace Wiber.Node.Background.Retention;
 /// On the leader, indexes the messages that a topic had when compaction was enabled. One chunk is in flight at a time, so clients'
 /// entries interleave with them. It can run for hours, and needs its own <see cref="JobLane"/>.
 /// </summary>
-internal sealed class KeyIndexJob(RetentionParts parts) : IJob
+internal sealed class KeyIndexJob(RetentionParts parts) : IBackgroundTask
 {
     /// <summary>A partition that grows as fast as it is indexed must not starve the others.</summary>
     private const int ChunksPerRound = 256;

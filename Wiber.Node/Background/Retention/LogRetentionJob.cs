@@ -5,7 +5,7 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Background.Retention;
 
 /// <summary>On the leader of a cluster with an archive, enforces the limits that apply to all topics together.</summary>
-internal sealed class LogRetentionJob(RetentionParts parts) : IJob
+internal sealed class LogRetentionJob(RetentionParts parts) : IBackgroundTask
 {
     public string Name => "log_retention";
 

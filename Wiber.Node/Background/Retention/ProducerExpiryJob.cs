@@ -1,7 +1,7 @@
 namespace Wiber.Node.Background.Retention;
 
 /// <summary>On the leader, removes idle Kafka producers and transactional ids.</summary>
-internal sealed class ProducerExpiryJob(RetentionParts parts) : IJob
+internal sealed class ProducerExpiryJob(RetentionParts parts) : IBackgroundTask
 {
     private const int ScanIntervalMs = 10_000;
 

@@ -7,7 +7,7 @@ namespace Wiber.Node.Background.Retention;
 /// On the leader, reclaims space when a disk becomes full, and again whenever messages were removed while it stays full. No entry
 /// fills the active segments while producers are rejected, so their dead messages would otherwise stay indefinitely.
 /// </summary>
-internal sealed class ReclaimJob(RetentionParts parts) : IJob
+internal sealed class ReclaimJob(RetentionParts parts) : IBackgroundTask
 {
     private const long ReclaimIntervalMsMin = 3_000;
 

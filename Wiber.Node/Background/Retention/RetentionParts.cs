@@ -68,7 +68,7 @@ internal sealed record RetentionParts(
             : null;
 
     /// <summary>The jobs must run in one <see cref="JobLane"/>, because <see cref="Ages"/> is not thread-safe.</summary>
-    public IJob[] CreateJobs() =>
+    public IBackgroundTask[] CreateJobs() =>
     [
         Ages.Clock,
         Ages,

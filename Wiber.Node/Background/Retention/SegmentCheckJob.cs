@@ -3,7 +3,7 @@ using Wiber.Node.Storage;
 namespace Wiber.Node.Background.Retention;
 
 /// <summary>Verifies the segments that were not read at startup. One segment per round leaves most of the disk to clients.</summary>
-internal sealed class SegmentCheckJob(LogStore log) : IJob
+internal sealed class SegmentCheckJob(LogStore log) : IBackgroundTask
 {
     public string Name => "segment_check";
 

@@ -4,7 +4,7 @@ using Wiber.Node.Storage;
 namespace Wiber.Node.Background.Retention;
 
 /// <summary>Deletes the segments that this node has archived or, in a cluster without an archive, that the leader has trimmed.</summary>
-internal sealed class SegmentRemovalJob(RetentionParts parts) : IJob
+internal sealed class SegmentRemovalJob(RetentionParts parts) : IBackgroundTask
 {
     private readonly PendingTrims _trims = new();
     private readonly LogHold _hold = new();

@@ -3,7 +3,7 @@ using Wiber.Node.Broker.StateStore;
 namespace Wiber.Node.Background.Retention;
 
 /// <summary>Deletes the snapshot that this node created for its followers once they have stopped reading it.</summary>
-internal sealed class SnapshotExpiryJob(SnapshotSource snapshots, long idleMs) : IJob
+internal sealed class SnapshotExpiryJob(SnapshotSource snapshots, long idleMs) : IBackgroundTask
 {
     private long? _dueMs;
 

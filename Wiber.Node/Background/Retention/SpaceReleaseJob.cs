@@ -3,7 +3,7 @@ using Wiber.Node.Storage.Space;
 namespace Wiber.Node.Background.Retention;
 
 /// <summary>Returns the space of <see cref="DeletedFiles"/> to the file system, with pauses in which the log can sync.</summary>
-internal sealed class SpaceReleaseJob(DeletedFiles files) : IJob
+internal sealed class SpaceReleaseJob(DeletedFiles files) : IBackgroundTask
 {
     private const int StepMs = 50;
     private const int IdleMs = 1_000;

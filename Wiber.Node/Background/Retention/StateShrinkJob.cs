@@ -3,7 +3,7 @@ using Wiber.Node.Broker.StateStore.Sqlite;
 namespace Wiber.Node.Background.Retention;
 
 /// <summary>Shrinks the state store after messages were removed.</summary>
-internal sealed class StateShrinkJob(SqliteBrokerStore store) : IJob
+internal sealed class StateShrinkJob(SqliteBrokerStore store) : IBackgroundTask
 {
     private bool _hasMore;
 

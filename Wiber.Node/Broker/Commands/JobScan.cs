@@ -16,7 +16,7 @@ namespace Wiber.Node.Broker.Commands;
 /// <param name="Ranges">The offsets that were scanned, in the order of the partitions.</param>
 /// <param name="Runs">The jobs among them, in log order. Other offsets were removed, or sent back to another group.</param>
 /// <param name="SentBackCount">The number of jobs that are dead letters sent back to this queue.</param>
-internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IReadOnlyList<JobRun> Runs, int SentBackCount)
+internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IReadOnlyList<ScannedJobs> Runs, int SentBackCount)
 {
     private const int ItemBytesMin = sizeof(int) + (2 * sizeof(long));
     private const int GapsMax = QueueLimits.JobsPerScan + BrokerLimits.PartitionsPerTopic;
@@ -51,7 +51,7 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
                 return false;
             }
 
-            foreach (JobRun run in Runs)
+            foreach (ScannedJobs run in Runs)
             {
                 if (!left.TryGetValue(run.Partition, out ScannedRange range)
                     || run.Count < 1 || run.Kibibytes < 0 || run.Offset < range.From || run.Offset > range.To - run.Count)
@@ -70,11 +70,11 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
     {
         (int topic, int sentBack) = (reader.ReadInt32(), reader.ReadInt32());
         ScannedRange[] ranges = ReadRanges(ref reader, BrokerLimits.PartitionsPerTopic);
-        var runs = new JobRun[reader.ReadCount(QueueLimits.JobsPerScan, ItemBytesMin)];
+        var runs = new ScannedJobs[reader.ReadCount(QueueLimits.JobsPerScan, ItemBytesMin)];
         for (int i = 0; i < runs.Length; i++)
         {
             runs[i] =
-                new JobRun(reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt32());
+                new ScannedJobs(reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt32());
         }
 
         return new JobScan(topic, ranges, runs, sentBack);
@@ -100,7 +100,7 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
         writer.Write(SentBackCount);
         WriteRanges(ref writer, Ranges);
         writer.Write(Runs.Count);
-        foreach (JobRun run in Runs)
+        foreach (ScannedJobs run in Runs)
         {
             writer.Write(run.Partition);
             writer.Write(run.Offset);
@@ -121,8 +121,8 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
 
     public JobScan ReadDelays(ref FieldReader reader)
     {
-        JobRun[] runs = [.. Runs];
-        foreach (ref JobRun run in runs.AsSpan())
+        ScannedJobs[] runs = [.. Runs];
+        foreach (ref ScannedJobs run in runs.AsSpan())
         {
             run = run with { DueUs = reader.ReadInt64() };
         }
@@ -132,7 +132,7 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
 
     public void WriteDelays(ref FieldWriter writer)
     {
-        foreach (JobRun run in Runs)
+        foreach (ScannedJobs run in Runs)
         {
             writer.Write(run.DueUs);
         }
@@ -165,7 +165,7 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
 internal readonly record struct ScannedRange(int Partition, long From, long To);
 
 /// <summary>Jobs at consecutive offsets that have the same key and size; see <see cref="JobState"/>.</summary>
-internal readonly record struct JobRun(int Partition, long Offset, int Count, long Key, int Kibibytes)
+internal readonly record struct ScannedJobs(int Partition, long Offset, int Count, long Key, int Kibibytes)
 {
     /// <summary>The calendar time at which delayed jobs are due, or 0. Requires <see cref="ClusterFeature.JobRows"/>.</summary>
     public long DueUs { get; init; }

@@ -4,7 +4,7 @@ using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Model;
 
-/// <summary>An unfinished job in memory. <see cref="Queues.State.JobQueue"/> maintains the links.</summary>
+/// <summary>An unfinished job in memory. <see cref="Jobs.Rows.JobQueue"/> maintains the links.</summary>
 internal sealed class Job
 {
     public Job(JobId id, JobState state)

@@ -36,7 +36,7 @@ internal sealed partial class MessageBroker
                 .Select(partition => new ScannedRange(partition, from[partition], read.Next[partition]))
                 .Where(range => range.From < range.To),
         ];
-        var runs = new List<JobRun>();
+        var runs = new List<ScannedJobs>();
         var sentBack = new List<SentBackJob>();
         int sentBackCount = 0;
         bool hasRows = Supports(ClusterFeature.JobRows);
@@ -47,7 +47,8 @@ internal sealed partial class MessageBroker
             if (addressee is null || addressee == group)
             {
                 sentBackCount += addressee is null ? 0 : 1;
-                var job = new JobRun(stored.Partition, stored.Offset, 1, JobArrival.HashKey(message), JobArrival.ToKibibytes(stored.Bytes));
+                var job = new ScannedJobs(
+                    stored.Partition, stored.Offset, 1, JobArrival.HashKey(message), JobArrival.ToKibibytes(stored.Bytes));
                 AddToRuns(runs, hasRows && addressee is null ? job with { DueUs = JobArrival.FindDueUs(message) } : job);
             }
 
@@ -119,7 +120,7 @@ internal sealed partial class MessageBroker
         && !(known.Config.Compaction is not null && found.IsHole(offset))
         && Groups.IsCancelled(new JobId(new(found.Topic, partition), offset));
 
-    private static void AddToRuns(List<JobRun> runs, JobRun job)
+    private static void AddToRuns(List<ScannedJobs> runs, ScannedJobs job)
     {
         if (runs is [.., var last] && job == last with { Offset = last.Offset + last.Count, Count = 1 })
         {

@@ -59,7 +59,7 @@ internal static class SampleCommands
             Backoff = new RetryBackoff(100, 1_000),
             Results = [new JobResult(new JobId(Partition, 3), 2, JobResultKind.Acknowledged)],
             Failures = [new FailedAttempt(new JobId(Partition, 5), 3)],
-            Scan = new JobScan(1, [new ScannedRange(0, 6, 10)], [new JobRun(0, 6, 4, 77, 1)], 0),
+            Scan = new JobScan(1, [new ScannedRange(0, 6, 10)], [new ScannedJobs(0, 6, 4, 77, 1)], 0),
         },
         new PauseGroup("jobs", true),
         new ExchangeJobs("jobs", "m1", new LogIndex(12), new LogIndex(14))

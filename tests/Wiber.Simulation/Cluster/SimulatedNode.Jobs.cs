@@ -25,7 +25,7 @@ internal sealed partial class SimulatedNode : IJobScheduler
 
     CancellationToken IJobScheduler.Stopping => CancellationToken.None;
 
-    public void Add(IReadOnlyList<IJob> jobs, JobSignal? signal = null)
+    public void Add(IReadOnlyList<IBackgroundTask> jobs, JobSignal? signal = null)
     {
         if (jobs.Where(job => !IsOmitted(job)).ToArray() is not [var first, ..] scheduled)
         {
@@ -41,7 +41,7 @@ internal sealed partial class SimulatedNode : IJobScheduler
         timer.Wake();
     }
 
-    public void AddBlocking(IJob job, JobSignal? signal = null)
+    public void AddBlocking(IBackgroundTask job, JobSignal? signal = null)
     {
         if (job is ArchiveJob && !IsOmitted(job))
         {
@@ -57,11 +57,11 @@ internal sealed partial class SimulatedNode : IJobScheduler
         Add([job], signal);
     }
 
-    private bool IsOmitted(IJob job) => job.Name == _world.OmittedJob
+    private bool IsOmitted(IBackgroundTask job) => job.Name == _world.OmittedJob
         || (job, _world.Mutant) is (GroupSessionWatch, Mutant.SilenceUnnoticed) or (TransactionWatch, Mutant.TransactionTimeoutIgnored)
         || (job is ClockSynchronizer && !_world.Load.SynchronizesClocks);
 
-    private void AfterRound(IJob job)
+    private void AfterRound(IBackgroundTask job)
     {
         if (_world.Mutant == Mutant.LogIgnoresReserve)
         {

@@ -119,7 +119,7 @@ public sealed class JobRunnerTests
         (await second.WaitAsync(Deadline)).Dispose();
     }
 
-    private sealed record Job(string Name, Func<IEnumerable<ProposalBatch>> Round, bool KeepsFailing = false) : IJob
+    private sealed record Job(string Name, Func<IEnumerable<ProposalBatch>> Round, bool KeepsFailing = false) : IBackgroundTask
     {
         public int IntervalMs => int.MaxValue;
 

@@ -21,7 +21,7 @@ public sealed class PacedJobTests
         Assert.Equal(expectedRuns, scan.Runs);
     }
 
-    private sealed class Scan(bool fails) : IJob
+    private sealed class Scan(bool fails) : IBackgroundTask
     {
         public string Name => "scan";
 

@@ -17,7 +17,7 @@ namespace Wiber.Node.Background.Jobs.Legacy;
 /// also kept its letter, and the queue only counted its dead ones. If there are more letters than that count, they are reported as a
 /// problem instead, until they are sent back or deleted.
 /// </summary>
-internal sealed class ForgottenDeadJobs(MessageBroker broker, Func<bool> isLeader) : IJob
+internal sealed class ForgottenDeadJobs(MessageBroker broker, Func<bool> isLeader) : IBackgroundTask
 {
     private const int PageMessagesMax = 1_000;
     private const int PageBytesMax = 4 << 20;

@@ -11,7 +11,7 @@ internal sealed partial class InMemoryLedger
     {
         CancelRepeatedCopies(scan);
         long sequence = (long)Step.At.Value << SequenceBits;
-        foreach (JobRun run in scan.Runs)
+        foreach (ScannedJobs run in scan.Runs)
         {
             var partition = new TopicPartition(scan.Topic, run.Partition);
             bool hasCancelled = Queue.Ended.CountAhead(partition) > 0;

@@ -16,7 +16,7 @@ internal sealed partial class JobTransitions
 
         HashSet<int> haveRows =
             [.. scan.Ranges.Where(range => ScanTo(new(scan.Topic, range.Partition), range.To)).Select(range => range.Partition)];
-        foreach (JobRun run in scan.Runs)
+        foreach (ScannedJobs run in scan.Runs)
         {
             bool mayHaveRow = haveRows.Contains(run.Partition) || scan.SentBack.Count > 0;
             for (int i = 0; i < run.Count; i++)
@@ -82,7 +82,7 @@ internal sealed partial class JobTransitions
         }
     }
 
-    private void Add(JobId id, JobRun run, JobSpan? row)
+    private void Add(JobId id, ScannedJobs run, JobSpan? row)
     {
         var state = new JobState(0, run.Key, run.Kibibytes);
         if (row is null && run.DueUs > Step.Topics.Rewinds.ToCluster(Step.TimestampUs))

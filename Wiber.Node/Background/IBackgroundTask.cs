@@ -3,7 +3,7 @@ namespace Wiber.Node.Background;
 /// <summary>
 /// Background work that has no timer or thread of its own, so that both <see cref="JobRunner"/> and the simulator can run it.
 /// </summary>
-internal interface IJob
+internal interface IBackgroundTask
 {
     /// <summary>The name in logs and metrics.</summary>
     public string Name { get; }
