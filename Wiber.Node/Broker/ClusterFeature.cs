@@ -87,6 +87,9 @@ internal readonly record struct ClusterFeature(int Since, string Name = "")
     /// <summary>A job that cannot run, or has ended without success, has a row in the state store, and keeps its position.</summary>
     public static ClusterFeature JobRows => new(ClusterVersion.JobRows, "job rows");
 
+    /// <summary>The conditions with which a job was started apply whenever it becomes runnable, also after a retry or a replay.</summary>
+    public static ClusterFeature JobConditions => new(ClusterVersion.JobConditions);
+
     /// <summary>See <see cref="Model.TimeRewinds"/>.</summary>
     public static ClusterFeature TimeRewinds => new(ClusterVersion.JobRows, "timestamp rewinds");
 

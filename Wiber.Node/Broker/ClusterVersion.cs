@@ -32,6 +32,9 @@ internal static class ClusterVersion
     /// <summary>The version that introduced job rows on disk, among other features.</summary>
     public const int JobRows = 8;
 
+    /// <summary>The version that introduced one rule for when a job may run, among other features.</summary>
+    public const int JobConditions = 9;
+
     /// <summary>The newest that this build knows.</summary>
-    public const int Newest = JobRows;
+    public const int Newest = JobConditions;
 }

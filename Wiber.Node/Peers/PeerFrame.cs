@@ -41,8 +41,11 @@ internal static class MessageVersion
     /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.JobRows"/>.</summary>
     public const ushort JobRows = 10;
 
+    /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.JobConditions"/>.</summary>
+    public const ushort JobConditions = 11;
+
     /// <summary>The newest that this build knows.</summary>
-    public const ushort Newest = JobRows;
+    public const ushort Newest = JobConditions;
 
     /// <summary>What two nodes use of which one knows this.</summary>
     public static ushort With(ushort other) => Math.Min(other, Newest);
