@@ -20,7 +20,7 @@ internal sealed partial class LogCheck(NodeConfig node, IClusterAdvice advice)
         }
         catch (Exception error) when (error is FileNotFoundException or DirectoryNotFoundException)
         {
-            return [ClusterFinding.Ok("Log", node.Id, "the node has never been started")];
+            return [ClusterFinding.Ok("Log", node.Id, "the node has never been started, or has logged nothing since a rotation")];
         }
 
         return Judge(lines);

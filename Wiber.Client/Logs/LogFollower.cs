@@ -59,6 +59,8 @@ public sealed class LogFollower(string path, bool isRaw = false)
         {
             while (true)
             {
+                // A rotation that copies the file truncates it.
+                position = file.Length < position ? 0 : position;
                 quiet = file.Length <= position ? quiet + 1 : 0;
                 TimeSpan pause = quiet < IdleLooks ? PollInterval : IdleInterval;
                 if (quiet % QuietLooks > 0)

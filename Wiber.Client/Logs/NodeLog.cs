@@ -30,7 +30,8 @@ public sealed class NodeLog(NodeConfig node, Func<WiberClient> connect, bool isR
         using LogStream? stream = await OpenAsync(lineCount, isFollowing: false, cancellationToken).ConfigureAwait(false);
         if (stream is null)
         {
-            foreach (string line in new LogFollower(FilePath, isRaw).ReadTail(lineCount))
+            // After a rotation, a running node creates the file with its next line.
+            foreach (string line in RunsHere && !File.Exists(FilePath) ? [] : new LogFollower(FilePath, isRaw).ReadTail(lineCount))
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 yield return line;

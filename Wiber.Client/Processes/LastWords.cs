@@ -21,8 +21,11 @@ public static class LastWords
     {
         try
         {
-            string? logged = new LogFollower(NodeFiles.ConsoleLog(dataDirectory)).ReadTail(LinesMax)
-                .LastOrDefault(line => line.Contains(CriticalMark, StringComparison.Ordinal));
+            // After a rotation, a crash can precede the first line of the new file.
+            string path = NodeFiles.ConsoleLog(dataDirectory);
+            string? logged = File.Exists(path)
+                ? new LogFollower(path).ReadTail(LinesMax).LastOrDefault(line => line.Contains(CriticalMark, StringComparison.Ordinal))
+                : null;
             if (logged is not null)
             {
                 return logged[(logged.IndexOf(CriticalMark, StringComparison.Ordinal) + CriticalMark.Length)..];

@@ -15,6 +15,9 @@ internal static partial class Detachment
     private const int StandardOutput = -11;
     private const int StandardError = -12;
 
+    /// <summary>The file of the standard error stream on Unix, once the process has left its terminal.</summary>
+    private static volatile string? _errorPath;
+
     /// <param name="errorPath">Where the runtime's own last words go if the process crashes.</param>
     public static void Leave(string errorPath)
     {
@@ -32,6 +35,17 @@ internal static partial class Detachment
         Replace(nothing, 0);
         Replace(nothing, 1);
         Replace(errors, 2);
+        _errorPath = errorPath;
+    }
+
+    /// <summary>Redirects the standard error stream to a new file, if a rotation has removed or emptied its file.</summary>
+    public static void ReopenErrors()
+    {
+        if (_errorPath is { } path && new FileInfo(path) is { Exists: false } or { Length: 0 })
+        {
+            using SafeFileHandle errors = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
+            Replace(errors, 2);
+        }
     }
 
     /// <summary>

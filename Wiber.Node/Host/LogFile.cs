@@ -54,8 +54,11 @@ internal sealed class LogFile : IAsyncDisposable
     /// <summary>Whether the copy goes to the <see cref="Journal"/>, and has a priority on each line.</summary>
     public bool CopiesToJournal { get; init; }
 
-    /// <summary>A rotation replaces files by name, so the folder must still be the node's.</summary>
+    /// <summary>A rotation replaces and opens files by name, so the folder must still be the node's.</summary>
     public Func<bool> MayRotate { private get; init; } = () => true;
+
+    /// <summary>Called after another program has rotated the file, and probably the other logs in its folder.</summary>
+    public Action? OnReopened { private get; init; }
 
     public void Write(string line, LogLevel level = LogLevel.Information) => _lines.Writer.TryWrite((line, level));
 
@@ -135,6 +138,14 @@ internal sealed class LogFile : IAsyncDisposable
         long? length = null;
         try
         {
+            if (_file is not null && IsRotated(_file) && MayRotate())
+            {
+                await _file.DisposeAsync();
+                _file = null;
+                Directory.CreateDirectory(Path.GetDirectoryName(_path)!);
+                OnReopened?.Invoke();
+            }
+
             if (_file?.Length > FileBytesMax && MayRotate())
             {
                 await _file.DisposeAsync();
@@ -165,6 +176,9 @@ internal sealed class LogFile : IAsyncDisposable
             return false;
         }
     }
+
+    /// <summary>Whether another program, such as logrotate, has renamed, deleted, replaced or truncated the open file.</summary>
+    private bool IsRotated(FileStream file) => new FileInfo(_path) is var current && (!current.Exists || current.Length != file.Position);
 
     private void Rotate()
     {

@@ -32,6 +32,7 @@ internal sealed class NodeSession : IAsyncDisposable
         {
             CopiesToJournal = Journal.IsStandardOutput,
             MayRotate = disk.TryVerify,
+            OnReopened = Detachment.ReopenErrors,
         };
         Loggers = new LoggerFactory([new LogFileProvider(_logFile)], CreateLogFilter());
         Logger = Loggers.CreateLogger(Node.Id);

@@ -1,4 +1,6 @@
+using Wiber.Client.Configuration;
 using Wiber.Client.Logs;
+using Wiber.Client.Processes;
 
 namespace Wiber.UnitTests.Client;
 
@@ -81,6 +83,30 @@ public sealed class LogFollowerTests : IDisposable
                 Assert.Equal(line, await lines.NextAsync());
             }
         }
+    }
+
+    [Fact]
+    public async Task Following_continues_at_the_start_of_a_truncated_file()
+    {
+        File.WriteAllText(_path, "a long first line\n");
+        await using var lines = new Follower(_path, lineCount: 10);
+        await lines.NextAsync();
+
+        using (var file = new FileStream(_path, FileMode.Truncate, FileAccess.Write, FileShare.ReadWrite))
+        {
+            file.Write("second\n"u8);
+        }
+
+        Assert.Equal("second", await lines.NextAsync());
+    }
+
+    [Fact]
+    public async Task The_log_of_a_running_node_is_empty_after_a_rotation()
+    {
+        NodeConfig node = FreePorts.PickNodes(1)[0] with { DataDirectory = _directory };
+        (NodePidFile.OfThisProcess(node.Id, "shop") with { DataDirectory = _directory }).Write(_directory);
+
+        Assert.Empty(await new NodeLog(node, () => throw new InvalidOperationException()).ReadTailAsync(10).ToListAsync());
     }
 
     [Fact]

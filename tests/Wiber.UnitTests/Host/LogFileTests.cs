@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Wiber.Client.Configuration;
 using Wiber.Client.Logs;
 using Wiber.Node.Host;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Host;
 
@@ -101,6 +102,39 @@ public sealed class LogFileTests : IDisposable
         Assert.Equal(
             ["console.log", "console.log.1", "console.log.2", "console.log.3"],
             Directory.GetFiles(_folder).Select(Path.GetFileName).Order(StringComparer.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("rename")]
+    [InlineData("rename and create")]
+    [InlineData("truncate")]
+    [InlineData("delete")]
+    public async Task The_next_line_after_a_rotation_by_another_program_begins_a_new_file(string rotation)
+    {
+        string path = Path.Combine(_folder, "console.log");
+        int reopened = 0;
+        await using (var file = new LogFile(path, copy: null) { OnReopened = () => reopened++ })
+        {
+            file.Write("before");
+            await TestCluster.WaitUntilAsync(() => Task.FromResult(new FileInfo(path) is { Exists: true, Length: > 0 }), "the first line");
+            if (rotation == "delete")
+            {
+                File.Delete(path);
+            }
+            else if (rotation != "truncate")
+            {
+                File.Move(path, $"{path}-20260131");
+            }
+
+            if (rotation is "rename and create" or "truncate")
+            {
+                await new FileStream(path, FileMode.Create, FileAccess.Write, FileShare.ReadWrite).DisposeAsync();
+            }
+
+            file.Write("after");
+        }
+
+        Assert.Equal(("after\n", 1), (await File.ReadAllTextAsync(path), reopened));
     }
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);

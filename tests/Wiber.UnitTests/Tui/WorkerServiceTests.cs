@@ -102,6 +102,10 @@ public sealed class WorkerServiceTests
 
         Assert.Equal("cd", string.Concat(File.ReadLines($"{system.Root}/log.1").Select(line => line[^1])));
         Assert.EndsWith("Z e", log.ReadEnd(), StringComparison.Ordinal);
+
+        File.Move($"{system.Root}/log", $"{system.Root}/rotated");
+        log.Write("f");
+        Assert.Matches(@"^\S+ f$", log.ReadEnd());
     }
 
     [Fact]
