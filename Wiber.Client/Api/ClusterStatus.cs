@@ -329,8 +329,9 @@ public sealed record NodeStatus
     /// <summary>Gets the node's uptime in milliseconds.</summary>
     public long UptimeMs { get; init; }
 
-    /// <summary>Removes the errors of jobs, which can quote messages, for readers who may not have the token's rights.</summary>
-    internal NodeStatus WithoutJobErrors() => this with { WorkProblems = WorkProblems?.Select(each => each with { Error = null }).ToArray() };
+    /// <summary>Removes the errors and IDs of jobs, which can quote messages, for readers who may not have the token's rights.</summary>
+    internal NodeStatus WithoutJobErrors() =>
+        this with { WorkProblems = WorkProblems?.Select(each => each with { Error = null, Job = null, Run = null }).ToArray() };
 }
 
 /// <summary>Summarizes a node's synchronized clock in a <see cref="NodeStatus"/>.</summary>

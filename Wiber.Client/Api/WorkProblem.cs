@@ -6,6 +6,7 @@ namespace Wiber.Client.Api;
 public sealed record WorkProblem
 {
     internal const string DeadJobs = "dead_jobs";
+    internal const string DeadRun = "dead_run";
     internal const string UnclearLetters = "unclear_letters";
     internal const string FailingJobs = "failing_jobs";
     internal const string FailingWorker = "failing_worker";
@@ -18,7 +19,8 @@ public sealed record WorkProblem
 
     /// <summary>
     /// Gets the kind: <c>dead_jobs</c>, <c>failing_jobs</c>, <c>failing_worker</c>, <c>stalled_group</c>, <c>expiring_work</c>,
-    /// <c>expiring_token</c> or <c>unclear_letters</c>. A newer node can report other kinds.
+    /// <c>expiring_token</c>, <c>unclear_letters</c>, or <c>dead_run</c> for a schedule's part of a queue's dead jobs. A newer node can
+    /// report other kinds.
     /// </summary>
     public required string Kind { get; init; }
 
@@ -32,6 +34,22 @@ public sealed record WorkProblem
     /// <summary>Gets the latest error of the jobs as one line, or null if it is unknown or the token may not read the topic.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Error { get; init; }
+
+    /// <summary>Gets the ID or handle of the job with that error, or null if it is unknown or the token may not read the topic.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Job { get; init; }
+
+    /// <summary>Gets the time at which that job failed, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? FailedAt { get; init; }
+
+    /// <summary>Gets the schedule of the dead run, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Schedule { get; init; }
+
+    /// <summary>Gets the ID of the dead run, or null if there is none or the token may not read the schedule's topic.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Run { get; init; }
 
     /// <summary>Gets the display name of the failing worker, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -28,6 +28,9 @@ public sealed record ClusterFinding(FindingSeverity Severity, string Check, stri
     /// <summary>The number of affected jobs or messages, or 0.</summary>
     internal long Count { get; init; }
 
+    /// <summary>When the latest of the dead jobs died, or null.</summary>
+    internal DateTimeOffset? FailedAt { get; init; }
+
     /// <summary>Whether a node reports the problem only after watching it for some time, which a restart resets.</summary>
     internal bool IsTimed { get; init; }
 

@@ -27,9 +27,9 @@ internal sealed class WorkCheck(ClusterSurvey cluster, IClusterAdvice advice)
         .. cluster.Responses.SelectMany(node => node.OvertakenGroups ?? []).Distinct().Select(group => ClusterFinding.Warning(
             "Retention",
             group,
-            "in the last 24 hours, messages expired before this group or queue finished them",
-            "Add consumers, raise the topic's retention, or let it delete only finished messages. "
-                + "Delete the group if it is unused.")
+            "in the last 24 hours, jobs or messages expired before they were finished",
+            "Add workers or consumers, raise the topic's retention, or let it delete only finished messages. "
+                + "Delete it if it is unused.")
             with { Rank = 1 }),
         .. cluster.Responses.SelectMany(node => node.UnclaimedTopics ?? []).Distinct().Select(topic => ClusterFinding.Warning(
             "Retention",

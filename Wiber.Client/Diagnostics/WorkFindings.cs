@@ -13,35 +13,48 @@ internal static class WorkFindings
     /// <summary>Jobs that keep failing and then die are one problem.</summary>
     public const string JobsKind = "jobs";
 
-    /// <summary>Returns null for a kind that only a newer client knows.</summary>
+    /// <summary>Returns null for a kind that only a newer client knows, and for a dead run, which is not a problem of its own.</summary>
     public static ClusterFinding? Of(WorkProblem problem, IClusterAdvice advice) =>
         Describe(problem, advice) is not { } finding ? null : problem.Kind switch
         {
-            WorkProblem.DeadJobs => finding with { Kind = JobsKind, Rank = 1, Count = problem.Count },
+            WorkProblem.DeadJobs => finding with { Kind = JobsKind, Rank = 1, Count = problem.Count, FailedAt = problem.FailedAt },
             WorkProblem.FailingJobs => finding with { Kind = JobsKind, Count = problem.Count },
             WorkProblem.UnclearLetters => finding with { KeyTarget = $"{problem.Name}/{problem.Topic}" },
             WorkProblem.StalledGroup => finding with { IsTimed = true },
             _ => finding,
         };
 
+    /// <summary>Returns the dead jobs of a queue, described by one schedule's run.</summary>
+    public static ClusterFinding OfDeadRun(WorkProblem run, IClusterAdvice advice) => Of(run with { Kind = WorkProblem.DeadJobs }, advice)! with
+    {
+        Message = TerminalText.Escape(
+            $"{CountDead(run)}; {(run.Run is null ? $"a run of schedule {run.Schedule}" : $"the scheduled run {run.Run}")} failed"
+            + $"{(run.Job is null ? "" : $" in job {run.Job}")}{(run.Error is null ? "" : $"; error: {run.Error}")}"),
+    };
+
+    private static string CountDead(WorkProblem problem) => problem.Count == 1 ? "1 job is dead" : $"{problem.Count} jobs are dead";
+
+    private static string NameJobs(WorkProblem problem) =>
+        problem.Job is null ? "" : problem.Count > 1 ? $": {problem.Job} and {problem.Count - 1} more" : $": {problem.Job}";
+
     private static ClusterFinding? Describe(WorkProblem problem, IClusterAdvice advice) => problem.Kind switch
     {
         WorkProblem.DeadJobs when advice.HandleDeadJobs(problem.Name) is var (list, retry, cancel) => Warn(
             DeadJobsCheck,
             problem,
-            problem.Count == 1 ? "1 job is dead" : $"{problem.Count} jobs are dead",
+            CountDead(problem) + NameJobs(problem),
             $"See `{list}`. Fix the cause and run `{retry}`, or give up with `{cancel}`."),
         WorkProblem.UnclearLetters => Warn(
             "Dead letters",
             problem,
-            $"{problem.Count} of the letters in {problem.Topic} have no job, because release 0.6.0 or older did not keep whether they "
-                + "were dead or cancelled",
+            $"{problem.Count} of the letters in {problem.Topic} are not counted as dead jobs, because release 0.6.0 or older did not keep "
+                + "whether they were dead or cancelled",
             $"See `wiber dead list {problem.Topic}`. Run `wiber dead send-back {problem.Topic} OFFSET` for those that should run, "
                 + "and delete the others with Remove-WiberMessage."),
         WorkProblem.FailingJobs => Warn(
             "Queue",
             problem,
-            problem.Count == 1 ? "1 job keeps failing" : $"{problem.Count} jobs keep failing",
+            (problem.Count == 1 ? "1 job keeps failing" : $"{problem.Count} jobs keep failing") + NameJobs(problem),
             $"See `{advice.ListJobs(problem.Name)}`. Fix the cause, or cancel the jobs that cannot succeed."),
         WorkProblem.FailingWorker => Warn(
             WorkerCheck,
@@ -56,9 +69,9 @@ internal static class WorkFindings
         WorkProblem.ExpiringWork => Warn(
             "Retention",
             problem,
-            $"after sleep, downtime or a clock step, this group or queue loses {problem.Count} unfinished "
-                + $"{(problem.Count == 1 ? "message" : "messages")} within an hour",
-            "If the date is wrong, correct the clocks. Otherwise start its consumers, and raise the retention age if they need longer."),
+            $"after sleep, downtime or a clock step, {problem.Count} unfinished "
+                + $"{(problem.Count == 1 ? "job or message expires" : "jobs or messages expire")} within an hour",
+            "If the date is wrong, correct the clocks. Otherwise start its workers or consumers, and raise the retention age if needed."),
         WorkProblem.ExpiringToken => Warn(
             "Token",
             problem,

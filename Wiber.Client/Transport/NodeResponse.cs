@@ -22,6 +22,8 @@ internal static class NodeResponse
             cause = inner;
         }
 
+        // An application logs inner exceptions too.
+        Exception? kept = ForwardProxy.IsRejection(cause) ? null : error;
         return cause is WiberApiException known ? known
             : cause is HttpRequestException
             {
@@ -32,11 +34,11 @@ internal static class NodeResponse
                 null,
                 $"the forward proxy denied the connection to {node.Authority} with HTTP status {(int?)denial.StatusCode}; "
                     + "check the proxy's user and password, and that it allows this port",
-                error)
+                kept)
             : cause is AuthenticationException ? new WiberApiException(
                 WiberErrorCodes.Untrusted, null, $"the certificate of {node.Authority} is not trusted: {cause.Message}", error)
             : new WiberApiException(
-                WiberErrorCodes.Unreachable, null, $"{node.Authority} cannot be reached: {cause.Message}", error);
+                WiberErrorCodes.Unreachable, null, $"{node.Authority} cannot be reached: {ForwardProxy.Describe(cause)}", kept);
     }
 
     public static string CodeOf(int status) => (HttpStatusCode)status switch

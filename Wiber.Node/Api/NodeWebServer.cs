@@ -64,6 +64,7 @@ internal sealed class NodeWebServer(
         .AddSingleton<TopicChanges>().AddSingleton<MemberChanges>().AddSingleton<TokenChanges>()
         .AddSingleton<QueueStepRunner>().AddSingleton<DeadJobSender>().AddSingleton<Jobs.Legacy.DelayedMessages>()
         .AddSingleton<JobSteering>()
+        .AddSingleton<FailedJobReader>()
         .AddSingleton<StorageStatusWriter>().AddSingleton<WorkStatusWriter>().AddSingleton<InjectedFaults>().AddSingleton<RetiredPeers>()
         .AddSingleton<ClusterGate>().AddSingleton<LeaderForwarder>().AddSingleton<RequestKinds>().AddSingleton<SessionServices>()
         .AddSingleton<Func<Caller, ScheduleJsonWriter>>(provider => caller => provider.Create<ScheduleJsonWriter>(caller))

@@ -45,6 +45,11 @@ internal sealed class ProblemHandlerRun : IHandlerRun
 
     public bool WarnsIfUnfinished { get; set; }
 
+    /// <summary>Runs a script block once for a test alert. Returns null if it succeeded, otherwise the reason.</summary>
+    public static Task<DeliveryException?> TestAsync(HandlerScript script, string cluster, TimeSpan timeLimit, CancellationToken stopping) =>
+        ProblemWatcher.TrySendAsync(
+            (alert, token) => SendAsync(script, alert, stopping, token), Alert.CreateTest(cluster), timeLimit, TimeProvider.System, stopping);
+
     public void Inspect(WiberCommand cmdlet)
     {
         if (_watcher.PendingCount > 0 && _lastError is { } error)
@@ -97,18 +102,11 @@ internal sealed class ProblemHandlerRun : IHandlerRun
         }
     }
 
-    private void NoteFailure(string text)
-    {
-        WorkerSession.Log($"wiber: {text}");
-        _lastError = text;
-        Interlocked.Increment(ref _failures);
-    }
-
-    private async Task RunScriptAsync(Alert alert, CancellationToken cancellationToken)
+    private static async Task SendAsync(HandlerScript script, Alert alert, CancellationToken ending, CancellationToken cancellationToken)
     {
         try
         {
-            if (!await _script.RunAsync(new WiberAlert(alert), _ending.Token, cancellationToken).ConfigureAwait(false))
+            if (!await script.RunAsync(new WiberAlert(alert, cancellationToken), ending, cancellationToken).ConfigureAwait(false))
             {
                 throw new MessageFailedException("a signal such as Ctrl+C may have interrupted a program");
             }
@@ -118,7 +116,18 @@ internal sealed class ProblemHandlerRun : IHandlerRun
             // A replacement runspace failed to initialize. A handler of messages then ends, but this one would lose its alerts.
             throw new MessageFailedException(error.Message);
         }
+    }
 
+    private void NoteFailure(string text)
+    {
+        WorkerSession.Log($"wiber: {text}");
+        _lastError = text;
+        Interlocked.Increment(ref _failures);
+    }
+
+    private async Task RunScriptAsync(Alert alert, CancellationToken cancellationToken)
+    {
+        await SendAsync(_script, alert, _ending.Token, cancellationToken).ConfigureAwait(false);
         _rate.Count();
     }
 }

@@ -38,7 +38,9 @@ namespace Wiber.PowerShell.Handlers;
 ///
 /// With -Problem, the script block receives an alert when a problem of Test-WiberCluster appears, gets worse or ends, even if the
 /// cluster is down. $_ has Text, Change (New, Worse or Ended), Key, Cluster, Time, Severity, Check, Target, Message and
-/// RecommendedAction, and converts to its Text. An alert is retried until the script block succeeds.
+/// RecommendedAction, and converts to its Text. An alert is retried until the script block succeeds. $_.Post(URL) sends it to a webhook
+/// of Teams Workflows, Google Chat, Discord, Slack or Mattermost, and prevents mentions in a job's text. If the URL does not reveal
+/// the format, specify it as the second argument: json, teams, google-chat or discord.
 /// </remarks>
 /// <example>
 /// <code>New-WiberQueue reports
@@ -106,6 +108,10 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [Parameter(Mandatory = true, ParameterSetName = nameof(Problem))]
     [ValidateNotNull]
     public ScriptBlock? Problem { get; set; }
+
+    /// <summary>Runs the script block of -Problem once for a test alert, and reports its failure. No handler is registered.</summary>
+    [Parameter(ParameterSetName = nameof(Problem))]
+    public SwitchParameter TestAlert { get; set; }
 
     /// <summary>Specifies the consumer group that the handler joins.</summary>
     [Parameter(Mandatory = true, ParameterSetName = nameof(Group))]
@@ -456,14 +462,20 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         }
 
         HandlerScript script = CreateScript();
+        TimeSpan timeLimit = (TimeSpan?)TimeLimit ?? ProblemWatcher.DefaultTimeLimit;
+        if (TestAlert)
+        {
+            SendTestAlert(connection, script, timeLimit);
+            return;
+        }
+
         _foreground ??= Wait && !ServiceLink.IsOpen ? new ForegroundWorker() : null;
         ProblemHandlerRun run;
         try
         {
             Await(script.AddRunspaceAsync);
             run = HandlerList.Add(
-                id => new ProblemHandlerRun(
-                    id, connection.OpenProblemReader(), script, (TimeSpan?)TimeLimit ?? ProblemWatcher.DefaultTimeLimit)
+                id => new ProblemHandlerRun(id, connection.OpenProblemReader(), script, timeLimit)
                 {
                     Config = connection.ConfigOrAddresses,
                     ShutdownGrace = (TimeSpan)ShutdownGrace,
@@ -477,6 +489,25 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         }
 
         WriteRegistered(run);
+    }
+
+    private void SendTestAlert(ClusterConnection connection, HandlerScript script, TimeSpan timeLimit)
+    {
+        try
+        {
+            using ProblemReader reader = connection.OpenProblemReader();
+            Await(script.AddRunspaceAsync);
+            if (Await(token => ProblemHandlerRun.TestAsync(script, reader.Cluster, timeLimit, token)) is { } failure)
+            {
+                throw new CommandException(
+                    new Failure("AlertNotDelivered", ErrorCategory.OperationStopped, "Fix the script block or its receiver."),
+                    $"the test alert was not delivered: {failure.Message}");
+            }
+        }
+        finally
+        {
+            script.CloseAsync().GetAwaiter().GetResult();
+        }
     }
 
     private void WriteRegistered(IHandlerRun run)

@@ -7,13 +7,14 @@ namespace Wiber.PowerShell.Handlers;
 public sealed class WiberAlert
 {
     private readonly Alert _alert;
+    private readonly CancellationToken _attempt;
 
-    internal WiberAlert(Alert alert) => _alert = alert;
+    internal WiberAlert(Alert alert, CancellationToken attempt) => (_alert, _attempt) = (alert, attempt);
 
     /// <summary>One line with the change, the cluster, the problem and its remedy.</summary>
     public string Text => _alert.Text;
 
-    /// <summary>New, Worse or Ended.</summary>
+    /// <summary>New, Worse or Ended; Test for -TestAlert.</summary>
     public string Change => _alert.Change.ToString();
 
     /// <summary>Identifies the problem within its cluster, from its first alert to its end.</summary>
@@ -25,7 +26,7 @@ public sealed class WiberAlert
     /// <summary>When the handler noticed the change. A repeated delivery has the same time.</summary>
     public DateTimeOffset Time => _alert.Time.ToLocalTime();
 
-    /// <summary>Warning or Error.</summary>
+    /// <summary>Warning or Error; Ok for -TestAlert.</summary>
     public FindingSeverity Severity => _alert.Finding.Severity;
 
     /// <summary>The name of the check, as in Test-WiberCluster.</summary>
@@ -39,6 +40,19 @@ public sealed class WiberAlert
 
     /// <summary>The remedy, or null.</summary>
     public string? RecommendedAction => _alert.Finding.Action;
+
+    /// <summary>Posts the alert to a webhook, as wiber doctor --webhook does, and throws if the webhook does not accept it.</summary>
+    /// <param name="webhook">The URL.</param>
+    /// <param name="format">json, teams, google-chat or discord. Default: recognized by the URL, otherwise json.</param>
+    public void Post(string webhook, string? format = null)
+    {
+        Uri url = WebhookReceiver.ParseUrl(webhook)
+            ?? throw new ArgumentException("The webhook must be a URL that starts with https:// or http://.", nameof(webhook));
+        string? known = string.IsNullOrEmpty(format) ? null
+            : Array.Find(WebhookBody.Formats, each => each.Equals(format, StringComparison.OrdinalIgnoreCase))
+                ?? throw new ArgumentException($"The format must be one of {string.Join(", ", WebhookBody.Formats)}.", nameof(format));
+        new WebhookReceiver(url, known).SendAsync(_alert, _attempt).GetAwaiter().GetResult();
+    }
 
     /// <summary>Returns the text.</summary>
     public override string ToString() => Text;

@@ -5,7 +5,6 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Diagnostics.Alerts;
 using Wiber.Client.Processes;
-using Wiber.Tui.Formatting;
 using Wiber.Tui.Handlers;
 
 namespace Wiber.Tui.Doctor;
@@ -17,7 +16,7 @@ internal sealed class ProgramReceiver(string[] command, bool takesJson, WorkerSt
     public async Task SendAsync(Alert alert, CancellationToken cancellationToken)
     {
         using RunningProgram program =
-            Start(Encoding.UTF8.GetBytes($"{(takesJson ? JsonLine.Of(AlertDocument.Of(alert)) : alert.Text)}\n"));
+            Start(Encoding.UTF8.GetBytes($"{(takesJson ? WebhookBody.ToJsonLine(alert) : alert.Text)}\n"));
         using var output = new AttemptOutput(program, streams, job: null, captured: null, isShown: true);
         await ((Task)program.Exit).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!program.Exit.IsCompleted)

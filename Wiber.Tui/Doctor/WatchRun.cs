@@ -1,8 +1,8 @@
+using Wiber.Client.Configuration;
 using Wiber.Client.Diagnostics;
 using Wiber.Client.Diagnostics.Alerts;
 using Wiber.Client.Services;
 using Wiber.Tui.CommandLine;
-using Wiber.Tui.Formatting;
 using Wiber.Tui.Handlers;
 
 namespace Wiber.Tui.Doctor;
@@ -13,17 +13,13 @@ internal static class WatchRun
     /// <summary>How long a delivery may continue after Ctrl+C or SIGTERM.</summary>
     private static readonly TimeSpan ShutdownGrace = TimeSpan.FromSeconds(10);
 
-    public static async Task<int> RunAsync(CommandContext context, Uri? webhook, string[] program, TimeSpan timeLimit)
+    public static async Task<int> RunAsync(CommandContext context, WebhookReceiver? webhook, string[] program, TimeSpan timeLimit)
     {
         using var streams = new WorkerStreams(context.Streams);
-        using WebhookReceiver? posts = webhook is null ? null : new(webhook);
         using var reader = new ProblemReader(
             context.Addresses is null ? context.LoadConfig() : null, context.Addresses ?? [], context.ClientOptions,
             new ConsoleAdvice());
-        Func<Alert, CancellationToken, Task> send = posts is not null ? posts.SendAsync
-            : program is [] ? (_, _) => Task.CompletedTask
-            : new ProgramReceiver(program, context.IsJson, streams).SendAsync;
-        var watcher = new ProblemWatcher(reader.ReadAsync, send, TimeProvider.System)
+        var watcher = new ProblemWatcher(reader.ReadAsync, SelectReceiver(context, webhook, program, streams), TimeProvider.System)
         {
             TimeLimit = timeLimit,
             OnAlert = alert => Print(context, alert),
@@ -42,10 +38,50 @@ internal static class WatchRun
         return ExitCode.Done;
     }
 
+    /// <summary>Sends one test alert, without a retry. It does not contact the cluster.</summary>
+    public static async Task<int> TestAsync(CommandContext context, WebhookReceiver? webhook, string[] program, TimeSpan timeLimit)
+    {
+        if (webhook is null && program is [])
+        {
+            throw new CommandException(ExitCode.Usage, "--test-alert requires --webhook, or a program after --");
+        }
+
+        using var streams = new WorkerStreams(context.Streams);
+        var alert = Alert.CreateTest(FindClusterName(context));
+        Print(context, alert);
+        if (await ProblemWatcher.TrySendAsync(
+            SelectReceiver(context, webhook, program, streams), alert, timeLimit, TimeProvider.System, context.CancellationToken) is { } failure)
+        {
+            throw new CommandException(ExitCode.Failed, $"the test alert was not delivered: {failure.Message}");
+        }
+
+        streams.Log($"{webhook?.Name ?? program[0]} accepted the test alert; check that it has arrived");
+        return ExitCode.Done;
+    }
+
+    private static string FindClusterName(CommandContext context)
+    {
+        try
+        {
+            return context.Addresses is { } addresses ? ProblemReader.NameOf(addresses) : context.LoadConfig().Name;
+        }
+        catch (ClusterConfigException)
+        {
+            // A receiver can be tested before there is a cluster.
+            return "Wiber";
+        }
+    }
+
+    private static Func<Alert, CancellationToken, Task> SelectReceiver(
+        CommandContext context, WebhookReceiver? webhook, string[] program, WorkerStreams streams) =>
+        webhook is not null ? webhook.SendAsync
+        : program is [] ? (_, _) => Task.CompletedTask
+        : new ProgramReceiver(program, context.IsJson, streams).SendAsync;
+
     private static void Print(CommandContext context, Alert alert)
     {
         context.Output.WriteLine(
-            context.IsJson ? JsonLine.Of(AlertDocument.Of(alert))
+            context.IsJson ? WebhookBody.ToJsonLine(alert)
                 : $"{(ServiceLink.IsOpen ? "" : $"{alert.Time:u} ")}{alert.Text}");
         context.Output.Flush();
     }

@@ -231,7 +231,6 @@ internal sealed record RestoreDocument(string Node, string DataDirectory, Backup
 [JsonSerializable(typeof(DemoDocument))]
 [JsonSerializable(typeof(BenchDocument))]
 [JsonSerializable(typeof(DoctorDocument))]
-[JsonSerializable(typeof(AlertDocument))]
 [JsonSerializable(typeof(BackupSummary))]
 [JsonSerializable(typeof(RestoreDocument))]
 [JsonSerializable(typeof(ReclaimDocument))]

@@ -142,7 +142,5 @@ internal static class JsonLine
 
     public static string Of(DoctorDocument doctor) => Write(doctor, Tui.DoctorDocument);
 
-    public static string Of(AlertDocument alert) => Write(alert, Tui.AlertDocument);
-
     private static string Write<T>(T value, JsonTypeInfo<T> type) => JsonSerializer.Serialize(value, type);
 }

@@ -29,18 +29,24 @@ internal static class DoctorVerb
             With --watch, runs until interrupted, and reports each problem of the cluster when it appears, gets worse and ends.
             It prints each alert, and sends it to --webhook, or to the standard input of PROGRAM. A delivery is retried until the
             webhook returns a 2xx status, or the program exits with 0. To run it as a service, use wiber worker install --watch.
-            A webhook, and with --json also the output and the program, receives {"text", "change": "new|worse|ended", "key",
-            "cluster", "time", "result", "check", "target", "message", "action"}.
+            Teams Workflows, Google Chat and Discord receive their own format. Any other webhook, such as one of Slack or
+            Mattermost, and with --json also the output and the program, receives {"text", "change": "new|worse|ended|test",
+            "key", "cluster", "time", "result", "check", "target", "message", "action"}.
 
             Examples:
               wiber doctor
               wiber doctor --machine && wiber up
               wiber doctor --json | jq -r '.findings[] | select(.result != "ok") | .message'
-              wiber doctor --watch --webhook https://chat.example.org/hooks/ops
+              wiber doctor --test-alert --webhook https://chat.example.org/hooks/ops
+              WIBER_WEBHOOK=https://chat.example.org/hooks/ops wiber doctor --watch
               wiber doctor --watch -- mail -s Wiber ops@example.org
             """);
         var machine = new Option<bool>("--machine") { Description = "Check only this machine. The cluster does not have to be running." };
         var watch = new WatchArguments("Send an alert for each problem of the cluster, until interrupted.");
+        var test = new Option<bool>("--test-alert")
+        {
+            Description = "Send one test alert to the webhook or program, and exit: with 1 if it was not accepted.",
+        };
         var timeLimit = new Option<long?>("--time-limit")
         {
             Description = "With --watch, end a delivery after this time and retry it, up to 7d, or 0 for no limit. Default: 1m.",
@@ -53,24 +59,25 @@ internal static class DoctorVerb
             Arity = ArgumentArity.ZeroOrMore,
         };
         verb.Arguments.Add(program);
-        Array.ForEach<Option>([machine, watch.Watch, watch.Webhook, timeLimit], verb.Options.Add);
+        Array.ForEach<Option>([machine, watch.Watch, watch.Webhook, watch.Format, test, timeLimit], verb.Options.Add);
         runner.Bind(verb, context =>
         {
             ParseResult given = context.Arguments;
             string[] command = given.GetValue(program) ?? [];
-            if (given.GetValue(watch.Watch))
+            if (given.GetValue(watch.Watch) || given.GetValue(test))
             {
                 TimeSpan limit =
                     given.GetValue(timeLimit) is { } ms ? TimeSpan.FromMilliseconds(ms) : ProblemWatcher.DefaultTimeLimit;
                 return given.GetValue(machine)
-                    ? throw new CommandException(ExitCode.Usage, "--watch checks only the cluster; remove --machine")
+                    ? throw new CommandException(ExitCode.Usage, "alerts concern only the cluster; remove --machine")
+                    : given.GetValue(test) ? WatchRun.TestAsync(context, WatchArguments.ReadReceiver(given, command), command, limit)
                     : WatchRun.RunAsync(context, WatchArguments.ReadReceiver(given, command), command, limit);
             }
 
             return command is [var word, ..]
                 ? throw new CommandException(ExitCode.Usage, $"unexpected argument \"{word}\"; a program requires --watch")
-                : given.GetValue(watch.Webhook) is not null || given.GetValue(timeLimit) is not null
-                    ? throw new CommandException(ExitCode.Usage, "--webhook and --time-limit require --watch")
+                : (given.GetValue(watch.Webhook) ?? given.GetValue(watch.Format)) is not null || given.GetValue(timeLimit) is not null
+                    ? throw new CommandException(ExitCode.Usage, "--webhook, --webhook-format and --time-limit require --watch")
                     : RunAsync(context, given.GetValue(machine));
         });
         return verb;

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Wiber.Client.Diagnostics.Alerts;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Workers;
 
@@ -13,25 +14,37 @@ internal sealed class WatchArguments(string description)
 
     public Option<string?> Webhook { get; } = new("--webhook")
     {
-        Description = $"With --watch, post each alert to this URL as JSON. Default without a program: {WebhookVariable}.",
+        Description = $"With --watch, post each alert to this URL. Default without a program: {WebhookVariable}.",
         HelpName = "URL",
     };
 
+    public Option<string?> Format { get; } = new Option<string?>("--webhook-format")
+    {
+        Description = "The body for the webhook: json, teams, google-chat or discord. Default: recognized by the URL, otherwise json.",
+        HelpName = "FORMAT",
+    }.AcceptOnlyFromAmong(WebhookBody.Formats);
+
     /// <summary>Checks the receiver now, because the first alert may come months later. Returns the webhook, or null.</summary>
     /// <exception cref="CommandException">The receiver cannot work, or there are two.</exception>
-    public static Uri? ReadReceiver(ParseResult arguments, string[] program)
+    public static WebhookReceiver? ReadReceiver(ParseResult arguments, string[] program)
     {
         string? given = arguments.GetValue<string?>("--webhook");
+        string? format = arguments.GetValue<string?>("--webhook-format");
+        string? text = given ?? (program is [] ? Environment.GetEnvironmentVariable(WebhookVariable) : null);
         if (program is not [])
         {
             ProgramCheck.Require(
                 given is null ? program
                     : throw new CommandException(ExitCode.Usage, "specify either --webhook or a program, not both"));
-            return null;
         }
 
-        return (given ?? Environment.GetEnvironmentVariable(WebhookVariable)) is not { Length: > 0 } text ? null
-            : Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https" ? url
+        if (string.IsNullOrEmpty(text))
+        {
+            return format is null ? null : throw new CommandException(ExitCode.Usage, "--webhook-format requires --webhook");
+        }
+
+        return WebhookReceiver.ParseUrl(text) is { } url
+            ? new WebhookReceiver(url, format)
             : throw new CommandException(
                 ExitCode.Usage,
                 $"{(given is null ? WebhookVariable : "--webhook")} must be a URL that starts with https:// or http://");

@@ -21,8 +21,8 @@ internal static class WorkerInstallVerb
             which also upgrades its copy of the CLI. When the service stops, running jobs may finish within --shutdown-grace.
             With --json, the program receives JSON, and the result is a line of `wiber worker status --json`.
 
-            With --watch, the service runs `wiber doctor --watch` instead, and takes no TOPIC: only --webhook or a program, and
-            --time-limit. The URL is stored like the token, where other users cannot read it.
+            With --watch, the service runs `wiber doctor --watch` instead, and takes no TOPIC: only --webhook or a program,
+            --webhook-format and --time-limit. The URL is stored like the token, where other users cannot read it.
 
             Examples:
               sudo wiber worker install render videos --queue render --attempts 3 --token-file render.token -- ./render
@@ -45,7 +45,7 @@ internal static class WorkerInstallVerb
         Verb run = RunVerb.Create(runner);
         run.Options.Where(option => option.Name is not ("--max" or "--kafka")).ToList().ForEach(verb.Options.Add);
         run.Arguments.ToList().ForEach(verb.Arguments.Add);
-        Array.ForEach<Option>([watch.Watch, watch.Webhook], verb.Options.Add);
+        Array.ForEach<Option>([watch.Watch, watch.Webhook, watch.Format], verb.Options.Add);
         run.Arguments[0].Arity = ArgumentArity.ZeroOrOne;
         run.Arguments[1].Arity = ArgumentArity.ZeroOrMore;
         verb.Validators.Add(result =>
@@ -55,9 +55,9 @@ internal static class WorkerInstallVerb
                 run.Options.Where(option => option.Name != "--time-limit" && result.GetResult(option) is { Implicit: false })
                     .ToList().ForEach(option => result.AddError($"{option.Name} does not apply to --watch"));
             }
-            else if (result.GetResult(watch.Webhook) is { Implicit: false })
+            else if ((result.GetResult(watch.Webhook) ?? result.GetResult(watch.Format)) is { Implicit: false } given)
             {
-                result.AddError("--webhook requires --watch");
+                result.AddError($"{given.Option.Name} requires --watch");
             }
             else if (
                 run.Arguments.FirstOrDefault(argument => result.GetResult(argument) is not { Tokens.Count: > 0 }) is { } missing)
@@ -100,7 +100,7 @@ internal static class WorkerInstallVerb
         return WatchArguments.ReadReceiver(parsed, program) is { } webhook
             ? new WorkerProgram(["doctor", .. ListOptions(parsed)])
             {
-                Variables = [$"{WatchArguments.WebhookVariable}={webhook.AbsoluteUri}", .. ForwardProxy.ListSystemVariables()],
+                Variables = [$"{WatchArguments.WebhookVariable}={webhook.Url.AbsoluteUri}", .. ForwardProxy.ListSystemVariables()],
             }
             : program is [] ? throw new CommandException(ExitCode.Usage, "--watch requires --webhook, or a program after --")
             : new WorkerProgram(["doctor", .. ListOptions(parsed), "--", .. program]);

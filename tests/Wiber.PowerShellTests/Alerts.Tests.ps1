@@ -53,7 +53,7 @@ Describe 'Alerts' {
         $ofNight = { $_.Check -notin 'Disk', 'Lag' }
         foreach ($sent in $alerts.ToArray().Where($ofNight), @($printed.Result.Trim() -split '\n' | ConvertFrom-Json).Where($ofNight)) {
             $sent.ForEach({ "$($_.Change) $($_.Key)" }) | Should -Be 'New jobs/import', 'Ended jobs/import'
-            $sent[0].Text | Should -Match 'dead; latest error: row \d+ has no address.* -> .*(Restart-WiberJob|wiber jobs retry)'
+            $sent[0].Text | Should -Match 'dead: import@\d+.*; latest error: row \d+ has no address.* -> .*(Restart-WiberJob|wiber jobs retry)'
         }
     }
 
@@ -71,11 +71,33 @@ Describe 'Alerts' {
 
         $script:shown.Failures | Should -BeGreaterOrEqual 2
         $script:shown.LastError | Should -BeLike 'the alert for jobs/mail was not delivered: relay down*'
-        $script:shown.Output.Text | Should -BeLike 'Problem in *: Dead jobs mail: 1 job is dead; latest error: mailbox full*'
+        $script:shown.Output.Text | Should -BeLike 'Problem in *: Dead jobs mail: 1 job is dead: mail@0; latest error: mailbox full*'
         (Test-WiberCluster | Where-Object Target -EQ mail).Key | Should -Be $calls.ToArray()[0].Key
         $handler | Unregister-WiberHandler
         (Get-WiberHandler).Topic | Should -Be mail
         Get-WiberJob mail -State Dead | Stop-WiberJob
+    }
+
+    It 'posts a test alert to a webhook, reports a failure, and registers nothing' {
+        $url = "http://127.0.0.1:$([Wiber.Client.Processes.FreePorts]::PickNodes(1)[0].Port)/"
+        $listener = [Net.HttpListener]::new()
+        $listener.Prefixes.Add($url)
+        $listener.Start()
+        try {
+            $request = $listener.GetContextAsync()
+            { Register-WiberHandler -TestAlert -TimeLimit 5s -ErrorAction Stop -Problem { $_.Post($using:url, 'Discord') } } |
+                Should -Throw -ErrorId 'AlertNotDelivered*'
+            $body = [IO.StreamReader]::new($request.Result.Request.InputStream).ReadToEnd() | ConvertFrom-Json
+            $body.content | Should -BeLike "Test alert for $($cluster.Name):*"
+        }
+        finally {
+            $listener.Close()
+        }
+
+        $alerts = [Collections.Concurrent.ConcurrentQueue[object]]::new()
+        Register-WiberHandler -TestAlert -Problem { ($using:alerts).Enqueue($_) } | Should -BeNullOrEmpty
+        $alerts.ToArray().Change | Should -Be Test
+        Get-WiberHandler | Should -BeNullOrEmpty
     }
 
     It 'starts while the cluster is down, and reports that once' {

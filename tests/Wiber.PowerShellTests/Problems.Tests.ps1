@@ -40,7 +40,7 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
                 try {
                     Wait-Until -For "the list of the $frontEnd" {
                         Start-Sleep -Milliseconds 200
-                        $shown = @(Get-Problem $frontEnd | Where-Object { $env:WIBER_TIME_LIMITS -or $_ -notmatch '^(Disk|Lag) ' }) -replace '(?<=latest error).*'
+                        $shown = @(Get-Problem $frontEnd | Where-Object { $env:WIBER_TIME_LIMITS -or $_ -notmatch '^(Disk|Lag) ' }) -replace '(?<=latest error).*' -replace '(?<=@)\d+'
                         $Expected ? -not $Expected.Where({ $_ -notin $shown }) : -not $shown
                     }
                 }
@@ -100,8 +100,8 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
             "Node ${sick}: the node is unhealthy: disk stalled"
             "Margin $($cluster.Name): one more node failure would stop the cluster"
             'Schedule nightly: the schedule is blocked: its topic was deleted'
-            'Queue render: 1 job keeps failing; latest error'
-            'Dead jobs export: 1 job is dead; latest error'
+            'Queue render: 1 job keeps failing: videos@; latest error'
+            'Dead jobs export: 1 job is dead: exports@; latest error'
             'Queue mail: jobs are waiting, but the queue has no worker'
             'Group billing: a message keeps failing and blocks its partition'
             "Backup $($cluster.Name): the last scheduled backup failed"

@@ -10,16 +10,28 @@ namespace Wiber.Client.Diagnostics.Alerts;
 internal sealed record Alert(AlertChange Change, ClusterFinding Finding, string Cluster, DateTimeOffset Time)
 {
     /// <summary>One line for a person.</summary>
-    public string Text => TerminalText.Escape(Change switch
-    {
-        AlertChange.New => $"Problem in {Cluster}: {Subject}: {Finding.Message}{Remedy}",
-        AlertChange.Worse => $"Worse in {Cluster}: {Subject}: {Finding.Message}{Remedy}",
-        _ => $"Problem ended in {Cluster}: {Subject} (was: {Finding.Message})",
-    });
+    public string Text => Describe(arrow: "->");
 
     private string Subject => Finding.Target == Cluster ? Finding.Check : $"{Finding.Check} {Finding.Target}";
 
-    private string Remedy => Finding.Action is null ? "" : $" -> {Finding.Action}";
+    public static Alert CreateTest(string cluster) => new(
+        AlertChange.Test,
+        ClusterFinding.Ok("Test", cluster, $"alerts from {Environment.MachineName} arrive here") with { KeyTarget = "alert" },
+        cluster,
+        DateTimeOffset.UtcNow);
+
+    /// <summary>Returns the <see cref="Text"/> with another arrow before the remedy.</summary>
+    public string Describe(string arrow)
+    {
+        string remedy = Finding.Action is null ? "" : $" {arrow} {Finding.Action}";
+        return TerminalText.Escape(Change switch
+        {
+            AlertChange.New => $"Problem in {Cluster}: {Subject}: {Finding.Message}{remedy}",
+            AlertChange.Worse => $"Worse in {Cluster}: {Subject}: {Finding.Message}{remedy}",
+            AlertChange.Test => $"Test alert for {Cluster}: {Finding.Message}",
+            _ => $"Problem ended in {Cluster}: {Subject} (was: {Finding.Message})",
+        });
+    }
 }
 
 internal enum AlertChange
@@ -27,4 +39,5 @@ internal enum AlertChange
     New,
     Worse,
     Ended,
+    Test,
 }

@@ -12,6 +12,7 @@ internal sealed class AlertOutbox
 
     private const int FirstBackoffMs = 1_000;
     private const int LongestBackoffMs = 60_000;
+    private const int RetryAfterMsMax = 3_600_000;
 
     private readonly List<Alert> _alerts = [];
 
@@ -48,9 +49,10 @@ internal sealed class AlertOutbox
     }
 
     /// <summary>Returns the backoff before the next attempt, in milliseconds.</summary>
-    public int NoteFailed(Alert alert)
+    public int NoteFailed(Alert alert, TimeSpan retryAfter)
     {
         _deferred.Add(alert.Finding.Key);
-        return _backoffMs = Math.Clamp(2 * _backoffMs, FirstBackoffMs, LongestBackoffMs);
+        _backoffMs = Math.Clamp(2 * _backoffMs, FirstBackoffMs, LongestBackoffMs);
+        return (int)Math.Clamp(retryAfter.TotalMilliseconds, _backoffMs, RetryAfterMsMax);
     }
 }

@@ -8,6 +8,15 @@ internal sealed record ProblemList(string Cluster, IReadOnlyList<ClusterFinding>
 {
     public long LeaderUptimeMs { get; init; } = long.MaxValue;
 
+    /// <summary>Details of the dead jobs, the latest first.</summary>
+    public IReadOnlyList<FailedSchedule> FailedSchedules { get; init; } = [];
+
     /// <summary>The nodes that did not respond, and whose own problems are therefore unknown.</summary>
     public IReadOnlyCollection<string> SilentNodes { get; init; } = [];
 }
+
+/// <summary>A schedule with a dead run.</summary>
+/// <param name="Name">The schedule.</param>
+/// <param name="Run">The run, or null if the token may not read it.</param>
+/// <param name="Finding">The dead jobs of the queue, described by this run.</param>
+internal sealed record FailedSchedule(string Name, string? Run, ClusterFinding Finding);

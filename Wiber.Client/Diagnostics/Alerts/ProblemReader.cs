@@ -26,7 +26,10 @@ internal sealed class ProblemReader : IDisposable
         _client = Connect(config);
     }
 
-    public string Cluster => _config?.Name ?? string.Join(',', _addresses.Select(NodeAddress.Format));
+    public string Cluster => _config?.Name ?? NameOf(_addresses);
+
+    /// <summary>Names a cluster that has not responded.</summary>
+    public static string NameOf(IEnumerable<Uri> addresses) => string.Join(',', addresses.Select(NodeAddress.Format));
 
     public async Task<ProblemList> ReadAsync(CancellationToken cancellationToken)
     {
@@ -51,12 +54,19 @@ internal sealed class ProblemReader : IDisposable
         }
 
         string cluster = status.Cluster ?? Cluster;
+        NodeStatus? leader = check.Responses.FirstOrDefault(node => node.Node == status.Leader);
         return new ProblemList(
             cluster,
             Array.ConvertAll(problems, each => each.Target == ClusterSurvey.UnknownName ? each with { Target = cluster } : each),
             status.Leader is null ? null : status.Term ?? 0)
         {
-            LeaderUptimeMs = check.Responses.FirstOrDefault(node => node.Node == status.Leader)?.UptimeMs ?? long.MaxValue,
+            LeaderUptimeMs = leader?.UptimeMs ?? long.MaxValue,
+            FailedSchedules =
+            [
+                .. from run in leader?.WorkProblems ?? []
+                   where run is { Kind: WorkProblem.DeadRun, Schedule: not null }
+                   select new FailedSchedule(run.Schedule!, run.Run, WorkFindings.OfDeadRun(run, _advice)),
+            ],
             SilentNodes =
                 [.. status.Nodes.Select(node => node.Id).OfType<string>().Except(check.Responses.Select(node => node.Node))],
         };

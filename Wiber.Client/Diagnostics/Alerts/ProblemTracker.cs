@@ -59,9 +59,18 @@ internal sealed class ProblemTracker
         foreach ((string key, Problem problem) in _problems.ToArray())
         {
             problem.Advance(found[key], list.Term, nowMs, stepMs, IsKnownAbsent);
-            if (problem.Decide(nowMs) is { } change)
+            ClusterFinding[] runs = found[key].Any(each => each.Check == WorkFindings.DeadJobsCheck)
+                ? problem.Schedules.TakeNew([.. list.FailedSchedules.Where(each => each.Finding.Key == key)])
+                : [];
+            if (list is { Term: not null, FailedSchedules.Count: < PerKindMax })
             {
-                changes.Add(change);
+                problem.Schedules.NoteOnly(list.FailedSchedules);
+            }
+
+            if (problem.Decide(nowMs, hasNewRun: runs.Length > 0) is var (change, finding))
+            {
+                changes.Add((change, runs.FirstOrDefault() ?? finding));
+                changes.AddRange(runs.Skip(1).Select(run => (AlertChange.Worse, run)));
             }
 
             if (problem.IsEmpty)
@@ -84,10 +93,12 @@ internal sealed class ProblemTracker
     private sealed class Problem
     {
         private readonly SortedDictionary<(FindingSeverity, int), Level> _levels = [];
+        private readonly RelapseWatch _relapses = new();
         private Level? _reported;
         private long _reportedMs;
-        private long _reportedCount;
         private long _lowestCount;
+
+        public ReportedSchedules Schedules { get; } = new();
 
         public bool IsEmpty => _levels.Count == 0;
 
@@ -117,7 +128,7 @@ internal sealed class ProblemTracker
             }
         }
 
-        public (AlertChange, ClusterFinding)? Decide(long nowMs)
+        public (AlertChange, ClusterFinding)? Decide(long nowMs, bool hasNewRun)
         {
             if (_levels.Values.LastOrDefault(level => level.IsConfirmed) is not { } worst)
             {
@@ -125,8 +136,9 @@ internal sealed class ProblemTracker
             }
 
             long count = worst.Finding.Count;
+            bool hasRelapsed = worst.Finding.Check == WorkFindings.DeadJobsCheck && _relapses.Observe(worst.Finding, nowMs);
             AlertChange? change = _reported is null ? AlertChange.New
-                : OrderOf(worst.Finding).CompareTo(OrderOf(_reported.Finding)) > 0
+                : OrderOf(worst.Finding).CompareTo(OrderOf(_reported.Finding)) > 0 || hasNewRun || hasRelapsed
                     || (worst == _reported && HasGrown(count, nowMs))
                     ? AlertChange.Worse
                     : null;
@@ -134,7 +146,8 @@ internal sealed class ProblemTracker
             // An improvement lowers the baseline without an alert, so that a relapse is reported.
             if (change is not null || worst != _reported)
             {
-                (_reported, _reportedMs, _reportedCount, _lowestCount) = (worst, nowMs, count, count);
+                (_reported, _reportedMs, _lowestCount) = (worst, nowMs, count);
+                _relapses.NoteReported(nowMs);
             }
 
             _lowestCount = Math.Min(_lowestCount, count);
@@ -157,7 +170,7 @@ internal sealed class ProblemTracker
         private static (FindingSeverity, int) OrderOf(ClusterFinding finding) => (finding.Severity, finding.Rank);
 
         private bool HasGrown(long count, long nowMs) => count > _lowestCount
-            && nowMs - _reportedMs >= (count >= GrowthFactor * _reportedCount ? WarningDelayMs : SlowGrowthMs);
+            && nowMs - _reportedMs >= (count >= GrowthFactor * _lowestCount ? WarningDelayMs : SlowGrowthMs);
     }
 
     /// <summary>One severity and rank of a problem.</summary>

@@ -8,7 +8,9 @@ namespace Wiber.Client.Diagnostics.Alerts;
 /// Polls the problems and delivers their alerts, in separate loops, so that a receiver that hangs hides no problem.
 /// </summary>
 /// <param name="read">Reads the list. It reports an outage as a problem.</param>
-/// <param name="send">Delivers an alert, or throws <see cref="MessageFailedException"/>. Its token ends the attempt.</param>
+/// <param name="send">
+/// Delivers an alert, or throws <see cref="MessageFailedException"/> or <see cref="DeliveryException"/>. Its token ends the attempt.
+/// </param>
 /// <param name="time">The clock.</param>
 internal sealed class ProblemWatcher(
     Func<CancellationToken, Task<ProblemList>> read, Func<Alert, CancellationToken, Task> send, TimeProvider time)
@@ -36,6 +38,27 @@ internal sealed class ProblemWatcher(
         ? $"{count} {(count == 1 ? "alert was" : "alerts were")} not delivered; "
             + "the next watcher reports the problems that are still open"
         : null;
+
+    /// <summary>Makes one attempt. Returns null if the receiver has accepted the alert, otherwise the reason.</summary>
+    public static async Task<DeliveryException?> TrySendAsync(
+        Func<Alert, CancellationToken, Task> send, Alert alert, TimeSpan timeLimit, TimeProvider time, CancellationToken stopping)
+    {
+        using var limit = new LinkedTimeout(time, stopping);
+        limit.Restart(timeLimit > TimeSpan.Zero ? timeLimit : Timeout.InfiniteTimeSpan);
+        try
+        {
+            await send(alert, limit.Token).ConfigureAwait(false);
+            return null;
+        }
+        catch (OperationCanceledException) when (limit.Token.IsCancellationRequested && !stopping.IsCancellationRequested)
+        {
+            return new DeliveryException($"the receiver exceeded the time limit of {Quantity.Time((long)timeLimit.TotalMilliseconds)}");
+        }
+        catch (Exception error) when (error is MessageFailedException or DeliveryException)
+        {
+            return error as DeliveryException ?? new DeliveryException(error.Message);
+        }
+    }
 
     /// <param name="ending">Ends the watch after the delivery in flight.</param>
     /// <param name="stopping">Ends that delivery.</param>
@@ -101,41 +124,22 @@ internal sealed class ProblemWatcher(
             {
                 await added.WaitAsync(ending).ConfigureAwait(false);
             }
-            else if (await TrySendAsync(alert, stopping).ConfigureAwait(false) is { } reason)
+            else if (await TrySendAsync(send, alert, TimeLimit, time, stopping).ConfigureAwait(false) is { } failure)
             {
                 ending.ThrowIfCancellationRequested();
-                int backoffMs = Read(() => _outbox.NoteFailed(alert));
+                int backoffMs = Read(() => _outbox.NoteFailed(alert, failure.RetryAfter));
                 OnFailure(
-                    $"the alert for {alert.Finding.Key} was not delivered: {reason}; retrying in {Quantity.Time(backoffMs)}");
+                    $"the alert for {alert.Finding.Key} was not delivered: {failure.Message}; retrying in {Quantity.Time(backoffMs)}");
                 await Task.Delay(TimeSpan.FromMilliseconds(backoffMs), time, ending).ConfigureAwait(false);
             }
+            else
+            {
+                lock (_outbox)
+                {
+                    _outbox.NoteDelivered(alert);
+                }
+            }
         }
-    }
-
-    /// <summary>Returns null if the receiver has accepted the alert, otherwise the reason.</summary>
-    private async Task<string?> TrySendAsync(Alert alert, CancellationToken stopping)
-    {
-        using var limit = new LinkedTimeout(time, stopping);
-        limit.Restart(TimeLimit > TimeSpan.Zero ? TimeLimit : Timeout.InfiniteTimeSpan);
-        try
-        {
-            await send(alert, limit.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (limit.Token.IsCancellationRequested)
-        {
-            return $"the receiver exceeded the time limit of {Quantity.Time((long)TimeLimit.TotalMilliseconds)}";
-        }
-        catch (MessageFailedException error)
-        {
-            return error.Message;
-        }
-
-        lock (_outbox)
-        {
-            _outbox.NoteDelivered(alert);
-        }
-
-        return null;
     }
 
     private T Read<T>(Func<T> query)

@@ -10,17 +10,26 @@ using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Cluster;
 
-/// <summary>Lists the problems of the status that a caller may see. An error can quote its message, so it requires the right to read.</summary>
+/// <summary>Lists the problems of the status that a caller may see.</summary>
 internal sealed class WorkProblemReader(
     MessageBroker broker, FailingWorkers failingWorkers, ConsumerWatch consumers, GapRiskWatch gapRisks,
-    Authenticator? authenticator, Caller caller)
+    FailedJobReader failedJobs, Authenticator? authenticator, Caller caller)
 {
     public WorkProblem[] List(int perKindMax)
     {
         QueueFailures[] queues = Array.FindAll(broker.Groups.ListFailing(), each => MaySee(each.Queue));
+        Dictionary<string, FailedJobs> dead = queues.Where(each => each.Dead.Count > 0).ToDictionary(each => each.Queue, each => each.Dead);
         IEnumerable<WorkProblem>[] kinds =
         [
             queues.Where(each => each.Dead.Count > 0).Select(each => Describe(WorkProblem.DeadJobs, each.Queue, each.Dead)),
+            from run in dead.Count > 0 ? failedJobs.ListDeadRuns() : []
+            let topic = run.Schedule.Definition.Topic
+            where dead.ContainsKey(run.Queue) && caller.May(ClientAction.DescribeTopic, topic)
+            select Describe(WorkProblem.DeadRun, run.Queue, dead[run.Queue] with { Latest = run.Job }) with
+            {
+                Schedule = run.Schedule.Name,
+                Run = caller.May(ClientAction.ReadTopic, topic) ? run.Id : null,
+            },
             queues.Where(each => each.Failing.Count > 0).Select(each => Describe(WorkProblem.FailingJobs, each.Queue, each.Failing)),
             from queue in broker.Groups.ListOldLetters()
             from letters in queue.Letters
@@ -46,13 +55,6 @@ internal sealed class WorkProblemReader(
 
     private bool MaySee(string group) => caller.May(ClientAction.DescribeGroup, group);
 
-    private WorkProblem Describe(string kind, string queue, FailedJobs jobs) => new()
-    {
-        Kind = kind,
-        Name = queue,
-        Count = jobs.Count,
-        Error = jobs is { Topic: { } topic, Note.LastError: { Length: > 0 } error } && caller.May(ClientAction.ReadTopic, topic)
-            ? JobError.Summarize(error)
-            : null,
-    };
+    private WorkProblem Describe(string kind, string queue, FailedJobs jobs) =>
+        failedJobs.Describe(new WorkProblem { Kind = kind, Name = queue, Count = jobs.Count }, jobs.Latest, caller);
 }

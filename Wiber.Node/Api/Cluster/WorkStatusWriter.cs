@@ -16,7 +16,7 @@ namespace Wiber.Node.Api.Cluster;
 internal sealed class WorkStatusWriter(
     MessageBroker broker, AdmissionControl admission, NodeLimits nodeLimits, FailingWorkers failingWorkers,
     ConsumerWatch consumers, GapRiskWatch gapRisks, DelayedDelivery delays, Func<Caller, ScheduleJsonWriter> createScheduleWriter,
-    Authenticator? authenticator = null)
+    FailedJobReader failedJobs, Authenticator? authenticator = null)
 {
     private const int NamesMax = 20;
 
@@ -39,7 +39,7 @@ internal sealed class WorkStatusWriter(
     private void WriteWorkProblems(Utf8JsonWriter json, Caller caller)
     {
         if (new WorkProblemReader(
-            broker, failingWorkers, consumers, gapRisks, authenticator, caller).List(NamesMax) is [_, ..] problems)
+            broker, failingWorkers, consumers, gapRisks, failedJobs, authenticator, caller).List(NamesMax) is [_, ..] problems)
         {
             json.WritePropertyName("workProblems"u8);
             JsonSerializer.Serialize(json, problems, WiberJsonContext.Default.IReadOnlyListWorkProblem);

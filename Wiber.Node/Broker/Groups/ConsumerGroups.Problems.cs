@@ -1,6 +1,6 @@
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Jobs.Rows;
-using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.Groups;
 
@@ -31,11 +31,11 @@ internal sealed partial class ConsumerGroups
         .Select(each => (each.Name, each.Queue!.DeadCount, Letters: each.Queue.ListOldLetters().ToArray()))
         .Where(each => each.Letters.Length > 0).OrderBy(each => each.Name, StringComparer.Ordinal).ToArray());
 
-    private QueueFailures DescribeFailures(string name, JobQueue queue)
+    private static QueueFailures DescribeFailures(string name, JobQueue queue)
     {
-        FailedJobs Describe(long count, JobSpan? latest) =>
+        static FailedJobs Describe(long count, JobSpan? latest) =>
             latest is { } job
-                ? new FailedJobs((int)Math.Min(count, int.MaxValue), _topics.FindName(job.Id.Partition.Topic), job.State.Note)
+                ? new FailedJobs((int)Math.Min(count, int.MaxValue), new FoundJob(job.Id, JobFinder.StatusOf(job.State.Phase), job.State))
                 : default;
 
         return new QueueFailures(
@@ -48,5 +48,5 @@ internal sealed partial class ConsumerGroups
 /// <summary>The dead jobs of a queue, and its unfinished jobs that keep failing.</summary>
 internal sealed record QueueFailures(string Queue, FailedJobs Dead, FailedJobs Failing);
 
-/// <summary>A number of jobs, with the topic and the note of the one that failed last.</summary>
-internal readonly record struct FailedJobs(int Count, string? Topic, JobNote? Note);
+/// <summary>A number of jobs, and the one that failed last.</summary>
+internal readonly record struct FailedJobs(int Count, FoundJob Latest);

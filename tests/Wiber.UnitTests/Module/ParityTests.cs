@@ -73,7 +73,8 @@ public sealed class ParityTests
         ["time stats"] = "Get-WiberTimeStatistic",
         ["logs"] = "Get-WiberLog",
         ["diagnostics"] = "Export-WiberDiagnostic FILE=Path",
-        ["doctor"] = "Test-WiberCluster Register-WiberHandler --watch=Problem --webhook=Problem PROGRAM=Problem",
+        ["doctor"] = "Test-WiberCluster Register-WiberHandler --watch=Problem --webhook=Problem --webhook-format=Problem "
+            + "PROGRAM=Problem",
         ["reclaim"] = "Optimize-WiberCluster --wait=Timeout",
         ["backup"] = "Backup-WiberCluster FILE=Path",
         ["backup verify"] = "Test-WiberBackup FILE=Path",
@@ -89,7 +90,7 @@ public sealed class ParityTests
         ["service uninstall"] = "Uninstall-WiberService",
         ["service status"] = "Get-WiberService",
         ["worker install"] = "Install-WiberWorker Register-WiberHandler PROGRAM=Path --latest=From --dead-topic=DeadLetterTopic "
-            + "--reply=Send-WiberReply --watch=Problem --webhook=Problem",
+            + "--reply=Send-WiberReply --watch=Problem --webhook=Problem --webhook-format=Problem",
         ["worker status"] = "Get-WiberWorker",
         ["worker uninstall"] = "Uninstall-WiberWorker",
         ["cert"] = "New-WiberCertificate --write=EnableTls",

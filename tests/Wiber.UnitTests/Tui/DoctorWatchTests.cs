@@ -67,9 +67,9 @@ public sealed class DoctorWatchTests(GuardedNode node) : IClassFixture<GuardedNo
         string Field(string name) => alert.RootElement.GetProperty(name).GetString()!;
         Assert.Equal(("new", "jobs/shop-mail", "warn", "Basic YW5hOnB3"),
             (Field("change"), Field("key"), Field("result"), rejected.Login));
-        Assert.Matches("^Problem in .*: Dead jobs shop-mail: 1 job is dead; latest error: mailbox full -> .*wiber jobs retry",
+        Assert.Matches("^Problem in .*: Dead jobs shop-mail: 1 job is dead: shop.mail@0; latest error: mailbox full → .*wiber jobs retry",
             Field("text"));
-        Assert.EndsWith($"Z {Field("text")}\n", run.Output, StringComparison.Ordinal);
+        Assert.EndsWith($"Z {Field("text").Replace("→", "->", StringComparison.Ordinal)}\n", run.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("jobs other", run.Output, StringComparison.Ordinal);
         Assert.Matches("(?s)time limit of 3s.*HTTP status 302", run.Error);
         Assert.DoesNotMatch("secret|pw|was not delivered;", run.Error);
@@ -110,6 +110,10 @@ public sealed class DoctorWatchTests(GuardedNode node) : IClassFixture<GuardedNo
 
     [Theory]
     [InlineData("doctor --webhook http://127.0.0.1/", "require --watch")]
+    [InlineData("doctor --test-alert", "requires --webhook, or a program")]
+    [InlineData("doctor --watch --webhook-format teams", "--webhook-format requires --webhook")]
+    [InlineData("doctor --watch --webhook http://127.0.0.1/ --webhook-format irc", "google-chat")]
+    [InlineData("worker install a t --queue q --webhook-format teams -- page", "--webhook-format requires --watch")]
     [InlineData("doctor typo", "unexpected argument \"typo\"")]
     [InlineData("doctor --watch --machine", "remove --machine")]
     [InlineData("doctor --watch --webhook chat/ops", "must be a URL")]
@@ -139,9 +143,9 @@ public sealed class DoctorWatchTests(GuardedNode node) : IClassFixture<GuardedNo
             return program;
         }
 
-        WorkerInstallVerb.WorkerProgram posts = Describe("--user --webhook http://127.0.0.1/secret --time-limit 5s");
+        WorkerInstallVerb.WorkerProgram posts = Describe("--user --webhook http://127.0.0.1/secret --webhook-format teams --time-limit 5s");
 
-        Assert.Equal(["doctor", "--time-limit", "5s", "--watch"], posts.Arguments);
+        Assert.Equal(["doctor", "--time-limit", "5s", "--watch", "--webhook-format", "teams"], posts.Arguments);
         Assert.Equal("WIBER_WEBHOOK=http://127.0.0.1/secret", posts.Variables[0]);
         Assert.Equal(["doctor", "--watch", "--", "sh", "-c", "cat"], Describe("-- sh -c cat").Arguments);
     }

@@ -2,7 +2,9 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Diagnostics.Alerts;
 using Wiber.Client.Security;
+using Wiber.Node.Api.Cluster;
 using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Api.Security;
@@ -29,7 +31,7 @@ public sealed class WorkProblemTests(GuardedNode node) : IClassFixture<GuardedNo
 
         ClusterFinding finding = (await FindAsync(token, Queue))!;
         Assert.Equal(FindingSeverity.Warning, finding.Severity);
-        Assert.Equal(@"3 jobs are dead; latest error: exit code 1 | share 1 is\x07 offline", finding.Message);
+        Assert.Equal(@"3 jobs are dead: exports@1 and 2 more; latest error: exit code 1 | share 1 is\x07 offline", finding.Message);
         Assert.Contains("`wiber jobs retry 'night run' --state dead`", finding.Action, StringComparison.Ordinal);
         Assert.Equal("3 jobs are dead", (await FindAsync(node.TokenOf(ApiRole.Monitor), Queue))!.Message);
         Assert.Null(await FindAsync(node.TeamToken, Queue));
@@ -37,10 +39,47 @@ public sealed class WorkProblemTests(GuardedNode node) : IClassFixture<GuardedNo
         await admin.RetryJobsAsync(Queue, [new JobRange { Topic = "exports", Partition = 0, Offset = 1 }]);
         await admin.CancelJobsAsync(Queue, [new JobRange { Topic = "exports", Partition = 0, Offset = 0 }]);
         await node.RestartAsync(keepsData: true);
-        Assert.StartsWith("1 job is dead; latest error: exit code 1 | share 2", (await FindAsync(token, Queue))!.Message, StringComparison.Ordinal);
+        Assert.StartsWith("1 job is dead: exports@2; latest error: exit code 1 | share 2", (await FindAsync(token, Queue))!.Message, StringComparison.Ordinal);
 
         await admin.DeleteTopicAsync("exports");
         Assert.Null(await FindAsync(token, Queue));
+    }
+
+    [Fact]
+    public async Task A_dead_run_names_its_schedule_and_a_dead_job_even_among_many_schedules()
+    {
+        using WiberClient admin = Connect(node.TokenOf(ApiRole.Admin));
+        await admin.CreateQueueAsync("tasks", new QueuePolicy { Attempts = 1 });
+        await Task.WhenAll(Enumerable.Range(0, DeadRunScan.SchedulesPerCall).Select(i => $"idle{i}").Concat(["cleanup", "payroll"])
+            .Select(name => admin.CreateScheduleAsync(name, "0 1 1 1 *", "tasks", OutgoingMessage.Text("x"), new() { Paused = true })));
+        string cleanup = (await admin.RunScheduleAsync("cleanup")).Id!;
+        string payroll = (await admin.RunScheduleAsync("payroll")).Id!;
+        await admin.StartChildrenAsync("tasks", $"tasks/{payroll}", [OutgoingMessage.Text("x") with { Id = "row-7" }]);
+        GroupAssignment joined =
+            await admin.JoinGroupAsync("tasks", "w", new GroupJoin { Topics = ["tasks"], Queue = true, SessionTimeoutMs = 300_000 });
+        var request = new LeaseRequest { JoinedAt = joined.JoinedAt, After = 0, Attempts = 1 };
+        request = request with { After = (await admin.LeaseAsync("tasks", "w", request with { Max = 3 })).Lease };
+        foreach (int offset in (int[])[0, 2])
+        {
+            await admin.LeaseAsync(
+                "tasks", "w", request with { Failed = [new() { Topic = "tasks", Partition = 0, Offset = offset, Reason = $"error {offset}" }] });
+        }
+
+        Assert.Equal(
+            [
+                $"2 jobs are dead; the scheduled run {payroll} failed in job {payroll}/row-7; error: error 2",
+                $"2 jobs are dead; the scheduled run {cleanup} failed in job {cleanup}; error: error 0",
+            ],
+            await ListDeadRunsAsync(node.TokenOf(ApiRole.Admin)));
+        Assert.Equal(
+            ["2 jobs are dead; a run of schedule payroll failed", "2 jobs are dead; a run of schedule cleanup failed"],
+            await ListDeadRunsAsync(node.TokenOf(ApiRole.Monitor)));
+        Assert.Empty(await ListDeadRunsAsync(node.TeamToken));
+        Assert.StartsWith(
+            $"2 jobs are dead: {payroll}/row-7 and 1 more;", (await FindAsync(node.TokenOf(ApiRole.Admin), "tasks"))!.Message, StringComparison.Ordinal);
+
+        await admin.CancelJobsAsync("tasks", [new JobRange { Topic = "tasks", Partition = 0, Offset = 2 }]);
+        Assert.Contains(cleanup, Assert.Single(await ListDeadRunsAsync(node.TokenOf(ApiRole.Admin))), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -61,6 +100,14 @@ public sealed class WorkProblemTests(GuardedNode node) : IClassFixture<GuardedNo
     }
 
     private WiberClient Connect(string token) => new([node.Http.BaseAddress!], LongTimeouts.Client with { Token = token });
+
+    /// <summary>Reads twice, because one status does not examine all schedules.</summary>
+    private async Task<IEnumerable<string>> ListDeadRunsAsync(string token)
+    {
+        using var reader = new ProblemReader(null, [node.Http.BaseAddress!], LongTimeouts.Client with { Token = token }, new ConsoleAdvice());
+        await reader.ReadAsync(default);
+        return (await reader.ReadAsync(default)).FailedSchedules.Select(each => each.Finding.Message);
+    }
 
     private async Task<ClusterFinding?> FindAsync(string token, string target)
     {

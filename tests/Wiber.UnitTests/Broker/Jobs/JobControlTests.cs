@@ -147,7 +147,7 @@ public sealed class JobControlTests
             _queue.Join("a");
         }
 
-        Assert.Contains("crashed", Assert.Single(_queue.Groups.Groups.ListFailing()).Failing.Note!.LastError, StringComparison.Ordinal);
+        Assert.Contains("crashed", Assert.Single(_queue.Groups.Groups.ListFailing()).Failing.Latest.State!.Value.Details.LastError, StringComparison.Ordinal);
         _queue.Acknowledge("a", Assert.Single(_queue.Lease("a")));
         Assert.False(_queue.Counts.IsFailing);
     }

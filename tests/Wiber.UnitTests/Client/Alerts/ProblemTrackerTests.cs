@@ -77,6 +77,41 @@ public sealed class ProblemTrackerTests
         Assert.Equal("", Watch(Hour, Dead(7)));
     }
 
+    [Theory]
+    [InlineData(1, 101)]
+    [InlineData(15, 16)]
+    public void A_death_after_a_partial_clean_up_is_worse_at_once(int left, int later)
+    {
+        Assert.Equal("New jobs/q", Watch(2, Dead(20)) + Watch(2, Dead(left)));
+        Assert.Equal("Worse jobs/q", Watch(2, Dead(later)));
+        Assert.Equal("", Watch(Hour, Dead(later + 1)));
+    }
+
+    [Fact]
+    public void A_job_that_is_retried_and_dies_in_a_loop_is_reported_ever_less_often()
+    {
+        string Die(int second) => Watch(2, Dead(3) with { FailedAt = DateTimeOffset.UnixEpoch.AddSeconds(second) });
+
+        Assert.Equal([0, 2, 62, 182, 422, 902, 1_862], Enumerable.Range(0, Hour / 2).Select(i => 2 * i).Where(second => Die(second) != ""));
+    }
+
+    [Fact]
+    public void The_first_dead_run_of_each_schedule_is_reported_until_it_has_recovered()
+    {
+        string Fail(params string[] runs) => string.Join(", ", _tracker.Observe(
+            _cluster with
+            {
+                Problems = [Dead(5)],
+                FailedSchedules = [.. runs.Select(run => new FailedSchedule(run[..1], run, Dead(5) with { Message = run }))],
+            },
+            _nowMs += 2_000).Select(alert => $"{alert.Change} {alert.Finding.Key} {alert.Finding.Message}"));
+
+        Assert.Equal("New jobs/q a1, Worse jobs/q b1", Fail("b1", "a1"));
+        Assert.Equal("Worse jobs/q c1", Fail("c1", "b1", "a2"));
+        Assert.Equal("", Fail() + Fail("c1", "b1"));
+        Assert.Equal("Worse jobs/q a9", Fail("a9", "c2", "b1"));
+    }
+
     [Fact]
     public void Old_dead_jobs_do_not_hide_jobs_that_keep_failing()
     {

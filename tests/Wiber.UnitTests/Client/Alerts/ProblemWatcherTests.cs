@@ -70,6 +70,19 @@ public sealed class ProblemWatcherTests
         await SkipUntilAsync(() => _delivered.Count == AlertOutbox.Capacity + 1);
     }
 
+    [Theory]
+    [InlineData(300, "5m")]
+    [InlineData(1_000_000, "1h")]
+    public async Task The_backoff_follows_the_receiver_up_to_a_limit(int seconds, string backoff)
+    {
+        _queues = ["a"];
+        await using Running watcher = Start((_, _) => throw new DeliveryException("busy") { RetryAfter = TimeSpan.FromSeconds(seconds) });
+
+        await SkipUntilAsync(() => !_failures.IsEmpty);
+
+        Assert.EndsWith($"busy; retrying in {backoff}", _failures.First(), StringComparison.Ordinal);
+    }
+
     private static string Describe(Alert alert) => $"{alert.Change} {alert.Finding.Key}";
 
     private Task SkipUntilAsync(Func<bool> condition) => TestCluster.WaitUntilAsync(

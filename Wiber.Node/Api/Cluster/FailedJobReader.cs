@@ -1,0 +1,66 @@
+using System.Collections.Concurrent;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Jobs;
+using Wiber.Node.Background.ClockSync;
+using Wiber.Node.Background.Jobs;
+using Wiber.Node.Broker.Jobs;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Clock;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+using Wiber.Node.Storage;
+
+namespace Wiber.Node.Api.Cluster;
+
+/// <summary>
+/// Adds a failed job to a problem of the status. Clients take these problems from the leader, so no other node reads names and runs.
+/// </summary>
+internal sealed class FailedJobReader(MessageBroker broker, ReplicaLoop loop, ClockSynchronizer clocks, ProgressTable progress)
+{
+    private const int CachedNamesMax = 1_000;
+
+    private readonly DeadRunScan _runs = new(broker);
+
+    /// <summary>The status is polled, and a name requires the job's message.</summary>
+    private readonly ConcurrentDictionary<JobId, string> _names = new();
+
+    private bool IsLeader => loop.Status.Role == Role.Leader;
+
+    public DeadRun[] ListDeadRuns() => IsLeader ? _runs.Advance() : [];
+
+    /// <summary>A job's name and error can quote its message, so they require the right to read.</summary>
+    public WorkProblem Describe(WorkProblem problem, FoundJob job, Caller caller)
+    {
+        problem = problem with { FailedAt = job.State?.FailedUs is { } us ? clocks.FindDate(new Timestamp(us)).Date : null };
+        return broker.FindTopicName(job.Id.Partition.Topic) is { } topic && caller.May(ClientAction.ReadTopic, topic)
+            ? problem with
+            {
+                Job = IsLeader ? FindName(problem.Name, topic, job, caller) : null,
+                Error = job.State?.Details.LastError is [_, ..] error ? JobError.Summarize(error) : null,
+            }
+            : problem;
+    }
+
+    private string? FindName(string queue, string topic, FoundJob job, Caller caller)
+    {
+        if (_names.Count >= CachedNamesMax)
+        {
+            _names.Clear();
+        }
+
+        try
+        {
+            return _names.GetOrAdd(job.Id, id => JobNames.Of(
+                new JobReader(broker, clocks, progress, caller, queue).FindMessage(topic, job)?.Id,
+                new JobRange { Topic = topic, Partition = id.Partition.Partition, Offset = id.Offset }));
+        }
+        catch (Exception error) when (error is StorageException or IOException)
+        {
+            // The status must also work on a failing disk.
+            return null;
+        }
+    }
+}
