@@ -92,6 +92,11 @@ export function spaceTimePanel(app) {
   }
 
   function draw() {
+    if (app.state?.nodes.length === 1) {
+      frame.say('empty', 'A cluster of one node sends no Raft messages.');
+      return;
+    }
+
     if (!app.state || newest === 0) {
       return;
     }

@@ -9,6 +9,9 @@ const takeUpMs = 3_000;
 export class Live {
   #listeners = new Map();
   #feeds = [];
+
+  /** @type {Map<string, { type: string }>} The newest frame or failure of each watched feed. */
+  #newest = new Map();
   #followed = new Map();
   #followCount = 0;
   #socket = null;
@@ -24,15 +27,20 @@ export class Live {
     this.#connect();
   }
 
-  /** Calls back for every frame of a type, and for `link`: connecting, open or waiting. */
+  /**
+   * Calls back for every frame of a type, and for `link`: connecting, open or waiting. The gateway sends a feed only when it changes,
+   * so a new listener first gets the newest frame, once its caller has returned.
+   */
   on(type, listener) {
     const listeners = this.#listeners.get(type) ?? [];
     this.#listeners.set(type, [...listeners, listener]);
+    queueMicrotask(() => [...this.#newest.values()].filter(frame => frame.type === type).forEach(frame => listener(frame)));
   }
 
   /** Has exactly these feeds from now on. */
   watch(feeds) {
     this.#feeds = feeds;
+    this.#newest = new Map([...this.#newest].filter(([feed]) => feeds.includes(feed)));
     this.#send({ type: 'watch', feeds });
   }
 
@@ -92,6 +100,11 @@ export class Live {
       }
 
       return;
+    }
+
+    const feed = frame.type === 'failure' ? frame.feed : frame.type;
+    if (this.#feeds.includes(feed)) {
+      this.#newest.set(feed, frame);
     }
 
     for (const listener of this.#listeners.get(frame.type) ?? []) {
