@@ -358,6 +358,7 @@ public sealed partial class WiberClient
         CommitLatency = answer?.CommitLatency,
         IsolatedFrom = answer?.IsolatedFrom,
         Slowdown = answer?.Slowdown,
+        ClockSkewMs = answer?.ClockSkewMs ?? 0,
         Health = answer?.Health,
         DiskFull = answer?.DiskFull,
         Disk = answer?.Disk,
@@ -402,7 +403,7 @@ public sealed partial class WiberClient
             cancellationToken);
     }
 
-    /// <summary>Ends the isolation and the slowdown of a node.</summary>
+    /// <summary>Ends the isolation, the slowdown and the clock skew of a node.</summary>
     /// <param name="node">
     /// The base address of the node's client API. The node accepts this request only from its own machine.
     /// </param>

@@ -44,6 +44,7 @@
         'Install-WiberWorker'
         'Invoke-WiberRequest'
         'Limit-WiberNode'
+        'Set-WiberClock'
         'Measure-WiberCluster'
         'Move-WiberLeader'
         'New-WiberBundle'

@@ -110,6 +110,10 @@ public sealed record ClusterNodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public NodeSlowdown? Slowdown { get; init; }
 
+    /// <summary>Gets the milliseconds by which the node's wall clock was set ahead on request: negative if back, and 0 for neither.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long ClockSkewMs { get; init; }
+
     /// <summary>Gets the health verdict. See <see cref="NodeStatus.Health"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Health { get; init; }
@@ -204,6 +208,10 @@ public sealed record NodeStatus
     /// <summary>Gets the slowdown that was requested for the node, or null if there is none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public NodeSlowdown? Slowdown { get; init; }
+
+    /// <summary>Gets the milliseconds by which the node's wall clock was set ahead on request: negative if back, and 0 for neither.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long ClockSkewMs { get; init; }
 
     /// <summary>Gets the rate of replicated data from other nodes in the last 5 seconds, or null from an older node.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -412,6 +420,10 @@ public sealed record NodeIsolation
     /// <summary>Gets the slowdown that was requested for the node, or null if there is none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public NodeSlowdown? Slowdown { get; init; }
+
+    /// <summary>Gets the milliseconds by which the node's wall clock was set ahead on request: negative if back, and 0 for neither.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long ClockSkewMs { get; init; }
 }
 
 /// <summary>Represents the result of reloading cluster.toml on a node.</summary>

@@ -38,6 +38,12 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
             yield return ClusterFinding.Warning("Node", node.Node, $"the node is slowed ({node.Slowdown})", advice.Heal(node.Node));
         }
 
+        foreach (NodeStatus node in cluster.Responses.Where(node => node.ClockSkewMs != 0))
+        {
+            yield return ClusterFinding.Warning(
+                "Node", node.Node, $"the node's clock is skewed ({ClockSkew.Describe(node.ClockSkewMs)})", advice.Heal(node.Node));
+        }
+
         foreach (ClusterFinding finding in cluster.Responses.SelectMany(node => HealthFindings.Of(node, advice)))
         {
             yield return finding;

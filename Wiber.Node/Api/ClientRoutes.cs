@@ -154,6 +154,7 @@ internal sealed class ClientRoutes(IServiceProvider services, RequestKinds kinds
         routes.MapPut("/v1/isolation", WithoutQuery(isolation.HandleCutAsync));
         routes.MapDelete("/v1/isolation", WithoutQuery(isolation.HandleHealAsync));
         routes.MapPut("/v1/slowdown", WithoutQuery(isolation.HandleSlowAsync));
+        routes.MapPut("/v1/skew", WithoutQuery(isolation.HandleSkewAsync));
         routes.MapPost("/v1/reload", reload.HandleAsync);
         routes.MapGet("/v1/backup", ToLeader(backup.HandleAsync));
         routes.MapPut("/v1/backup/schedule", services.Create<BackupReportEndpoint>().HandleAsync);

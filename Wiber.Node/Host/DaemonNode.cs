@@ -28,6 +28,7 @@ internal sealed class DaemonNode : IAsyncDisposable
 {
     private readonly DaemonParts _parts;
     private readonly NodeData _data;
+    private readonly SkewedClock _clock;
     private readonly PeerNetwork _network;
     private readonly PeerClient _client;
     private readonly HttpPeers _peers;
@@ -39,13 +40,14 @@ internal sealed class DaemonNode : IAsyncDisposable
     private DaemonNode(DaemonParts parts, NodeData data)
     {
         (_parts, _data, ILogger logger) = (parts, data, parts.Logger);
-        var clocks = new NodeClocks(parts.Clock, Cluster.Clock.DriftPpmMax, data.Broker);
+        _clock = new SkewedClock(parts.Clock);
+        var clocks = new NodeClocks(_clock, Cluster.Clock.DriftPpmMax, data.Broker);
         var addresses = new NodeAddresses(Cluster, () => parts.Settings.Nodes);
         (_network, _client) = Connect(addresses, clocks.Clock);
         var roles = new RoleLog(addresses, data.Self, _network.Contacts, logger);
         _replica = new ReplicaHost(data, _network, roles, logger, parts.OnFatal, parts.Stopping);
         _jobs = new JobRunner(Loop.TryPropose, logger, parts.OnFatal);
-        _peers = new HttpPeers(addresses, _network, _client, parts.Clock, logger, _jobs.Stopping);
+        _peers = new HttpPeers(addresses, _network, _client, _clock, logger, _jobs.Stopping);
         _access = new AccessServices(parts, data, _replica, addresses, _client);
         var env = new NodeEnvironment(parts.Settings, parts.Disk, data, clocks, Random.Shared, _peers, _jobs, _replica, logger)
         {
@@ -178,6 +180,7 @@ internal sealed class DaemonNode : IAsyncDisposable
     {
         services.AddSingleton(_data.Broker).AddSingleton<IReplicaHost>(_replica).AddSingleton(Loop).AddSingleton(_replica.Applier);
         services.AddSingleton(_peers.Addresses).AddSingleton(_network).AddSingleton(_client).AddSingleton(_network.Traffic.Messages);
+        services.AddSingleton(_clock);
         services.AddSingleton(new VersionGate(() => VersionGate.IsRaising(_data.Broker, Loop, _network), _runtime.Replication.VersionSignal));
         services.AddSingleton(new PeerEndpoint(Cluster.Name, PeerProtocol.Group, _data.Self, _network, Loop, _parts.Logger));
         services.AddSingleton(

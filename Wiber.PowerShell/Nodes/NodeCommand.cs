@@ -283,8 +283,8 @@ public sealed class RestartWiberNodeCommand : NodeCommand
     }
 }
 
-/// <summary>Undoes Disconnect-WiberNode and Limit-WiberNode for nodes on this machine.</summary>
-/// <remarks>The node catches up automatically. The cmdlet has no effect on a node that is not isolated or slowed.</remarks>
+/// <summary>Undoes Disconnect-WiberNode, Limit-WiberNode and Set-WiberClock for nodes on this machine.</summary>
+/// <remarks>The node catches up automatically. The cmdlet has no effect on a node that is not isolated, slowed or skewed.</remarks>
 /// <example>
 /// <code>Connect-WiberNode n1; Wait-WiberCluster -AllNodes</code>
 /// Reconnects n1 and waits until it has caught up.

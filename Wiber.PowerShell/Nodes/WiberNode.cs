@@ -64,6 +64,9 @@ public sealed class WiberNode
     /// <summary>The delay and rate that Limit-WiberNode set; null if there are none.</summary>
     public NodeSlowdown? Slowdown { get; init; }
 
+    /// <summary>How far Set-WiberClock set the wall clock ahead, or back if negative; null if it did not.</summary>
+    public TimeSpan? ClockSkew { get; init; }
+
     /// <summary>
     /// The health verdict: ok, retired, diverged, repairing, disk_full, disk_stalled, rebuilding, catching_up, data_missing,
     /// joining or disk_unreliable; null if unknown.
@@ -113,6 +116,7 @@ public sealed class WiberNode
         Storage = node.Storage,
         IsolatedFrom = node.IsolatedFrom,
         Slowdown = node.Slowdown,
+        ClockSkew = node.ClockSkewMs == 0 ? null : TimeSpan.FromMilliseconds(node.ClockSkewMs),
         Health = node.Health,
         CatchUp = node.CatchUp,
         Uri = new Uri(node.Url),

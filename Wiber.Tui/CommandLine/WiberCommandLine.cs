@@ -153,7 +153,8 @@ internal static class WiberCommandLine
             SetupVerbs.CreateSetup, SetupVerbs.CreateBundle, SetupVerbs.CreateInstall, ServiceVerb.Create, CertVerb.Create,
             TokenVerb.Create, QuotasVerb.Create);
         Add("Fault injection and benchmarks",
-            NodeVerbs.CreateKill, IsolationVerbs.CreateCut, IsolationVerbs.CreateSlow, IsolationVerbs.CreateHeal, BenchVerb.Create);
+            NodeVerbs.CreateKill, IsolationVerbs.CreateCut, IsolationVerbs.CreateSlow, IsolationVerbs.CreateSkew,
+            IsolationVerbs.CreateHeal, BenchVerb.Create);
         return root;
 
         void Add(string section, params Func<CommandRunner, Verb>[] verbs)

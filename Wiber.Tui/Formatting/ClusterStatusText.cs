@@ -98,6 +98,9 @@ internal static class ClusterStatusText
             .Where(node => node.Slowdown is not null)
             .Select(node => $"{node.Id} is slowed ({node.Slowdown}); run wiber heal {node.Id}"))
         .Concat(status.Nodes
+            .Where(node => node.ClockSkewMs != 0)
+            .Select(node => $"{node.Id} has a skewed clock ({ClockSkew.Describe(node.ClockSkewMs)}); run wiber heal {node.Id}"))
+        .Concat(status.Nodes
             .Where(node => node.Id == status.Leader && node.Disk?.FullNode is not null)
             .Select(node => $"producers are rejected because the disk of {node.Disk!.FullNode} is full; run wiber doctor"))
         .Concat(status.Nodes

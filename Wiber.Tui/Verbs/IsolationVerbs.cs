@@ -7,11 +7,12 @@ using Wiber.Tui.Formatting;
 
 namespace Wiber.Tui.Verbs;
 
-/// <summary><c>wiber cut|slow|heal NODE</c>: break the network between nodes, and mend it.</summary>
+/// <summary><c>wiber cut|slow|skew|heal NODE</c>: inject faults into a running node, and undo them.</summary>
 internal static class IsolationVerbs
 {
     private const string JsonNote = """
-        With --json: {"node", "isolatedFrom": [ids]}, and "slowdown": {"linkDelayMs", "linkBitsPerSecond", "diskDelayMs"?} if it is slowed.
+        With --json: {"node", "isolatedFrom": [ids]}, and "slowdown": {"linkDelayMs", "linkBitsPerSecond", "diskDelayMs"?} if it is slowed,
+        and "clockSkewMs" if its clock is skewed.
         """;
 
     public static Verb CreateCut(CommandRunner runner)
@@ -99,10 +100,51 @@ internal static class IsolationVerbs
         return verb;
     }
 
+    public static Verb CreateSkew(CommandRunner runner)
+    {
+        static Option<long?> Direction(string name, string description) => new(name)
+        {
+            Description = description,
+            HelpName = "TIME",
+            CustomParser = QuantityRule.Time(name, TimeSpan.MillisecondsPerHour, "500ms or 10m"),
+        };
+
+        Option<long?> ahead = Direction("--ahead", "The time by which to set the clock ahead, up to 1h.");
+        Option<long?> behind = Direction("--behind", "The time by which to set the clock back, up to 1h.");
+        Verb verb = Create(
+            runner,
+            "skew",
+            "Skew a node's wall clock to simulate a machine with the wrong time.",
+            $"""
+            Changes the wall clock that the node sees, but not the machine's. One skewed node among three is reported, and moves neither
+            timestamps nor schedules. A majority that is skewed alike changes the cluster's time: work becomes due early, and
+            timestamps stay ahead until `wiber time rewind`. The command replaces any previous skew of the node, and lasts until
+            `wiber heal` or until the node restarts. A node accepts this command only from its own machine.
+            {JsonNote}
+
+            Examples:
+              wiber skew n3 --ahead 10m; wiber time sync; wiber doctor
+              wiber skew n2 --behind 5s
+            """,
+            [ahead, behind],
+            (client, node, context) => client.SkewClockAsync(
+                node,
+                TimeSpan.FromMilliseconds(context.Arguments.GetValue(ahead) ?? -context.Arguments.GetValue(behind) ?? 0),
+                context.CancellationToken));
+        verb.Validators.Add(result =>
+        {
+            if (result.GetResult(ahead) is null == result.GetResult(behind) is null)
+            {
+                result.AddError("specify either --ahead or --behind, such as --ahead 10m");
+            }
+        });
+        return verb;
+    }
+
     public static Verb CreateHeal(CommandRunner runner) => Create(
         runner,
         "heal",
-        "Undo wiber cut and wiber slow for a node.",
+        "Undo wiber cut, wiber slow and wiber skew for a node.",
         $"""
         Heal the node that was named in that command. For example, after `wiber cut n1 --from n2`, heal n1, not n2.
         {JsonNote}
@@ -135,11 +177,14 @@ internal static class IsolationVerbs
             NodeConfig found = CommandContext.FindNode(config, context.Arguments.GetRequiredValue(node));
             using WiberClient client = context.Connect(config);
             NodeIsolation result = await change(client, found.ClientUri, context);
-            context.Output.WriteLine(context.IsJson ? JsonLine.Of(result) : Describe(result));
+            context.Output.WriteLine(context.IsJson ? JsonLine.Of(result) : Describe(result) + DescribeClock(result));
             return ExitCode.Done;
         });
         return verb;
     }
+
+    private static string DescribeClock(NodeIsolation node) =>
+        node.ClockSkewMs == 0 ? "" : $"; its clock is {ClockSkew.Describe(node.ClockSkewMs)}";
 
     private static string Describe(NodeIsolation node) => (string.Join(", ", node.IsolatedFrom), node.Slowdown) switch
     {

@@ -66,7 +66,14 @@ public sealed partial class WiberTestCluster
     public Task SlowAsync(string node, NodeSlowdown slowdown, CancellationToken cancellationToken = default) =>
         Client.SlowAsync(Find(node).ClientUri, slowdown, cancellationToken);
 
-    /// <summary>Ends the isolation and the slowdown of a node.</summary>
+    /// <summary>Sets a node's wall clock ahead or back until <see cref="HealAsync"/> is called or it restarts.</summary>
+    /// <param name="node">The node ID.</param>
+    /// <param name="skew">Up to one hour. A negative value sets the clock back.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    public Task SkewClockAsync(string node, TimeSpan skew, CancellationToken cancellationToken = default) =>
+        Client.SkewClockAsync(Find(node).ClientUri, skew, cancellationToken);
+
+    /// <summary>Ends the isolation, the slowdown and the clock skew of a node.</summary>
     /// <param name="node">The node ID.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     public Task HealAsync(string node, CancellationToken cancellationToken = default) =>

@@ -75,7 +75,7 @@ public sealed partial class WiberTestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Reverts all faults: starts stopped nodes, resumes suspended ones and ends isolation. Completes when all nodes have
+    /// Reverts all faults: starts stopped nodes, resumes suspended ones and heals all. Completes when all nodes have
     /// caught up, so that the next test starts with a healthy cluster.
     /// </summary>
     /// <param name="cancellationToken">The token to cancel the operation.</param>

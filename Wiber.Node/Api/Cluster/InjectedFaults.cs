@@ -3,6 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Clock;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
@@ -10,11 +11,12 @@ using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Cluster;
 
-/// <summary>The isolation and the slowdown that a client has injected into this node, in their API form.</summary>
-internal sealed class InjectedFaults(NodeId self, ClusterConfig clusterConfig, PeerNetwork network, DiskDelay diskDelay)
+/// <summary>The isolation, the slowdown and the clock skew that a client has injected into this node, in their API form.</summary>
+internal sealed class InjectedFaults(NodeId self, ClusterConfig clusterConfig, PeerNetwork network, DiskDelay diskDelay, SkewedClock clock)
 {
     private const long DelayMsMax = 10_000;
     private const long DiskDelayMsMax = 3_600_000;
+    private const long SkewMsMax = 3_600_000;
     private const long BitsPerSecondMin = 64_000;
     private const long BitsPerSecondMax = 100_000_000_000;
 
@@ -32,6 +34,16 @@ internal sealed class InjectedFaults(NodeId self, ClusterConfig clusterConfig, P
         },
     };
 
+    public long ClockSkewMs => clock.SkewMs;
+
+    public void Heal()
+    {
+        network.Isolation.Heal();
+        (diskDelay.Milliseconds, clock.SkewMs) = (0, 0);
+    }
+
+    public void Apply(ClockSkew skew) => clock.SkewMs = (int)skew.ClockSkewMs;
+
     public void Apply(NodeSlowdown slowdown)
     {
         diskDelay.Milliseconds = (int)slowdown.DiskDelayMs;
@@ -47,6 +59,20 @@ internal sealed class InjectedFaults(NodeId self, ClusterConfig clusterConfig, P
         return FindProblem(wanted) is { } problem
             ? throw new ProblemException(Problem.InvalidArgument(problem))
             : wanted;
+    }
+
+    /// <exception cref="ProblemException">The body is malformed or outside the limits.</exception>
+    public static async Task<ClockSkew> ReadSkewAsync(HttpRequest request)
+    {
+        ClockSkew wanted = await SmallBody.ReadAsync(
+            request, SkewJsonContext.Default.ClockSkew, detail => Problem.InvalidArgument($"{detail}; send {{\"clockSkewMs\": 5000}}"));
+        return wanted.ClockSkewMs switch
+        {
+            0 => throw new ProblemException(Problem.InvalidArgument("specify a skew of at least 1 ms; to end a skew, heal the node")),
+            < -SkewMsMax or > SkewMsMax => throw new ProblemException(
+                Problem.InvalidArgument($"the skew must be at most {SkewMsMax:N0} ms in either direction, not {wanted.ClockSkewMs:N0}")),
+            _ => wanted,
+        };
     }
 
     private static string? FindProblem(NodeSlowdown wanted) => wanted switch

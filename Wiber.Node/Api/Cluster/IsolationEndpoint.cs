@@ -4,14 +4,14 @@ using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
-using Wiber.Node.Storage;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Cluster;
 
 /// <summary>
 /// <c>PUT /v1/isolation</c>: cuts this node off from other nodes. <c>DELETE /v1/isolation</c>: heals it. <c>GET</c>: says whom it
-/// is cut off from. <c>PUT /v1/slowdown</c>: slows its links or disk until it is healed. For people who break a cluster on purpose.
+/// is cut off from. <c>PUT /v1/slowdown</c>: slows its links or disk until it is healed. <c>PUT /v1/skew</c>: skews its wall
+/// clock until then. For people who break a cluster on purpose.
 /// </summary>
 /// <remarks>
 /// All answer with a <see cref="NodeIsolation"/>, and say the same however often they are asked. Whoever could cut nodes off from
@@ -19,7 +19,7 @@ namespace Wiber.Node.Api.Cluster;
 /// invalid_argument, 403 local_only, 404 unknown_node.
 /// </remarks>
 internal sealed class IsolationEndpoint(
-    NodeId self, NodeAddresses addresses, PeerNetwork network, DiskDelay diskDelay, InjectedFaults faults, ILogger logger)
+    NodeId self, NodeAddresses addresses, PeerNetwork network, InjectedFaults faults, ILogger logger)
 {
     public Task HandleShowAsync(HttpContext context) => AnswerAsync(context);
 
@@ -51,21 +51,25 @@ internal sealed class IsolationEndpoint(
         await AnswerAsync(context);
     }
 
+    public async Task HandleSkewAsync(HttpContext context)
+    {
+        RequireThisMachine(context.Connection);
+        ClockSkew skew = await InjectedFaults.ReadSkewAsync(context.Request);
+        Change(_ => faults.Apply(skew));
+        await AnswerAsync(context);
+    }
+
     public Task HandleHealAsync(HttpContext context)
     {
         RequireThisMachine(context.Connection);
-        Change(isolation =>
-        {
-            isolation.Heal();
-            diskDelay.Milliseconds = 0;
-        });
+        Change(_ => faults.Heal());
         return AnswerAsync(context);
     }
 
     /// <summary>Applies the rule of this endpoint to a request that is about to be forwarded to another node.</summary>
     public static void RequireThisMachineForFaults(HttpContext context)
     {
-        if (context.GetEndpoint() is RouteEndpoint { RoutePattern.RawText: "/v1/isolation" or "/v1/slowdown" }
+        if (context.GetEndpoint() is RouteEndpoint { RoutePattern.RawText: "/v1/isolation" or "/v1/slowdown" or "/v1/skew" }
             && !HttpMethods.IsGet(context.Request.Method))
         {
             RequireThisMachine(context.Connection);
@@ -93,7 +97,13 @@ internal sealed class IsolationEndpoint(
         PeerIsolation isolation = network.Isolation;
         string before = Describe();
         NodeSlowdown? slowdownBefore = faults.Slowdown;
+        long skewBefore = faults.ClockSkewMs;
         change(isolation);
+        if (faults.ClockSkewMs is var skewMs && skewMs != skewBefore)
+        {
+            logger.LogInformation("[{Node}] CLOCK SKEW -> {State}", self, skewMs == 0 ? "ended" : ClockSkew.Describe(skewMs));
+        }
+
         if (faults.Slowdown is var slowdown && slowdown != slowdownBefore)
         {
             logger.LogInformation("[{Node}] SLOWDOWN -> {State}", self, slowdown?.ToString() ?? "ended");
@@ -138,6 +148,7 @@ internal sealed class IsolationEndpoint(
             Node = self.Value,
             IsolatedFrom = faults.IsolatedFrom,
             Slowdown = faults.Slowdown,
+            ClockSkewMs = faults.ClockSkewMs,
         },
         WiberJsonContext.Default.NodeIsolation,
         cancellationToken: context.RequestAborted);

@@ -120,6 +120,11 @@ internal sealed class StatusEndpoint(
             JsonSerializer.Serialize(json, slowdown, WiberJsonContext.Default.NodeSlowdown);
         }
 
+        if (faults.ClockSkewMs is not 0 and var skewMs)
+        {
+            json.WriteNumber("clockSkewMs"u8, skewMs);
+        }
+
         json.WriteStartArray("isolatedFrom"u8);
         foreach (string peer in faults.IsolatedFrom)
         {

@@ -150,6 +150,7 @@ internal static class AccessRules
             "PUT /v1/isolation",
             "DELETE /v1/isolation",
             "PUT /v1/slowdown",
+            "PUT /v1/skew",
             "POST /time/sync",
             "POST /time/reset",
             "POST /ordering/force_delivery",

@@ -30,6 +30,9 @@ internal static class ActionText
         ? $"{node.Node} is reconnected at full speed"
         : $"{node.Node} is isolated from {string.Join(",", node.IsolatedFrom)}";
 
+    public static string OfSkew(string node, long skewMs) =>
+        skewMs == 0 ? $"the clock of {node} is no longer skewed" : $"the clock of {node} is {ClockSkew.Describe(skewMs)}";
+
     /// <summary>A text of any origin on one line.</summary>
     public static string Line(string text) => TerminalText.Escape(text.ReplaceLineEndings(" ").Trim());
 }

@@ -37,8 +37,10 @@ internal static class CommandTexts
         MonitorCommand.CutNode => Text(cluster, $"wiber cut {node.Id}", $"Disconnect-WiberNode {node.Id}"),
         MonitorCommand.SlowNode => Text(
             cluster,
-            $"wiber slow {node.Id} --delay {SlowdownPreset.DelayMs}ms --rate {SlowdownPreset.Megabits}mbit",
-            $"Limit-WiberNode {node.Id} -Delay {SlowdownPreset.DelayMs}ms -Rate {SlowdownPreset.Megabits}mbit"),
+            $"wiber slow {node.Id} --delay {FaultPresets.DelayMs}ms --rate {FaultPresets.Megabits}mbit",
+            $"Limit-WiberNode {node.Id} -Delay {FaultPresets.DelayMs}ms -Rate {FaultPresets.Megabits}mbit"),
+        MonitorCommand.SkewNode => Text(
+            cluster, $"wiber skew {node.Id} --ahead {FaultPresets.SkewMinutes}m", $"Set-WiberClock {node.Id} -Ahead {FaultPresets.SkewMinutes}m"),
         MonitorCommand.HealNode => Text(cluster, $"wiber heal {node.Id}", $"Connect-WiberNode {node.Id}"),
 
         // wiber has no verb for these three.

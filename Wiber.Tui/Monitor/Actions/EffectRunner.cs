@@ -219,7 +219,10 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
             case MonitorCommand.CutNode:
                 return ActionText.Of(await client.IsolateAsync(node.ClientUri, cancellationToken: cancellationToken));
             case MonitorCommand.SlowNode:
-                return $"{id} is slowed ({(await client.SlowAsync(node.ClientUri, SlowdownPreset.Value, cancellationToken)).Slowdown})";
+                return $"{id} is slowed ({(await client.SlowAsync(node.ClientUri, FaultPresets.Slowdown, cancellationToken)).Slowdown})";
+            case MonitorCommand.SkewNode:
+                return ActionText.OfSkew(
+                    id, (await client.SkewClockAsync(node.ClientUri, TimeSpan.FromMinutes(FaultPresets.SkewMinutes), cancellationToken)).ClockSkewMs);
             case MonitorCommand.HealNode:
                 return ActionText.Of(await client.HealAsync(node.ClientUri, cancellationToken));
             default:

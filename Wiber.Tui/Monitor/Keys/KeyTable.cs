@@ -102,7 +102,8 @@ internal static class KeyTable
             "suspend (SIGSTOP) or resume the node", "suspend", 'z'),
         new(Node, KeyScope.Logs, MonitorCommand.CutNode, "Isolate", "cut the node's links to its peers", "isolate", 'x'),
         new(Node, KeyScope.Logs, MonitorCommand.SlowNode, "Slow", "delay and limit the node's links", "slow", 'd'),
-        new(Node, KeyScope.Logs, MonitorCommand.HealNode, "Heal", "end an isolation or a slowdown", "heal", 'h'),
+        new(Node, KeyScope.Logs, MonitorCommand.SkewNode, "Skew clock", "set the node's wall clock ahead", null, 'W'),
+        new(Node, KeyScope.Logs, MonitorCommand.HealNode, "Heal", "end an isolation, slowdown or skew", "heal", 'h'),
         new(Node, KeyScope.Logs, MonitorCommand.TransferLeader, "Make leader", "transfer leadership to the node", "lead", 'L'),
 
         new(Cluster, KeyScope.Anywhere, MonitorCommand.ShowProblems, "Problems", "list problems and their remedies", "problems", '!'),

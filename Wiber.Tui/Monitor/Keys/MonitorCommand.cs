@@ -13,6 +13,7 @@ internal enum MonitorCommand
     SuspendOrResumeNode,
     CutNode,
     SlowNode,
+    SkewNode,
     HealNode,
     TransferLeader,
     StartAll,

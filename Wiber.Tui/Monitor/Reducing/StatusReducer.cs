@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Diagnostics;
 using Wiber.Client.Processes;
 using Wiber.Tui.Formatting;
+using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.State;
 
@@ -34,6 +35,7 @@ internal static class StatusReducer
         next = TellRun(next, before, next.Find(polled.Node)!);
         next = TellIsolation(next, before, next.Find(polled.Node)!);
         next = TellSlowdown(next, before, next.Find(polled.Node)!);
+        next = ReportSkew(next, before, next.Find(polled.Node)!);
 
         // Who leads when the monitor begins is known at once: a key may take it away within the second.
         return next.Leadership.Term == 0 ? NoticeLeader(next) : next;
@@ -82,7 +84,7 @@ internal static class StatusReducer
         };
         bool isClockDue = now - node.ClockAt >= ClockInterval;
         return polled.Status is not { } status
-            ? run == NodeRunState.Down ? seen with { StartedAt = null, IsolatedFrom = "", Slowdown = null } : seen
+            ? run == NodeRunState.Down ? seen with { StartedAt = null, IsolatedFrom = "", Slowdown = null, ClockSkewMs = 0 } : seen
             : seen with
             {
                 Role = status.Role,
@@ -92,6 +94,7 @@ internal static class StatusReducer
                 CommitLatency = status.CommitLatency,
                 IsolatedFrom = string.Join(',', status.IsolatedFrom ?? []),
                 Slowdown = status.Slowdown,
+                ClockSkewMs = status.ClockSkewMs,
                 DiskBytes = status.Storage?.DiskBytes,
                 Clock = isClockDue ? status.Clock : node.Clock,
                 ClockAt = isClockDue ? now : node.ClockAt,
@@ -153,6 +156,11 @@ internal static class StatusReducer
             ? state.Tell(Tone.Good, $"{after.Id} is no longer slowed")
             : state.Tell(Tone.Warning, $"{after.Id} is slowed ({after.Slowdown})");
     }
+
+    private static MonitorState ReportSkew(MonitorState state, NodeState before, NodeState after) =>
+        before.ClockSkewMs == after.ClockSkewMs || !after.Answers || IsOurs(state, after)
+            ? state
+            : state.Tell(after.ClockSkewMs == 0 ? Tone.Good : Tone.Warning, ActionText.OfSkew(after.Id, after.ClockSkewMs));
 
     private static bool IsOurs(MonitorState state, NodeState node) =>
         node.Activity != NodeActivity.None || state.Now - node.SteeredAt < OwnDoing;

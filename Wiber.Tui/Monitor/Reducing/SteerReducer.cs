@@ -83,7 +83,7 @@ internal static class SteerReducer
             return null;
         }
 
-        Outlook outlook = state.Without(command == MonitorCommand.SlowNode ? null : node.Id);
+        Outlook outlook = state.Without(command is MonitorCommand.SlowNode or MonitorCommand.SkewNode ? null : node.Id);
         return command == MonitorCommand.StopAll
             ? new QuestionPage(question, Outlook.AllDown, command, node.Id, CommandTexts.StopAll(state.Cluster))
             : new QuestionPage(question, outlook, command, node.Id, CommandTexts.Steer(state.Cluster, command, node));
@@ -100,10 +100,10 @@ internal static class SteerReducer
         _ when node.Activity != NodeActivity.None => $"{node.Id} is busy: {node.Activity.ToString().ToLowerInvariant()}",
         MonitorCommand.StartNode when node.Run == NodeRunState.Up => $"{node.Id} is already running",
         MonitorCommand.StartNode when node.Run == NodeRunState.Suspended => $"{node.Id} is suspended; z resumes it",
-        MonitorCommand.CutNode or MonitorCommand.SlowNode or MonitorCommand.HealNode when !node.Answers =>
+        MonitorCommand.CutNode or MonitorCommand.SlowNode or MonitorCommand.SkewNode or MonitorCommand.HealNode when !node.Answers =>
             $"{node.Id} is not responding",
-        MonitorCommand.HealNode when node is { IsolatedFrom: "", Slowdown: null } =>
-            $"{node.Id} is not isolated or slowed, so there is nothing to heal",
+        MonitorCommand.HealNode when node is { IsolatedFrom: "", Slowdown: null, ClockSkewMs: 0 } =>
+            $"{node.Id} is not isolated, slowed or skewed, so there is nothing to heal",
         MonitorCommand.KillNode or MonitorCommand.StopNode or MonitorCommand.SuspendOrResumeNode
             when node.Run == NodeRunState.Down => $"{node.Id} is down; s starts it",
         MonitorCommand.KillNode or MonitorCommand.SuspendOrResumeNode
@@ -122,6 +122,7 @@ internal static class SteerReducer
             MonitorCommand.SuspendOrResumeNode when node.Run != NodeRunState.Suspended => $"Suspend {name}?",
             MonitorCommand.CutNode => $"Isolate {name}?",
             MonitorCommand.SlowNode => $"Slow {name}?",
+            MonitorCommand.SkewNode => $"Skew the clock of {name}?",
             MonitorCommand.StopAll => "Stop all nodes?",
             _ => null,
         };
@@ -156,6 +157,7 @@ internal static class SteerReducer
             MonitorCommand.RestartNode => (NodeActivity.Restarting, "the restart"),
             MonitorCommand.CutNode => (NodeActivity.Isolating, "the isolation"),
             MonitorCommand.SlowNode => (NodeActivity.Slowing, null),
+            MonitorCommand.SkewNode => (NodeActivity.Skewing, null),
             MonitorCommand.HealNode => (NodeActivity.Healing, null),
             _ when node.Run == NodeRunState.Suspended => (NodeActivity.Resuming, null),
             _ => (NodeActivity.Suspending, "the suspension"),

@@ -56,6 +56,7 @@ internal static class NodeTable
         { IsolatedFrom.Length: > 0 } => new Cell($"isolated from {node.IsolatedFrom}", Tone.Warning),
         { HealthReason: { } reason } => new Cell(reason, Tone.Warning),
         { Slowdown: not null } => new Cell("slowed", Tone.Warning),
+        { ClockSkewMs: not 0 } => new Cell("skewed", Tone.Warning),
         _ => new Cell("up", Tone.Good),
     };
 

@@ -47,6 +47,8 @@ internal sealed record NodeState
 
     public NodeSlowdown? Slowdown { get; init; }
 
+    public long ClockSkewMs { get; init; }
+
     public ClockSummary? Clock { get; init; }
 
     /// <summary>When <see cref="Clock"/> was taken over.</summary>
@@ -85,5 +87,6 @@ internal enum NodeActivity
     Resuming,
     Isolating,
     Slowing,
+    Skewing,
     Healing,
 }

@@ -15,10 +15,11 @@ internal static class PassedPath
     private static readonly Uri AnyNode = new("http://node");
 
     /// <summary>What changes the one node that is asked, and what the gateway has for it.</summary>
-    private static readonly (string Method, string Path, string Action)[] ChangesOfOneNode =
+    private static readonly (string Method, string Path, string? Action)[] ChangesOfOneNode =
     [
         (HttpMethods.Put, "/v1/isolation", "cut"),
         (HttpMethods.Put, "/v1/slowdown", "slow"),
+        (HttpMethods.Put, "/v1/skew", null),
         (HttpMethods.Delete, "/v1/isolation", "heal"),
         (HttpMethods.Post, "/v1/time/sync", "sync-time"),
         (HttpMethods.Post, "/v1/ordering/force", "force-ordering"),
@@ -36,7 +37,7 @@ internal static class PassedPath
                 StatusCodes.Status404NotFound, "unknown_path", $"unknown path {request.Path}"));
         }
 
-        foreach ((string method, string changed, string action) in ChangesOfOneNode)
+        foreach ((string method, string changed, string? action) in ChangesOfOneNode)
         {
             if (HttpMethods.Equals(request.Method, method)
                 && path.TrimEnd('/').Equals(changed, StringComparison.OrdinalIgnoreCase))
@@ -45,7 +46,7 @@ internal static class PassedPath
                     StatusCodes.Status400BadRequest,
                     "names_no_node",
                     $"{method} {changed} changes a single node, but the gateway forwards requests to any node; "
-                    + $"specify the node with POST /cluster/node/{{id}}/{action}"));
+                    + (action is null ? "send it to that node" : $"specify the node with POST /cluster/node/{{id}}/{action}")));
             }
         }
 

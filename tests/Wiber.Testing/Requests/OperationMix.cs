@@ -24,9 +24,9 @@ internal sealed class OperationMix
             node.IsSecure);
     }
 
-    /// <summary>Whether the operation changes the leader, the members or the links between them.</summary>
+    /// <summary>Whether the operation changes the leader, the members, their clocks or the links between them.</summary>
     public static bool IsDisruptive(Operation operation) =>
-        operation.Name is "isolate" or "slow" or "removeNode" or "addNode" or "moveLeader";
+        operation.Name is "isolate" or "slow" or "skew" or "removeNode" or "addNode" or "moveLeader";
 
     /// <summary>
     /// Creates an episode's topic with a message, its group in one of four states, and an open transaction, a transactional

@@ -28,6 +28,7 @@ public sealed class ParityTests
         ["reload"] = "Update-WiberConfiguration",
         ["cut"] = "Disconnect-WiberNode",
         ["slow"] = "Limit-WiberNode",
+        ["skew"] = "Set-WiberClock",
         ["heal"] = "Connect-WiberNode",
         ["node add"] = "Add-WiberNode --host=HostName",
         ["node remove"] = "Remove-WiberNode",

@@ -22,7 +22,7 @@ public sealed class CommandLineTests : IDisposable
 
     public static TheoryData<string> Verbs =>
         [
-            "up", "down", "start", "stop", "kill", "restart", "cut", "slow", "heal", "status", "node", "node add", "node remove", "node list",
+            "up", "down", "start", "stop", "kill", "restart", "cut", "slow", "skew", "heal", "status", "node", "node add", "node remove", "node list",
             "node accept-loss",
             "run", "dead", "dead list", "dead show", "dead send-back", "send", "receive", "history", "topics", "logs", "doctor", "bench", "demo", "init",
         ];

@@ -242,6 +242,10 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
         await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 400, """{"linkBitsPerSecond":63999}""");
         await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 400, """{"linkDelayMs":1,"rate":64000}""");
         await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 200, """{"linkDelayMs":10000,"linkBitsPerSecond":64000}""");
+        await CheckAsync("PUT /v1/skew", "/v1/skew", 400, """{}""");
+        await CheckAsync("PUT /v1/skew", "/v1/skew", 400, """{"clockSkewMs":-3600001}""");
+        await CheckAsync("PUT /v1/skew", "/v1/skew", 400, """{"clockSkewMs":1,"drift":5}""");
+        await CheckAsync("PUT /v1/skew", "/v1/skew", 200, """{"clockSkewMs":-5}""");
         await CheckAsync("GET /v1/status", "/v1/status", 200);
         await CheckAsync("GET /v1/isolation", "/v1/isolation", 200);
         await CheckAsync("DELETE /v1/isolation", "/v1/isolation", 200);

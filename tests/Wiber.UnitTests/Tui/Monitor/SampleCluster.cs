@@ -82,7 +82,8 @@ internal sealed class SampleCluster
         string[]? isolatedFrom = null,
         Dictionary<string, long>? matches = null,
         NodeSlowdown? slowdown = null,
-        string? health = null) => Happen(
+        string? health = null,
+        long clockSkewMs = 0) => Happen(
         new MonitorEvent.NodePolled(node, new NodeProcessState(NodeRunState.Up, 4_000 + node[1]), new NodeStatus
         {
             Node = node,
@@ -103,6 +104,7 @@ internal sealed class SampleCluster
                     new ClusterMember { Id = each.Id, Role = i < 3 ? "voter" : "learner", Host = each.Url.Host, Port = each.Url.Port, PeerPort = 1 }),
             ],
             Slowdown = slowdown,
+            ClockSkewMs = clockSkewMs,
             Peers = matches is null ? null : System.Text.Json.JsonSerializer.SerializeToElement(
                 matches.Select(match => new { id = match.Key, matchIndex = match.Value })),
             Clock = new ClockSummary

@@ -223,6 +223,18 @@ public sealed class SteeringTests
     }
 
     [Fact]
+    public void Skewing_a_clock_needs_confirmation_and_can_be_healed()
+    {
+        SampleCluster cluster = SampleCluster.Running().Press('2', 'W').Read().Press('y');
+        Assert.Contains(new Effect.SteerNode(MonitorCommand.SkewNode, "n2"), cluster.Effects);
+        Assert.Equal(("wiber skew n2 --ahead 1m", "Set-WiberClock n2 -Ahead 1m"), Texts(cluster));
+
+        cluster = SampleCluster.Running().Up("n3", "follower", 1, clockSkewMs: -5_000);
+        Assert.Equal("the clock of n3 is 5s behind", cluster.State.Notes[^1].Text);
+        Assert.Contains(new Effect.SteerNode(MonitorCommand.HealNode, "n3"), cluster.Press('3', 'h').Effects);
+    }
+
+    [Fact]
     public void A_slowdown_from_elsewhere_is_reported_and_can_be_healed()
     {
         SampleCluster cluster = SampleCluster.Running().Up("n2", "follower", 1, slowdown: new() { LinkBitsPerSecond = 1_500_000 });
@@ -234,7 +246,7 @@ public sealed class SteeringTests
     public void A_node_that_is_cut_off_is_healed_without_a_question_and_one_that_is_not_has_nothing_to_heal()
     {
         SampleCluster cluster = SampleCluster.Running().Press('2', 'h');
-        Assert.Equal("n2 is not isolated or slowed, so there is nothing to heal", cluster.State.Notes[^1].Text);
+        Assert.Equal("n2 is not isolated, slowed or skewed, so there is nothing to heal", cluster.State.Notes[^1].Text);
 
         cluster.Up("n2", "follower", 1, isolatedFrom: ["n1"]);
         Assert.Equal("n2 is isolated from n1", cluster.State.Notes[^1].Text);

@@ -62,7 +62,7 @@ export function actionsFor(node, role) {
   }
 
   const isCut = (node.status?.isolatedFrom ?? []).length > 0;
-  const links = isCut ? ['heal'] : node.status?.slowdown ? ['heal', 'cut'] : ['cut'];
+  const links = isCut ? ['heal'] : node.status?.slowdown || node.status?.clockSkewMs ? ['heal', 'cut'] : ['cut'];
   return [role === 'leader' ? null : 'lead', ...links, 'slow', 'suspend', 'restart', 'stop', 'kill'].filter(Boolean);
 }
 

@@ -1,0 +1,17 @@
+using System.Text.Json.Serialization;
+using Wiber.Client.Text;
+
+namespace Wiber.Client.Api;
+
+/// <summary>The body of <c>PUT /v1/skew</c>.</summary>
+/// <param name="ClockSkewMs">Positive if the wall clock is ahead.</param>
+internal sealed record ClockSkew(long ClockSkewMs)
+{
+    /// <summary>Returns text such as <c>5s ahead</c>.</summary>
+    public static string Describe(long ms) => $"{Quantity.Time(Math.Abs(ms))} {(ms > 0 ? "ahead" : "behind")}";
+}
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow)]
+[JsonSerializable(typeof(ClockSkew))]
+internal sealed partial class SkewJsonContext : JsonSerializerContext;

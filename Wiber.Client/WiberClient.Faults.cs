@@ -1,0 +1,55 @@
+using System.Text.Json;
+using Wiber.Client.Api;
+using Wiber.Client.Transport;
+
+namespace Wiber.Client;
+
+public sealed partial class WiberClient
+{
+    /// <summary>
+    /// Slows a node's links to its peers, or its disk, until <see cref="HealAsync"/> is called or the node restarts.
+    /// Client connections are not limited. The call replaces any previous slowdown.
+    /// </summary>
+    /// <param name="node">
+    /// The base address of the node's client API. The node accepts this request only from its own machine.
+    /// </param>
+    /// <param name="slowdown">The delays and the rate.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The request was rejected, or the node did not respond in time.</exception>
+    public async Task<NodeIsolation> SlowAsync(Uri node, NodeSlowdown slowdown, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(slowdown);
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(slowdown, WiberJsonContext.Default.NodeSlowdown);
+        return await InjectAsync(node, "/v1/slowdown", body, "be slowed", cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Sets the wall clock that a node sees ahead or back, until <see cref="HealAsync"/> is called or the node restarts.
+    /// The machine's clock does not change. The call replaces any previous skew.
+    /// </summary>
+    /// <param name="node">
+    /// The base address of the node's client API. The node accepts this request only from its own machine.
+    /// </param>
+    /// <param name="skew">Up to one hour. A negative value sets the clock back.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The request was rejected, or the node did not respond in time.</exception>
+    public Task<NodeIsolation> SkewClockAsync(Uri node, TimeSpan skew, CancellationToken cancellationToken = default)
+    {
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(new ClockSkew((long)skew.TotalMilliseconds), SkewJsonContext.Default.ClockSkew);
+        return InjectAsync(node, "/v1/skew", body, "skew its clock", cancellationToken);
+    }
+
+    private async Task<NodeIsolation> InjectAsync(Uri node, string path, byte[] body, string fault, CancellationToken cancellationToken)
+    {
+        ApiRequest request = Change(HttpMethod.Put, path, body) with { AttemptTimeout = CommandTimeout };
+        try
+        {
+            return await AskOneAsync(node, request, WiberJsonContext.Default.NodeIsolation, cancellationToken).ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (error.Code == "unknown_path")
+        {
+            throw new WiberApiException(
+                error.Code, error.Status, $"the node at {node} runs an older release that cannot {fault}; upgrade it", error);
+        }
+    }
+}
