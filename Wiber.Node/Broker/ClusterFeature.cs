@@ -90,6 +90,9 @@ internal readonly record struct ClusterFeature(int Since, string Name = "")
     /// <summary>The conditions with which a job was started apply whenever it becomes runnable, also after a retry or a replay.</summary>
     public static ClusterFeature JobConditions => new(ClusterVersion.JobConditions);
 
+    /// <summary>A queue has an offset in each partition that is added to its topics, even while it has no worker.</summary>
+    public static ClusterFeature AddedPartitions => new(ClusterVersion.JobConditions);
+
     /// <summary>See <see cref="Model.TimeRewinds"/>.</summary>
     public static ClusterFeature TimeRewinds => new(ClusterVersion.JobRows, "timestamp rewinds");
 

@@ -42,12 +42,17 @@ internal sealed class GroupApplier(GroupStep step)
     /// <summary>A topic of this name is there now or has more partitions.</summary>
     public void ApplyTopicChange(string topic)
     {
-        foreach (ConsumerGroup group in Sort(step.Table.Active.Union(step.Table.Queues).Where(group => group.IsSubscribed(topic))))
+        IEnumerable<ConsumerGroup> queues = step.Table.Supports(ClusterFeature.AddedPartitions) && step.Topics.FindTopic(topic) is { } shape
+            ? step.Table.ReadersOf(shape.Topic).Where(group => group.Queue is not null)
+            : [];
+        foreach (ConsumerGroup group in Sort(step.Table.Active.Union(step.Table.Queues).Where(group => group.IsSubscribed(topic)).Union(queues)))
         {
             GroupEdit edit = step.Edit(group);
             if (group.Queue is not null)
             {
-                new OffsetApplier(step).StartQueue(edit, [topic], atLatest: false);
+                var offsets = new OffsetApplier(step);
+                offsets.StartQueue(edit, group.IsSubscribed(topic) ? [topic] : [], atLatest: false);
+                offsets.StartAddedPartitions(edit);
             }
 
             edit.Rebalance(step.Topics);

@@ -200,7 +200,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
     }
 
     /// <summary>Partitions that came while the group was away: nobody owns them, and it never committed there.</summary>
-    private IEnumerable<TopicPartition> FindAdded(ConsumerGroup group) => group.Offsets.Keys
+    public IEnumerable<TopicPartition> FindAdded(ConsumerGroup group) => group.Offsets.Keys
         .Select(partition => partition.Topic)
         .Distinct()
         .SelectMany(topic => Enumerable

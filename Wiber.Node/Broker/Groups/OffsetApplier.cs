@@ -108,6 +108,8 @@ internal sealed class OffsetApplier(GroupStep step)
         step.AddIfNew(edit.Group);
         if (edit.Group.Queue is not null && step.Table.Supports(ClusterFeature.JobRows))
         {
+            // An older cluster version may have added them.
+            StartAddedPartitions(edit);
             return ResetQueue(edit, command);
         }
 
@@ -149,6 +151,19 @@ internal sealed class OffsetApplier(GroupStep step)
             {
                 edit.SetOffset(start.Partition, committed);
             }
+        }
+    }
+
+    /// <summary>
+    /// Starts a queue in the partitions that were added while it had no worker. Without an offset there, it could not record an
+    /// outcome for their jobs.
+    /// </summary>
+    public void StartAddedPartitions(GroupEdit edit)
+    {
+        if (step.Table.Supports(ClusterFeature.AddedPartitions))
+        {
+            TopicPartition[] added = [.. new GroupReader(step.Table, step.Topics).FindAdded(edit.Group).Order()];
+            Array.ForEach(added, partition => edit.SetOffset(partition, new CommittedOffset(0, "")));
         }
     }
 
