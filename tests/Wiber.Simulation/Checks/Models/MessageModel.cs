@@ -217,7 +217,7 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
                 $"entry {index} stores message {number} again, which is in topic {topic.Name} at {place} already");
 
             // Cluster version 3 lengthens the id of a delayed message, and a deleted first copy cannot be compared.
-            // See "delayed messages" in CHANGELOG.md#while-nodes-of-020-remain.
+            // See "delayed messages" in docs/reference/upgrades.md#while-nodes-of-020-remain.
             bool isUnrecognized = isKnown && topic.Partitions[place.Partition].IsHole(place.Offset)
                 && _idBytes[(topic.Number, number)] < batch.Current.Id.Length;
 
