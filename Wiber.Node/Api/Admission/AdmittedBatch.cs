@@ -4,7 +4,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Quotas;
 using Wiber.Node.Background.Jobs;
-using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;

@@ -1,5 +1,4 @@
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 

@@ -12,7 +12,6 @@ using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Problem = Wiber.Node.Api.Problems.Problem;

@@ -9,7 +9,6 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 

@@ -8,8 +8,8 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Jobs;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Jobs.Rows;
-using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 

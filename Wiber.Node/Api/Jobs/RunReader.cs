@@ -7,7 +7,6 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;

@@ -1,6 +1,6 @@
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Background.Jobs;

@@ -4,7 +4,6 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
-using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;

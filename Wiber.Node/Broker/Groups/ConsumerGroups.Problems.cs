@@ -1,6 +1,7 @@
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Jobs.Rows;
+using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.Groups;
 

@@ -1,6 +1,6 @@
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Runs;
+using Wiber.Node.Broker.Jobs.Transitions;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
@@ -15,7 +15,7 @@ internal sealed partial class ConsumerGroups
     /// <summary>Whether any run exists. Without the lock, a reader can miss only an entry that is being applied.</summary>
     public bool HasRuns => _table.Runs.Count > 0;
 
-    /// <inheritdoc cref="Jobs.Rows.RunTable.Hash"/>
+    /// <inheritdoc cref="Jobs.Runs.RunTable.Hash"/>
     public DigestHash? RunsHash => _table.Runs.Hash;
 
     public T ReadRuns<T>(Func<RunFinder, T> read) => Read(_ => read(new RunFinder(_table)));

@@ -2,7 +2,6 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Jobs.Rows;
-using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.Jobs.Transitions;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;

@@ -3,7 +3,6 @@ using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 

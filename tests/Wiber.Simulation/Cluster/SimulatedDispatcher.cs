@@ -1,7 +1,7 @@
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Runs;

@@ -1,4 +1,3 @@
-using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Wiber.Node.Broker.Jobs.Rows;
+using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;

@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.StateStore;
 
 namespace Wiber.Node.Broker.Jobs.Rows;

@@ -1,5 +1,4 @@
 using Wiber.Node.Broker.Commands;
-using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.Jobs.Transitions;

@@ -2,7 +2,6 @@ using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using JobStatus = Wiber.Client.Api.Groups.JobStatus;

@@ -2,7 +2,6 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.UnitTests.Broker.Groups;

@@ -3,10 +3,11 @@ using System.Text;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
-namespace Wiber.Node.Broker.Groups;
+namespace Wiber.Node.Broker.Jobs;
 
 /// <summary>
 /// One log entry that stores the records of jobs and then acknowledges those jobs. It requires

@@ -1,8 +1,8 @@
 using Wiber.Node.Broker.Groups.State;
-using Wiber.Node.Broker.Jobs.Rows;
+using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.Model;
 
-namespace Wiber.Node.Broker.Jobs.Runs;
+namespace Wiber.Node.Broker.Jobs;
 
 /// <summary>Connects runs with the jobs of queues. The groups must not change meanwhile.</summary>
 internal sealed class RunFinder(GroupTable groups)

@@ -1,7 +1,8 @@
+using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
 
-namespace Wiber.Node.Broker.Jobs.Rows;
+namespace Wiber.Node.Broker.Jobs.Runs;
 
 // The members whose jobs have changed, and the removal of runs. One entry does a bounded part of each.
 internal sealed partial class RunTable

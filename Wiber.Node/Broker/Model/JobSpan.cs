@@ -1,6 +1,4 @@
-using Wiber.Node.Broker.Model;
-
-namespace Wiber.Node.Broker.Jobs.Rows;
+namespace Wiber.Node.Broker.Model;
 
 /// <summary>
 /// A job without a holder, or consecutive jobs with one outcome.

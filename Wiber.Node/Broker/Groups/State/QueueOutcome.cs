@@ -1,7 +1,7 @@
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
-namespace Wiber.Node.Broker.Jobs.Rows;
+namespace Wiber.Node.Broker.Groups.State;
 
 /// <summary>The outcome of <see cref="Commands.ExchangeJobs"/>.</summary>
 /// <param name="Jobs">The leased jobs, all of one topic, in log order.</param>

@@ -2,7 +2,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
-namespace Wiber.Node.Broker.Jobs.Rows;
+namespace Wiber.Node.Broker.Jobs.Runs;
 
 // What a parent has started. A topic forgets an id with its message, but a parent can run again after that.
 internal sealed partial class RunTable

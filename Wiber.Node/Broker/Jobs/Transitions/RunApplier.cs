@@ -1,9 +1,9 @@
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs.Rows;
-using Wiber.Node.Broker.Jobs.Transitions;
+using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.Model;
 
-namespace Wiber.Node.Broker.Jobs.Runs;
+namespace Wiber.Node.Broker.Jobs.Transitions;
 
 /// <summary>
 /// Applies what an entry does to runs. A member's outcome is read from its queue after each change of its job, so no transition

@@ -1,4 +1,4 @@
-namespace Wiber.Node.Broker.Jobs.Rows;
+namespace Wiber.Node.Broker.Jobs.Runs;
 
 /// <summary>
 /// The lists of the <see cref="RunTable"/>, each with the scope, order and tie of its keys. Those up to <see cref="Stale"/> have

@@ -1,10 +1,11 @@
 using System.Runtime.InteropServices;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs.Rows;
+using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
-namespace Wiber.Node.Broker.Jobs.Runs;
+namespace Wiber.Node.Broker.Jobs;
 
 /// <summary>
 /// Decides which jobs of a batch with a <see cref="RunLink"/> are new, and whether their run has space. It changes nothing.

@@ -1,8 +1,9 @@
 using System.Text;
+using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
 
-namespace Wiber.Node.Broker.Jobs.Rows;
+namespace Wiber.Node.Broker.Jobs.Runs;
 
 /// <summary>
 /// The runs and their members, with their counts and indexes in step. All are in the <see cref="JobRowTable"/>; memory holds only
