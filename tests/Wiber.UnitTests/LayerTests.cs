@@ -14,7 +14,7 @@ public sealed partial class LayerTests
     private const string Root = "Wiber.Node.";
 
     /// <summary>The folders that form one layer with Broker/Jobs/.</summary>
-    private const string JobInternals = @"\.(Transitions|Runs|Legacy)";
+    private const string JobInternals = @"\.(Transitions|Legacy)";
 
     private static readonly Assembly Node = typeof(RaftCore).Assembly;
     private static readonly Lazy<Types> NodeTypes = new(() => Types.InAssembly(Node));
@@ -39,7 +39,7 @@ public sealed partial class LayerTests
         "", "Model", "Indexes",
         "StateStore", "StateStore.Checksums", "StateStore.Tries", "StateStore.Legacy", "StateStore.Sqlite",
         "Commands",
-        "Jobs.Rows.Legacy", "Jobs.Rows", "Groups.State", "Topics",
+        "Jobs.Rows.Legacy", "Jobs.Rows", "Jobs.Runs", "Groups.State", "Topics",
         "Reading", "Jobs", "Groups", "Schedules", "Owners", "Transactions", "Archiving", "Retention", "Retention.Legacy",
         "StateMachine",
     ];
@@ -90,6 +90,24 @@ public sealed partial class LayerTests
         Assert.Empty(violations);
     }
 
+    /// <summary>Groups store a queue's state, and the digest covers it. All other code uses the types at the top of Broker/Jobs/.</summary>
+    [Theory]
+    [InlineData(@"Broker\.Jobs\.(Transitions|Legacy)\.", @"Broker\.Jobs\.")]
+    [InlineData(@"Broker\.Jobs\.(Rows|Runs)\.(?!JobQueue$)", @"Broker\.(Jobs|Groups\.State)\.")]
+    [InlineData(@"Broker\.Jobs\.Rows\.JobQueue$", @"Broker\.(Jobs\.|Groups\.|StateMachine\.GroupHash)")]
+    [InlineData(@"Broker\.Jobs\.JobEngine$", @"Broker\.(Jobs|Groups|StateMachine)\.")]
+    [InlineData(@"Broker\.Jobs\.Legacy\.(?!LegacyJobs$)", @"Broker\.Jobs\.Legacy\.")]
+    public void Only_the_jobs_module_names_its_internals(string internals, string users)
+    {
+        string[] names =
+            [.. Node.GetTypes().Where(type => !type.IsNested && Regex.IsMatch(type.FullName!, internals)).Select(type => type.FullName!)];
+
+        IEnumerable<string> found = NodeTypes.Value.That().HaveDependencyOnAny(names).GetTypes().Select(type => type.FullName!);
+
+        Assert.NotEmpty(names);
+        Assert.Empty(found.Where(name => !Regex.IsMatch(name, users)).Order().ToArray());
+    }
+
     [Fact]
     public void Kafka_messages_depend_on_no_other_layer()
     {
@@ -106,8 +124,8 @@ public sealed partial class LayerTests
     [InlineData("Compatibility", "NodeWebServer")]
     [InlineData(
         "Legacy",
-        "DelaySchedule DelayedDeliveryJob DeliveryRound FailingJobs GroupEdit GroupHash GroupsEndpoint JobLedgers JobQueue JobsEndpoint "
-            + "MessageBroker NodeWebServer RetentionParts SqliteIdReader SqliteIdWriter SteeringApplier")]
+        "DelaySchedule DelayedDeliveryJob DeliveryRound GroupEdit GroupsEndpoint JobEngine JobQueue JobsEndpoint "
+            + "MessageBroker NodeWebServer QueueApplier RetentionParts SqliteIdReader SqliteIdWriter SteeringApplier")]
     public void Only_the_listed_types_use_code_that_is_kept_for_compatibility(string folder, string users)
     {
         bool IsInFolder(Type type) => (type.Namespace ?? string.Empty).Split('.').Contains(folder);

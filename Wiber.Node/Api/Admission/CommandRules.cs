@@ -151,7 +151,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
 
         return target is null ? new(caller, delete.Info.Right, topic)
             : caller.May(ClientAction.ManageTopic, target) ? new(caller, ClientAction.ManageTopic, target)
-            : caller.May(ClientAction.Publish, target) && broker.Groups.ListDeclared().Any(MayCancel) ? new(caller, ClientAction.Publish, target)
+            : caller.May(ClientAction.Publish, target) && broker.Jobs.ListDeclared().Any(MayCancel) ? new(caller, ClientAction.Publish, target)
             : new(caller, delete.Info.Right, topic);
     }
 

@@ -26,7 +26,7 @@ internal sealed class DeadRunScan(MessageBroker broker)
                 _next = (_next + 1) % all.Length;
                 StoredSchedule schedule = all[_next];
                 _found.Remove(schedule.Name);
-                if (broker.Groups.ReadRuns(runs => Find(runs, schedule)) is { } run)
+                if (broker.Jobs.ReadRuns(runs => Find(runs, schedule)) is { } run)
                 {
                     _found.Add(schedule.Name, run);
                 }
@@ -39,9 +39,9 @@ internal sealed class DeadRunScan(MessageBroker broker)
 
     private static DeadRun? Find(RunFinder runs, StoredSchedule schedule) => (
         from run in schedule.RecentRuns.Select(runs.FindScheduled).OfType<StoredRun>()
-        from part in runs.Table.ListPrefixed(run).Prepend(run)
+        from part in runs.ListPrefixed(run).Prepend(run)
         where part.Counts.Dead > 0
-        from member in runs.Table.ListMembers(part, RunOutcome.Dead).Take(1)
+        from member in runs.ListMembers(part, RunOutcome.Dead).Take(1)
         let job = runs.FindJob(member)
         where job?.Status == JobStatus.Dead
         select new DeadRun(schedule, run.Id, member.Queue, job.GetValueOrDefault())).FirstOrDefault();

@@ -6,6 +6,7 @@ using Wiber.Node.Background.Consumers;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Background.Retention;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Cluster;
@@ -17,7 +18,7 @@ internal sealed class WorkProblemReader(
 {
     public WorkProblem[] List(int perKindMax)
     {
-        QueueFailures[] queues = Array.FindAll(broker.Groups.ListFailing(), each => MaySee(each.Queue));
+        QueueFailures[] queues = Array.FindAll(broker.Jobs.ListFailing(), each => MaySee(each.Queue));
         Dictionary<string, FailedJobs> dead = queues.Where(each => each.Dead.Count > 0).ToDictionary(each => each.Queue, each => each.Dead);
         IEnumerable<WorkProblem>[] kinds =
         [
@@ -31,7 +32,7 @@ internal sealed class WorkProblemReader(
                 Run = caller.May(ClientAction.ReadTopic, topic) ? run.Id : null,
             },
             queues.Where(each => each.Failing.Count > 0).Select(each => Describe(WorkProblem.FailingJobs, each.Queue, each.Failing)),
-            from queue in broker.Groups.ListOldLetters()
+            from queue in broker.Jobs.ListOldLetters()
             from letters in queue.Letters
             where letters.UnclearCount > 0 && MaySee(queue.Queue)
             let topic = broker.FindTopicName(letters.End.Partition.Topic)

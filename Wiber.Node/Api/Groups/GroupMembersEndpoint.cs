@@ -205,7 +205,7 @@ internal sealed class GroupMembersEndpoint(
         MemberAssignment found = broker.Groups.FindAssignment(group, member)
 
             // A worker joins again after unknown_member, which would create the queue without its policy.
-            ?? throw new ProblemException(broker.Groups.IsQueueDeleted(group, after: joinedAt)
+            ?? throw new ProblemException(broker.Jobs.IsQueueDeleted(group, after: joinedAt)
                 ? new Problem(StatusCodes.Status409Conflict, ProblemCode.QueueDeleted, GroupErrors.DescribeDeletion(group))
                 : GroupProblems.Of(GroupStatus.UnknownMember, group, member));
         GroupPath.RequireTopics(request, found.Member.Topics);

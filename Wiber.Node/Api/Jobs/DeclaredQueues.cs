@@ -14,7 +14,7 @@ namespace Wiber.Node.Api.Jobs;
 internal static class DeclaredQueues
 {
     /// <summary>Null unless the group is a declared queue.</summary>
-    public static QueueDescription? Describe(MessageBroker broker, string queue) => broker.Groups.FindPolicy(queue) is not { } policy
+    public static QueueDescription? Describe(MessageBroker broker, string queue) => broker.Jobs.FindPolicy(queue) is not { } policy
         ? null
         : new QueueDescription
         {
@@ -29,7 +29,7 @@ internal static class DeclaredQueues
                 TimeLimitMs = policy.TimeLimitMs,
                 RetentionMs = broker.FindConfig(policy.Topic)?.RetentionMs ?? 0,
                 KeepOutput = policy.KeepsOutput,
-                MaxRunning = broker.Groups.FindMaxRunning(queue) is > 0 and int limit ? limit : null,
+                MaxRunning = broker.Jobs.FindMaxRunning(queue) is > 0 and int limit ? limit : null,
             },
         };
 
@@ -43,8 +43,8 @@ internal static class DeclaredQueues
     public static ProblemException Unknown(MessageBroker broker, Caller caller, string queue)
     {
         string? nearest = Spelling.FindNearest(
-            queue, broker.Groups.ListDeclared().Select(each => each.Queue).Where(name => caller.May(ClientAction.DescribeGroup, name)));
-        string detail = broker.Groups.TryFindJobs(queue, _ => true, out _)
+            queue, broker.Jobs.ListDeclared().Select(each => each.Queue).Where(name => caller.May(ClientAction.DescribeGroup, name)));
+        string detail = broker.Jobs.TryFindJobs(queue, _ => true, out _)
             ? $"queue \"{queue}\" has no policy; {Remedies.SetPolicy}"
             : nearest is null ? $"queue \"{queue}\" does not exist; {Remedies.DeclareQueue}"
             : $"queue \"{queue}\" does not exist; did you mean \"{nearest}\"?";

@@ -48,7 +48,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
     private bool CanRead => _readBytes + _attempts.ReadBytes < 2 * ReadBytesMax;
 
     /// <exception cref="ProblemException">There is no such queue.</exception>
-    public T Read<T>(Func<JobFinder, T> find) => broker.Groups.TryFindJobs(queue, find, out T result)
+    public T Read<T>(Func<JobFinder, T> find) => broker.Jobs.TryFindJobs(queue, find, out T result)
         ? result
         : throw new ProblemException(
             GroupProblems.Of(broker.Groups.HasGroup(queue) ? GroupStatus.NotQueue : GroupStatus.UnknownGroup, queue));

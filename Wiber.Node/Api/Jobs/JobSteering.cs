@@ -40,7 +40,7 @@ internal sealed class JobSteering(MessageBroker broker, LogProposer proposer, De
         });
 
         // Another request may have retried a job meanwhile, so only a job that is still in the same dead state gets a copy.
-        bool IsUnchanged(FoundJob job) => broker.Groups.TryFindJobs(queue, found => found.Find(job.Id), out FoundJob now) && now == job;
+        bool IsUnchanged(FoundJob job) => broker.Jobs.TryFindJobs(queue, found => found.Find(job.Id), out FoundJob now) && now == job;
         await sender.SendBackAsync(
             request,
             queue,
@@ -62,7 +62,7 @@ internal sealed class JobSteering(MessageBroker broker, LogProposer proposer, De
     /// <summary>A reset of a queue cancels or retries its jobs.</summary>
     public void LogReset(HttpRequest request, string group, string topic)
     {
-        if (broker.Groups.TryFindJobs(group, _ => true, out _))
+        if (broker.Jobs.TryFindJobs(group, _ => true, out _))
         {
             logger.LogInformation("JOBS -> {By} reset queue {Queue} in topic {Topic}", NameOf(request), group, topic);
         }

@@ -101,7 +101,7 @@ internal sealed class LeaseRunner(
 
     private QueueOutlook Foresee()
     {
-        QueueOutlook outlook = broker.Groups.Foresee(_poll, clocks.Timestamp, out GroupStatus problem) ?? throw Reject(problem);
+        QueueOutlook outlook = broker.Jobs.Foresee(_poll, clocks.Timestamp, out GroupStatus problem) ?? throw Reject(problem);
         GroupPath.RequireTopics(context.Request, outlook.Member.Topics);
         return outlook;
     }

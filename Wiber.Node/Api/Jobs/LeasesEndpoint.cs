@@ -38,7 +38,7 @@ internal sealed class LeasesEndpoint(
         int waitMs = (int)(Query.Number(context.Request, "waitMs", 0, ApiLimits.WaitMsMax) ?? 0);
         LeaseRequest wanted = await SmallBody.ReadAsync(
             context.Request, GroupsJsonContext.Default.LeaseRequest, GroupProblems.Invalid, SmallBody.LargeBytesMax);
-        var request = new JobRequest(group, member, wanted, broker.Groups.FindPolicy(group));
+        var request = new JobRequest(group, member, wanted, broker.Jobs.FindPolicy(group));
         leadership.Require(context.Request);
         if (wanted.Max > 0)
         {

@@ -42,12 +42,12 @@ internal sealed class QueuesEndpoint(
         return ChangeAsync(context, async (caller, queue, wanted) =>
         {
             int? limit = wanted.MaxRunning ?? (replaces ? 0 : null);
-            if (broker.Groups.FindPolicy(queue) is { } known)
+            if (broker.Jobs.FindPolicy(queue) is { } known)
             {
                 StoredPolicy basis = replaces ? StoredPolicy.CreateDefault(known.Topic) : known;
                 bool differs = DeclaredQueues.Merge(basis, wanted) != known
                     || (wanted.RetentionMs is { } ms && ms != broker.FindConfig(known.Topic)?.RetentionMs)
-                    || (limit is not null && limit != broker.Groups.FindMaxRunning(queue));
+                    || (limit is not null && limit != broker.Jobs.FindMaxRunning(queue));
                 if (differs && replaces)
                 {
                     await DeclareAsync(caller, queue, wanted with { MaxRunning = limit }, runsExisting: false, basis);
@@ -65,7 +65,7 @@ internal sealed class QueuesEndpoint(
     }
 
     public Task HandleAlterAsync(HttpContext context) => ChangeAsync(context, (caller, queue, wanted) =>
-        broker.Groups.TryFindJobs(queue, _ => true, out _)
+        broker.Jobs.TryFindJobs(queue, _ => true, out _)
             ? DeclareAsync(caller, queue, wanted, runsExisting: false)
             : throw DeclaredQueues.Unknown(broker, caller, queue));
 
@@ -76,7 +76,7 @@ internal sealed class QueuesEndpoint(
     {
         (Caller caller, string name) = (Caller.Of(context.Request), GroupPath.Group(context));
         await leadership.RequireAsync(context.Request);
-        if (broker.Groups.FindPolicy(name) is null)
+        if (broker.Jobs.FindPolicy(name) is null)
         {
             // A new leader may not have applied the declaration yet.
             await gate.ConfirmAsync(context.RequestAborted);

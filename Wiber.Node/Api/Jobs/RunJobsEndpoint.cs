@@ -9,7 +9,6 @@ using Wiber.Node.Api.Reading;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 
@@ -110,7 +109,7 @@ internal sealed class RunJobsEndpoint(
     private IEnumerable<(Cursor At, RunMember Member, JobStatus? Status)> List(
         RunReader reader, StoredRun run, JobStatus? status, Cursor first)
     {
-        StoredRun[] parts = broker.Groups.ReadRuns(runs => reader.ListParts(runs, run));
+        StoredRun[] parts = broker.Jobs.ReadRuns(runs => reader.ListParts(runs, run));
         RunOutcome? wanted = status is null ? null : RunFinder.OutcomeOf(status, RunOutcome.Cancelled);
         return
             from outcome in Enum.GetValues<RunOutcome>()
@@ -128,11 +127,11 @@ internal sealed class RunJobsEndpoint(
         (RunMember Member, JobStatus? Status)[] chunk;
         do
         {
-            chunk = broker.Groups.ReadRuns(runs => runs.Table.ListMembers(run, next.Outcome, next.Owner, next.Position)
+            chunk = broker.Jobs.ReadRuns(runs => runs.ListMembers(run, next.Outcome, next.Owner, next.Position)
                 .Take(JobReader.ReadCount).Select(member => (member, runs.FindJob(member)?.Status)).ToArray());
             foreach ((RunMember member, JobStatus? status) in chunk)
             {
-                Cursor at = next with { Owner = member.Owner, Position = JobRows.Pack(member.Job) };
+                Cursor at = next with { Owner = member.Owner, Position = RunFinder.PositionOf(member) };
                 next = at with { Position = at.Position + 1 };
                 yield return (at, member, status);
             }

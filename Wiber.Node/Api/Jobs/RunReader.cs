@@ -28,13 +28,13 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
         name = RemoveLease(name, out _);
         if (name.Split('/', 2) is [var queue, var id] && FindJob(queue, id) is var (job, _))
         {
-            return broker.Groups.ReadRuns(
-                runs => runs.FindMember(queue, job) is { IsFirst: true } first ? runs.Table.ListRunsOf(first).First() : null);
+            return broker.Jobs.ReadRuns(
+                runs => runs.FindMember(queue, job) is { IsFirst: true } first ? runs.ListRunsOf(first).First() : null);
         }
 
-        return broker.Groups.ReadRuns(runs => (broker.Schedules.Find(name)?.RecentRuns is [var latest, ..]
+        return broker.Jobs.ReadRuns(runs => (broker.Schedules.Find(name)?.RecentRuns is [var latest, ..]
             ? [runs.FindScheduled(latest)]
-            : runs.Table.Find(name).Cast<StoredRun?>()).FirstOrDefault(run => run is not null && MayRead(run)));
+            : runs.Find(name).Cast<StoredRun?>()).FirstOrDefault(run => run is not null && MayRead(run)));
     }
 
     /// <summary>
@@ -50,7 +50,7 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
         }
 
         caller.Require(ClientAction.Consume, queue);
-        string topic = broker.Groups.FindPolicy(queue)?.Topic ?? throw Unknown(
+        string topic = broker.Jobs.FindPolicy(queue)?.Topic ?? throw Unknown(
             $"the parent must be a job of a declared queue: {DeclaredQueues.Unknown(broker, caller, queue).Problem.Detail}");
         caller.Require(ClientAction.ReadTopic, topic);
 
@@ -68,7 +68,7 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
     {
         lease = 0;
         return name.Split('/', 2) is [var first, var id] && first.LastIndexOf(':') is > 0 and var colon
-            && broker.Groups.FindPolicy(first) is null
+            && broker.Jobs.FindPolicy(first) is null
             && ulong.TryParse(first.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out lease)
                 ? ParentJob.NameOf(first[..colon], id)
                 : name;
@@ -76,40 +76,40 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
 
     /// <summary>The run of a schedule's message, or null.</summary>
     public RunSummary? Describe(RecentRun recent) =>
-        broker.Groups.ReadRuns(runs => runs.FindScheduled(recent) is { } run ? Describe(runs, run) : null);
+        broker.Jobs.ReadRuns(runs => runs.FindScheduled(recent) is { } run ? Describe(runs, run) : null);
 
     public RunSummary? Describe(StoredRun run) =>
-        broker.Groups.ReadRuns(runs => runs.Table.Find(run.Root, run.Number) is { } current ? Describe(runs, current) : null);
+        broker.Jobs.ReadRuns(runs => runs.Refresh(run) is { } current ? Describe(runs, current) : null);
 
     /// <summary>Read it after the job's state: a job that has ended has started all its children.</summary>
-    public (string? Parent, RunSummary? Run) DescribeMember(string queue, JobId job) => !broker.Groups.HasRuns
+    public (string? Parent, RunSummary? Run) DescribeMember(string queue, JobId job) => !broker.Jobs.HasRuns
         ? default
-        : broker.Groups.ReadRuns(runs => runs.FindMember(queue, job) is { } member
-            ? (runs.Table.FindParent(member)?.Id, member.IsFirst ? Describe(runs, runs.Table.ListRunsOf(member).First()) : null)
+        : broker.Jobs.ReadRuns(runs => runs.FindMember(queue, job) is { } member
+            ? (runs.FindParent(member)?.Id, member.IsFirst ? Describe(runs, runs.ListRunsOf(member).First()) : null)
             : default((string?, RunSummary?)));
 
     /// <summary>For each job, the run that it waited for as it was when the wait ended; null if none waited.</summary>
     public RunSummary?[]? DescribeAwaited(string queue, IEnumerable<JobId> jobs)
     {
         RunSummary? Describe(RunFinder runs, JobId job) =>
-            runs.FindMember(queue, job) is { Awaited: { } counts } member && runs.Table.FindParent(member) is { } run
+            runs.FindMember(queue, job) is { Awaited: { } counts } member && runs.FindParent(member) is { } run
                 ? Summarize(run, [run with { Counts = counts }])
                 : null;
 
         RunSummary?[] found =
-            broker.Groups.HasRuns ? broker.Groups.ReadRuns(runs => jobs.Select(job => Describe(runs, job)).ToArray()) : [];
+            broker.Jobs.HasRuns ? broker.Jobs.ReadRuns(runs => jobs.Select(job => Describe(runs, job)).ToArray()) : [];
         return Array.Exists(found, run => run is not null) ? found : null;
     }
 
     /// <summary>Whether a job belongs to a run at any depth.</summary>
-    public bool Contains(string run, string queue, JobId job) => broker.Groups.ReadRuns(
-        runs => runs.FindMember(queue, job) is { } member && runs.Table.ListRunsOf(member).Any(each => each.Id == run));
+    public bool Contains(string run, string queue, JobId job) => broker.Jobs.ReadRuns(
+        runs => runs.FindMember(queue, job) is { } member && runs.ListRunsOf(member).Any(each => each.Id == run));
 
     /// <summary>
     /// A run, and its jobs with an id prefix in the queues that the caller may read, so that no other team can add one.
     /// </summary>
     public StoredRun[] ListParts(RunFinder runs, StoredRun run) =>
-        [run, .. runs.Table.ListPrefixed(run).Where(part => MayRead(part.Queue, part.First))];
+        [run, .. runs.ListPrefixed(run).Where(part => MayRead(part.Queue, part.First))];
 
     /// <summary>After its topic is deleted, a job has the rights of the topic that its queue would create.</summary>
     public bool MayRead(string queue, JobId job) => caller.May(ClientAction.DescribeGroup, queue)
@@ -140,7 +140,7 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
     /// </summary>
     public (JobId Job, string Id)? FindJob(string queue, string id)
     {
-        if (broker.Groups.FindPolicy(queue)?.Topic is not { } topic || !caller.May(ClientAction.ReadTopic, topic)
+        if (broker.Jobs.FindPolicy(queue)?.Topic is not { } topic || !caller.May(ClientAction.ReadTopic, topic)
             || !caller.May(ClientAction.DescribeGroup, queue))
         {
             return null;
@@ -160,7 +160,7 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
         }
 
         var position = new JobId(new TopicPartition(result.Next.TopicNumber!.Value, stored.Partition), stored.Offset);
-        return broker.Groups.TryFindJobs(queue, jobs => jobs.Find(position), out FoundJob job)
+        return broker.Jobs.TryFindJobs(queue, jobs => jobs.Find(position), out FoundJob job)
             ? (job.Id, SentBackMark.FindProducerId(stored.Open(), topic) is { Length: <= MessageId.BytesMax } own ? own : id)
             : null;
     }

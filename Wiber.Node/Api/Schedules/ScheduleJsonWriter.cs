@@ -144,7 +144,7 @@ internal sealed class ScheduleJsonWriter(
         foreach (RecentRun recent in schedule.RecentRuns)
         {
             (string id, long timestampUs, JobId job) = recent;
-            (string? queue, JobStatus status) = broker.Groups.ListStates(job)
+            (string? queue, JobStatus status) = broker.Jobs.ListStates(job)
                 .Where(each => caller.May(ClientAction.DescribeGroup, each.Queue))
                 .OrderBy(each => Array.IndexOf(WorstFirst, each.Status)).ThenBy(each => each.Queue, StringComparer.Ordinal)
                 .FirstOrDefault();
@@ -192,10 +192,10 @@ internal sealed class ScheduleJsonWriter(
     };
 
     private string DescribeUnfinished(StoredSchedule schedule) =>
-        broker.Groups.ListUnfinishedRuns(schedule) is [var id, ..] && schedule.RecentRuns is [var last, ..] && id != last.Id
+        broker.Jobs.ListUnfinishedRuns(schedule) is [var id, ..] && schedule.RecentRuns is [var last, ..] && id != last.Id
             ? $"its run {id}"
             : "its last run";
 
-    private string? FindPausedQueue(StoredSchedule schedule) => broker.Groups.ListAwaitedQueues(schedule)
+    private string? FindPausedQueue(StoredSchedule schedule) => broker.Jobs.ListAwaitedQueues(schedule)
         .FirstOrDefault(queue => broker.Groups.IsPaused(queue) && caller.May(ClientAction.DescribeGroup, queue));
 }

@@ -120,7 +120,7 @@ internal sealed class SchedulesEndpoint(
         IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result, context.Request);
         ScheduleProblems.RequireDone(schedule.Name, outcomes[0]);
         string? overlaps = broker.Schedules.Find(schedule.Name) is { Definition.SkipsIfUnfinished: true } current
-            ? Array.Find(broker.Groups.ListUnfinishedRuns(current), id => id.Length > 0 && id != $"{schedule.Name}@{runId}")
+            ? Array.Find(broker.Jobs.ListUnfinishedRuns(current), id => id.Length > 0 && id != $"{schedule.Name}@{runId}")
             : null;
         await PublishAnswer.WriteAsync(
             context.Response, broker, outcomes, [new MessagePart(0, 0)], AnswerShape.Single, overlaps: overlaps);

@@ -12,7 +12,7 @@ internal static class QueueTopicRules
     /// <summary>The reason to reject a command, or null.</summary>
     public static Problem? Check(MessageBroker broker, Caller caller, BrokerCommand command) =>
         command is not TopicConfigCommand change ? null : (
-        from each in broker.Groups.ListDeclared()
+        from each in broker.Jobs.ListDeclared()
         let topics = new QueueTopics(each.Topic)
         where topics.Contains(change.Name)
         let problem = topics.FindProblem(change.Name, change.Config)

@@ -119,7 +119,7 @@ internal sealed class TopicChanges(
 
         // A delivery in flight names its topic only by name, and must not reach a recreated one.
         using IDisposable held = await delays.HoldAsync(stopping);
-        string[] losses = QueueLoss.Describe(broker.Groups.ListDeclared(), topic);
+        string[] losses = QueueLoss.Describe(broker.Jobs.ListDeclared(), topic);
         ApplyOutcome outcome = await proposer.ProposeAsync(new DeleteTopic(topic), caller);
         if (outcome.Status != ApplyStatus.TopicDeleted)
         {
@@ -153,7 +153,7 @@ internal sealed class TopicChanges(
     public async Task TrimAsync(Caller caller, string topic, PartitionBeginning[] beginnings)
     {
         await proposer.ProposeAsync(new TrimPartitions(beginnings), caller);
-        LogLosses("deleted messages of topic", topic, QueueLoss.Describe(broker.Groups.ListDeclared(), topic, isDeleted: false));
+        LogLosses("deleted messages of topic", topic, QueueLoss.Describe(broker.Jobs.ListDeclared(), topic, isDeleted: false));
     }
 
     /// <summary>Deletes a message.</summary>

@@ -42,7 +42,7 @@ internal sealed class ConsumerWatch(ConsumerGroups groups, Func<IEnumerable<Stor
         Absence[] absences =
         [
             .. running.Where(group => group.MemberCount == 0 && HasJobs(group.Name))
-                .Select(group => new Absence(group.Name, groups.FindLastLeave(group.Name))),
+                .Select(group => new Absence(group.Name, groups.Jobs.FindLastLeave(group.Name))),
         ];
         _absentSinceMs = absences.ToDictionary(each => each, each => _absentSinceMs.GetValueOrDefault(each, nowMs));
         HashSet<string>? awaited = null;
@@ -56,7 +56,7 @@ internal sealed class ConsumerWatch(ConsumerGroups groups, Func<IEnumerable<Stor
         bool IsOverdue(Absence absence) => nowMs - _absentSinceMs[absence] is var ms
             && (ms >= absence.AllowedMs
                 || (ms >= ScheduledGraceMs
-                    && (awaited ??= [.. listSchedules().SelectMany(groups.ListAwaitedQueues)]).Contains(absence.Queue)));
+                    && (awaited ??= [.. listSchedules().SelectMany(groups.Jobs.ListAwaitedQueues)]).Contains(absence.Queue)));
     }
 
     /// <summary>Jobs that wait for a time or for a transaction need no worker yet.</summary>

@@ -65,7 +65,7 @@ internal sealed class DelayedDeliveryJob(
         bool isReady;
         try
         {
-            _delayedJobs = status().Role == Role.Leader && broker.Supports(ClusterFeature.JobRows) ? broker.Groups.ListNextDelays() : [];
+            _delayedJobs = status().Role == Role.Leader && broker.Supports(ClusterFeature.JobRows) ? broker.Jobs.ListNextDelays() : [];
 
             // Checked first, so that the schedule includes every entry that the check waits for.
             isReady = status().Role == Role.Leader
@@ -143,7 +143,7 @@ internal sealed class DelayedDeliveryJob(
         {
             yield return ProposalBatch.Of(
                 _delayedJobs.TakeWhile(each => each.DueUs <= nowUs).Select(each => new MaintainQueue(each.Queue) { CalendarUs = nowUs }));
-            _delayedJobs = broker.Groups.ListNextDelays();
+            _delayedJobs = broker.Jobs.ListNextDelays();
         }
     }
 

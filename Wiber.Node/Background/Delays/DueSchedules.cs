@@ -90,7 +90,7 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<S
         }
 
         long nextUs = calendar.FindUnpublished(schedule, dueUs);
-        return definition.SkipsIfUnfinished && broker.Groups.ListUnfinishedRuns(schedule).Length > 0
+        return definition.SkipsIfUnfinished && broker.Jobs.ListUnfinishedRuns(schedule).Length > 0
             ? Proposal.Of(EntryKind.Command, new SkipOccurrence(schedule.Name, schedule.Version, nextUs).Encode())
             : ScheduledRun.Encode(schedule, config, dueUs, nextUs);
     }

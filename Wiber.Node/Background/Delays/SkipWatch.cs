@@ -35,7 +35,7 @@ internal sealed class SkipWatch(MessageBroker broker) : IBackgroundTask
             Streak streak = _streaks.GetValueOrDefault(schedule.Name)
                 ?? new(schedule.SkippedCount - (HasJustSkipped(schedule) ? 1 : 0), nowMs);
             long skips = schedule.SkippedCount - streak.SkippedBefore;
-            string? run = skips > 0 ? broker.Groups.ListUnfinishedRuns(schedule).FirstOrDefault() : null;
+            string? run = skips > 0 ? broker.Jobs.ListUnfinishedRuns(schedule).FirstOrDefault() : null;
             bool continues = run is not null && run == (streak.Run ?? run);
             streaks[schedule.Name] = continues ? streak with { Run = run } : new(schedule.SkippedCount, nowMs);
             if (continues && nowMs - streak.SinceMs > (skips >= SkipsMin ? SkippingMsMin : SingleSkipMs))

@@ -113,10 +113,10 @@ internal sealed class FailingWorkers(ConsumerGroups groups, Func<bool> isLeader)
     private Streak? Find(string queue, LogIndex joinedAt) => _queues.GetValueOrDefault(queue)?.GetValueOrDefault(joinedAt);
 
     private GroupMember? FindMember(string queue, string name) =>
-        groups.TryFindJobs(queue, jobs => jobs.FindMember(name), out GroupMember? member) ? member : null;
+        groups.Jobs.TryFindJobs(queue, jobs => jobs.FindMember(name), out GroupMember? member) ? member : null;
 
     /// <summary>Whether a member that could run all jobs of the given one has a streak, or none, that meets a condition.</summary>
-    private bool HasPeer(string queue, string name, Func<Streak?, bool> condition) => groups.TryFindJobs(
+    private bool HasPeer(string queue, string name, Func<Streak?, bool> condition) => groups.Jobs.TryFindJobs(
         queue,
         jobs => jobs.FindMember(name) is { } member
             && jobs.Members.Any(peer => peer.Name != name && condition(Find(queue, peer.JoinedAt)) && member.Topics.All(peer.Topics.Contains)),

@@ -72,7 +72,7 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
         string[] read = group is null
             ? []
             : [.. group.Partitions.Select(each => each.Topic).Union(group.Members.SelectMany(each => each.Member.Topics))];
-        StoredPolicy? known = broker.Groups.FindPolicy(queue);
+        StoredPolicy? known = broker.Jobs.FindPolicy(queue);
         if (known is null && read.Length > 1)
         {
             yield return new QueueStep.Reject(
@@ -97,7 +97,7 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
 
         // The limit is last, because it would create the queue of a rejected declaration.
         if (TopicFailure is null && Status == GroupStatus.Steered && MaxRunning is { } count
-            && count != broker.Groups.FindMaxRunning(queue))
+            && count != broker.Jobs.FindMaxRunning(queue))
         {
             var limit = new QueueStep.Propose(new LimitQueue(queue, count));
             yield return limit;
@@ -146,7 +146,7 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
             : null;
 
         // A limit that an operator puts on the dead letters of a declared queue is deliberate.
-        bool isDeclared = broker.Groups.ListDeclared().Any(each => each.Topic == topics.Jobs);
+        bool isDeclared = broker.Jobs.ListDeclared().Any(each => each.Topic == topics.Jobs);
         TopicConfig KeepLetters(TopicConfig config) =>
             isDeclared ? config : config with { RetentionMs = 0, RetentionBytes = 0, RetentionMessages = 0, DeletesFinished = false };
 

@@ -20,11 +20,11 @@ internal sealed class QueueUpkeepJob(RetentionParts parts) : IBackgroundTask
     {
         MessageBroker broker = parts.Broker;
         foreach ((string queue, int[] topics)
-            in parts.IsLeader && broker.Supports(ClusterFeature.JobRows) ? broker.Groups.ListWithRows() : [])
+            in parts.IsLeader && broker.Supports(ClusterFeature.JobRows) ? broker.Jobs.ListWithRows() : [])
         {
-            long retentionMs = broker.Groups.FindPolicy(queue) is { } policy ? broker.FindConfig(policy.Topic)?.RetentionMs ?? 0 : 0;
+            long retentionMs = broker.Jobs.FindPolicy(queue) is { } policy ? broker.FindConfig(policy.Topic)?.RetentionMs ?? 0 : 0;
             var command = new MaintainQueue(queue) { ExpiredUs = Math.Max(1, parts.Ages.FindExpired(Math.Max(AgeMsMin, retentionMs)).Us) };
-            for (int left = EntriesPerQueueMax; left > 0 && topics.All(parts.IsTopicConfirmed) && broker.Groups.HasUpkeep(command); left--)
+            for (int left = EntriesPerQueueMax; left > 0 && topics.All(parts.IsTopicConfirmed) && broker.Jobs.HasUpkeep(command); left--)
             {
                 var batch = ProposalBatch.Of(command);
                 yield return batch;
@@ -36,8 +36,7 @@ internal sealed class QueueUpkeepJob(RetentionParts parts) : IBackgroundTask
         }
 
         var runs = new MaintainRuns(Math.Max(0, parts.Ages.FindExpired(AgeMsMin).Us));
-        for (int left = EntriesPerQueueMax; left > 0 && parts.IsLeader
-            && broker.Groups.ReadRuns(each => each.Table.HasUpkeep(runs.NowUs)); left--)
+        for (int left = EntriesPerQueueMax; left > 0 && parts.IsLeader && broker.Jobs.HasUpkeep(runs); left--)
         {
             var batch = ProposalBatch.Of(runs);
             yield return batch;

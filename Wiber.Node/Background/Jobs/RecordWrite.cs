@@ -37,7 +37,7 @@ internal sealed class RecordWrite(MessageBroker broker, ExchangeJobs command, IR
     public IEnumerable<QueueStep> Run()
     {
         bool IsHeld(JobId id) =>
-            broker.Groups.TryFindJobs(command.Group, jobs => jobs.Find(id), out FoundJob found)
+            broker.Jobs.TryFindJobs(command.Group, jobs => jobs.Find(id), out FoundJob found)
                 && found.State?.Holder == command.Member;
 
         HashSet<JobId> done = broker.Supports(ClusterFeature.JobRows)

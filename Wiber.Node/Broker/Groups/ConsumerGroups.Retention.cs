@@ -1,6 +1,5 @@
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Transitions;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
@@ -41,6 +40,21 @@ internal sealed partial class ConsumerGroups
     public Dictionary<int, long[]> FindFinished(IReadOnlyList<TopicState> topics) => ReadByTopic<long[]>(
         topics, (topic, readers) => [.. topic.Partitions.Select(each => FindFinished(each, readers))]);
 
+    /// <summary>
+    /// Like <see cref="FindFinished(IReadOnlyList{TopicState})"/>, but a queue counts with its scan offset, because the jobs before
+    /// it keep only their own messages. It is 0 unless the topic belongs to a declared queue.
+    /// </summary>
+    public Dictionary<int, long[]> FindScanned(IReadOnlyList<TopicState> topics) => ReadByTopic<long[]>(topics, (topic, readers) =>
+    {
+        bool isOwned = _table.Supports(ClusterFeature.JobRows) && readers.Any(group => group.Queue?.Policy?.Topic == topic.Name);
+        return
+        [
+            .. topic.Partitions.Select(each => !isOwned || CountUnclaimed(each, readers) > 0
+                ? 0
+                : readers.Min(group => group.Queue is null ? OffsetOf(group, each).Offset : OffsetOf(group, each).NextToScan)),
+        ];
+    });
+
     /// <summary>By topic number, why messages are not finished. Only the visible groups are named.</summary>
     public Dictionary<int, TopicHold> FindHolds(IReadOnlyList<TopicState> topics, Func<string, bool> isVisible) => ReadByTopic(
         topics,
@@ -75,14 +89,14 @@ internal sealed partial class ConsumerGroups
     /// <summary>Counts the unfinished messages that a trim is about to remove from one topic, and returns a digest of the changes.</summary>
     public ulong Expire(TopicState topic, (PartitionState Partition, long FirstOffset)[] cuts, LogEntry entry, GroupChanges changes)
     {
-        void ExpireAll(GroupApplier applier)
+        void ExpireAll(GroupStep step)
         {
             IReadOnlyCollection<ConsumerGroup> readers = _table.ReadersOf(topic.Number);
             IEnumerable<ConsumerGroup> counted =
                 readers.Count <= CountedReadersMax ? readers : _table.Active.Union(_table.Queues).Where(readers.Contains);
             foreach (ConsumerGroup group in counted.OrderBy(each => each.Name, StringComparer.Ordinal))
             {
-                Expire(applier.Step, group, topic, cuts);
+                Expire(step, group, topic, cuts);
             }
 
             if (readers.Count > CountedReadersMax)
@@ -110,7 +124,7 @@ internal sealed partial class ConsumerGroups
     {
         var first = new JobId(new TopicPartition(partition.Topic, partition.Partition), partition.Bounds.FirstOffset);
         long committed = OffsetOf(group, partition).Offset;
-        return group.Queue is { Rows.Count: > 0 } queue
+        return group.Queue is { HasRows: true } queue
             ? Math.Min(committed, queue.ListKept(first).Select(job => job.Id.Offset).FirstOrDefault(committed))
             : committed;
     }
@@ -168,9 +182,7 @@ internal sealed partial class ConsumerGroups
             edit ??= step.Edit(group);
             if (group.Queue is not null && hasOffset)
             {
-                JobLedger ledger = JobLedgers.Open(step, edit);
-                ledger.Expire(id, firstOffset);
-                ledger.Complete();
+                JobEngine.OnTrimming(step, edit, id, firstOffset);
             }
             else
             {

@@ -1,12 +1,9 @@
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Rows;
-using Wiber.Node.Broker.Jobs.Transitions;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
-using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups;
@@ -19,15 +16,23 @@ namespace Wiber.Node.Broker.Groups;
 /// when the old one says that it is done. So it never has two owners.
 /// </para>
 /// </summary>
-internal sealed partial class ConsumerGroups
+internal sealed partial class ConsumerGroups : IGroupState
 {
     private const int GroupsPerLock = 256;
 
     private readonly Lock _gate = new();
     private readonly ProgressWaiters<(string Group, string Member)> _waiters = new();
     private readonly ProgressWaiters<string> _queueWaiters = new();
-    private GroupTable _table = new(new JobRowTable(_ => null), JobBounds.Default);
+    private GroupTable _table = new(_ => null, JobBounds.Default);
     private ITopicPartitions _topics = new TopicPartitions(new TopicTable(0), state: null);
+
+    public ConsumerGroups() => (Jobs, JobEngine) = (new JobQueries(this), new JobEngine(this));
+
+    public JobQueries Jobs { get; }
+
+    public JobEngine JobEngine { get; }
+
+    public JobBounds Bounds { get; init; } = JobBounds.Default;
 
     /// <summary>The members of the last <see cref="ReportSilence"/>. It is not a part of the replicated state.</summary>
     public IReadOnlyList<(LogIndex JoinedAt, long SilentMs)> Silence { get; set; } = [];
@@ -55,6 +60,12 @@ internal sealed partial class ConsumerGroups
         }
     }
 
+    Lock IGroupState.Gate => _gate;
+
+    GroupTable IGroupState.Table => _table;
+
+    ITopicPartitions IGroupState.Topics => _topics;
+
     /// <summary>Applies a command.</summary>
     /// <param name="command">The command.</param>
     /// <param name="at">Its entry.</param>
@@ -64,23 +75,23 @@ internal sealed partial class ConsumerGroups
         GroupCommand command, LogIndex at, GroupChanges changes, long timestampUs = 0)
     {
         GroupOutcome? outcome = null;
-        ulong digest = Change(at, changes, applier => outcome = applier.Apply(command), timestampUs);
+        ulong digest = Change(at, changes, step => outcome = new GroupApplier(step).Apply(command), timestampUs);
         return outcome! with { Digest = outcome.DigestWith(digest) };
     }
 
     /// <summary>To be called when a topic was made or got more partitions.</summary>
     /// <returns>A number made from everything that changed.</returns>
     public ulong ApplyTopicChange(string topic, LogIndex at, GroupChanges changes) =>
-        Change(at, changes, applier => applier.ApplyTopicChange(topic));
+        Change(at, changes, step => new GroupApplier(step).ApplyTopicChange(topic));
 
     /// <summary>To be called when a topic is gone: its partitions and offsets are forgotten.</summary>
     /// <returns>A number made from everything that changed.</returns>
     public ulong ApplyTopicDeletion(int topic, LogIndex at, GroupChanges changes) =>
-        Change(at, changes, applier => applier.ApplyTopicDeletion(topic));
+        Change(at, changes, step => new GroupApplier(step).ApplyTopicDeletion(topic));
 
     /// <summary>Sets the offsets of a transaction that commits, and returns a digest of the changes.</summary>
     public ulong CommitStaged(CommitClassicOffsets command, LogIndex at, GroupChanges changes, long timestampUs) =>
-        Change(at, changes, applier => applier.CommitStaged(command), timestampUs);
+        Change(at, changes, step => new GroupApplier(step).CommitStaged(command), timestampUs);
 
     /// <inheritdoc cref="StagedOffsets.FindProblem"/>
     public GroupStatus? FindStagingProblem(CommitClassicOffsets command) => Read(_ => StagedOffsets.FindProblem(_table, command));
@@ -169,38 +180,6 @@ internal sealed partial class ConsumerGroups
         string group, string member, LogIndex joinedAt, long generation, CancellationToken cancellationToken) =>
         _waiters.WaitAsync((group, member), generation, () => FindProgress(group, member, joinedAt), cancellationToken);
 
-    /// <summary>Predicts what a command would lease. Returns null and the reason if the command would be rejected.</summary>
-    public QueueOutlook? Foresee(ExchangeJobs command, Timestamp now, out GroupStatus problem)
-    {
-        lock (_gate)
-        {
-            GroupStatus? ofMember = _table.FindMemberProblem(command.Group, command.Member, command.JoinedAt);
-            problem = ofMember ?? GroupStatus.NotQueue;
-            return ofMember is null
-                ? new GroupReader(_table, _topics).FindQueue(_table.Find(command.Group)!)?.Foresee(command, now)
-                : null;
-        }
-    }
-
-    /// <summary>Looks up the jobs of a queue. Returns false if there is no such queue.</summary>
-    public bool TryFindJobs<T>(string group, Func<JobFinder, T> find, out T result)
-    {
-        lock (_gate)
-        {
-            JobFinder? finder = _table.Find(group) is { Queue: { } queue } found ? new JobFinder(found, queue) : null;
-            result = finder is null ? default! : find(finder);
-            return finder is not null;
-        }
-    }
-
-    /// <inheritdoc cref="SteeringApplier.EndRemoved"/>
-    public void EndRemovedJobs(int topic, JobId? deleted, LogEntry entry, GroupChanges changes) =>
-        Change(entry.Index, changes, applier => applier.Steering.EndRemoved(topic, deleted), entry.Header.TimestampUs);
-
-    /// <inheritdoc cref="SteeringApplier.CancelTopic"/>
-    public void CancelJobs(int topic, LogIndex at, GroupChanges changes) =>
-        Change(at, changes, applier => applier.Steering.CancelTopic(topic));
-
     /// <summary>Completes when an entry after <paramref name="index"/> has changed a queue.</summary>
     /// <exception cref="TooManyWaitersException">Too many callers are waiting.</exception>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
@@ -225,6 +204,15 @@ internal sealed partial class ConsumerGroups
             return _table.Find(group) is not null;
         }
     }
+
+    /// <summary>Whether no other group reads a topic.</summary>
+    public bool IsOnlyReader(string group, int topic) => Read(_ => _table.ReadersOf(topic).All(each => each.Name == group));
+
+    public bool IsPaused(string group) => Read(_ => _table.Find(group)?.IsPaused == true);
+
+    /// <summary>Why a declaration would be rejected, or null. For the applying thread.</summary>
+    public GroupStatus? FindRefusal(DeclareQueue command, LogIndex at) =>
+        Read(_ => new MembershipApplier(new GroupStep(_table, _topics, at, new GroupChanges(), timestampUs: 0)).FindRefusal(command));
 
     /// <summary>Whether Kafka clients are, or last were, the members of a group.</summary>
     public bool IsOfKafka(string group) => Read(_ => _table.Find(group) is { Classic: not null } or { HasKafkaMembers: true });
@@ -311,7 +299,7 @@ internal sealed partial class ConsumerGroups
     /// <summary>Replaces all groups, and the topics they see. Those who wait look again.</summary>
     public void Restore(ITopicPartitions topics, GroupRows rows, Func<JobRowKey, JobRowEntry?>? seekJobRow = null)
     {
-        var table = GroupTable.Restore(rows, new JobRowTable(seekJobRow ?? (_ => null)), Bounds);
+        var table = GroupTable.Restore(rows, seekJobRow ?? (_ => null), Bounds);
         lock (_gate)
         {
             _table = table;
@@ -322,23 +310,41 @@ internal sealed partial class ConsumerGroups
         _waiters.CompleteAll(_ => true);
     }
 
+    /// <summary>Replaces the store and the groups. Readers wait if they could combine the old groups with the new store's rows.</summary>
+    public void ReplaceStore(Action replace)
+    {
+        if (!Jobs.HasRows)
+        {
+            replace();
+            return;
+        }
+
+        lock (_gate)
+        {
+            replace();
+        }
+    }
+
+    ulong IGroupState.Change(LogIndex at, GroupChanges changes, Action<GroupStep> change, long timestampUs) =>
+        Change(at, changes, change, timestampUs);
+
     private ulong Change(
-        LogIndex at, GroupChanges changes, Action<GroupApplier> change, long timestampUs = 0)
+        LogIndex at, GroupChanges changes, Action<GroupStep> change, long timestampUs = 0)
     {
         GroupStep step;
         bool isRunAwaited;
         lock (_gate)
         {
             step = new GroupStep(_table, _topics, at, changes, timestampUs);
-            change(new GroupApplier(step));
-            isRunAwaited = _table.Runs.HasChanges && new RunApplier(step).Complete();
+            change(step);
+            isRunAwaited = JobEngine.CompleteEntry(step);
             _table.EndEdits();
-            changes.JobRowCount = _table.JobRows.ChangeCount;
+            changes.JobRowCount = _table.JobRowChangeCount;
         }
 
         if (isRunAwaited)
         {
-            OnRunAwaited?.Invoke();
+            Jobs.OnRunAwaited?.Invoke();
         }
 
         var digest = default(GroupDigest);

@@ -1,29 +1,19 @@
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Transitions;
 
 namespace Wiber.Node.Broker.Groups;
 
 /// <summary>Applies what an entry does to groups.</summary>
 internal sealed class GroupApplier(GroupStep step)
 {
-    public GroupStep Step => step;
-
-    public SteeringApplier Steering => new(step);
-
     public GroupOutcome Apply(GroupCommand command) => command switch
     {
         JoinGroup join => new MembershipApplier(step).Join(join),
         LeaveGroup leave => new MembershipApplier(step).Leave(leave),
         ReleasePartitions release => new MembershipApplier(step).Release(release),
         PauseGroup pause => new MembershipApplier(step).Pause(pause),
-        ExchangeJobs exchange => QueueApplier.Exchange(step, exchange, JobLedgers.Open),
-        MaintainQueue maintain => Steering.Change(maintain, jobs => jobs.Maintain(maintain)),
-        RestoreDeadJobs restore => Steering.Change(restore, jobs => jobs.Restore(restore)),
-        SteerJobs steer => Steering.Steer(steer),
         DeclareQueue declare => new MembershipApplier(step).Declare(declare),
-        LimitQueue limit => Steering.Limit(limit),
         CommitOffsets commit => new OffsetApplier(step).Commit(commit),
         ResetOffsets reset => new OffsetApplier(step).Reset(reset),
         DeleteGroup delete => new OffsetApplier(step).Delete(delete),
@@ -34,7 +24,7 @@ internal sealed class GroupApplier(GroupStep step)
         CommitClassicOffsets commit => new ClassicApplier(step).Commit(commit),
         ForgetOffsets forget => new ClassicApplier(step).Forget(forget),
         ExpireGroup expire => new ClassicApplier(step).Expire(expire),
-        _ => throw new InvariantException($"internal error: no handler applies the group command {command.GetType().Name}"),
+        _ => JobEngine.Apply(step, command),
     };
 
     public void CommitStaged(CommitClassicOffsets command) => StagedOffsets.Commit(step, command);

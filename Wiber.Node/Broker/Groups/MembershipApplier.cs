@@ -1,7 +1,6 @@
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
-using Wiber.Node.Broker.Jobs.Transitions;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.Groups;
@@ -28,7 +27,7 @@ internal sealed class MembershipApplier(GroupStep step)
         GroupEdit edit = Open(group, command.IsQueue);
         if (command.IsQueue)
         {
-            QueueApplier.ReleaseAll(JobLedgers.Open(step, edit), command.Member, hasCrashed: true);
+            JobEngine.OnMemberLeft(step, edit, command.Member, hasCrashed: true);
             new OffsetApplier(step).StartQueue(edit, subscription, command.StartsAtLatest);
         }
 
@@ -90,7 +89,7 @@ internal sealed class MembershipApplier(GroupStep step)
             return refusal;
         }
 
-        QueueApplier.ReleaseAll(JobLedgers.Open(step, edit), command.Member, hasCrashed: command.Reason == LeaveReason.Expired);
+        JobEngine.OnMemberLeft(step, edit, command.Member, hasCrashed: command.Reason == LeaveReason.Expired);
         edit.Group.Queue?.LastLeave = (step.At.Value, command.Reason);
         if (edit.Group is { HasKafkaMembers: true, Members.Count: 1 })
         {

@@ -1,6 +1,6 @@
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
-using Wiber.Node.Broker.Jobs.Transitions;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.Groups;
@@ -110,7 +110,7 @@ internal sealed class OffsetApplier(GroupStep step)
         {
             // An older cluster version may have added them.
             StartAddedPartitions(edit);
-            return ResetQueue(edit, command);
+            return JobEngine.Reset(step, edit, command);
         }
 
         foreach (PartitionOffset offset in command.Offsets)
@@ -202,25 +202,6 @@ internal sealed class OffsetApplier(GroupStep step)
     /// <summary>Bytes of metadata that come with offsets; what they take the place of is not counted against them.</summary>
     private static long CountMetadata(ResetOffsets command) =>
         command.Offsets.Sum(offset => (long)new CommittedOffset(offset.Offset, offset.Metadata).MetadataBytes);
-
-    private GroupOutcome ResetQueue(GroupEdit edit, ResetOffsets command)
-    {
-        var jobs = new JobTransitions(step, edit)
-        {
-            Totals = new OutcomeTotals(0, edit.Group.Totals.Cancelled, 0, 0),
-            SkippedBy = command.By,
-        };
-        int budget = step.Table.Bounds.RowsPerEntry;
-        foreach (PartitionOffset offset in command.Offsets)
-        {
-            CommittedOffset known = edit.Group.FindOffset(offset.Partition) ?? new CommittedOffset(offset.Offset, "");
-            edit.SetOffset(offset.Partition, known with { StartOffset = 0 }, isReset: true, keepsRows: true);
-            budget = jobs.Reset(offset.Partition, offset.Offset, command.SkipsJobs, budget);
-        }
-
-        jobs.Complete();
-        return GroupStep.Done(edit, budget > 0 ? GroupStatus.Reset : GroupStatus.ResetIncomplete);
-    }
 
     private GroupStatus? FindProblem(PartitionOffset offset, long? offsetMax = null) =>
         step.Topics.FindBounds(offset.Partition) is not { } bounds ? GroupStatus.UnknownPartition

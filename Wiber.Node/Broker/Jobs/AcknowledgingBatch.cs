@@ -3,7 +3,6 @@ using System.Text;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Commands;
-using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
@@ -28,7 +27,7 @@ internal static class AcknowledgingBatch
         Proposal.Of(EntryKind.Messages, BatchCondition.Add(records, ~(long)poll.JoinedAt.Value, poll.After.Value));
 
     /// <summary>Returns the command that a batch stands for. It names no member if the member has left.</summary>
-    public static ExchangeJobs ToCommand(MessageBatchReader batch, ConsumerGroups groups)
+    public static ExchangeJobs ToCommand(MessageBatchReader batch, JobQueries queries)
     {
         var joinedAt = new LogIndex((ulong)~batch.ExpectedOffset!.Value);
         var results = new JobResult[batch.Count];
@@ -40,7 +39,7 @@ internal static class AcknowledgingBatch
             (queue, results[batch.Position]) = (string.Join('/', key[..^3]), new JobResult(job, 1, JobResultKind.Acknowledged));
         }
 
-        groups.TryFindJobs(
+        queries.TryFindJobs(
             queue, jobs => jobs.Members.FirstOrDefault(each => each.JoinedAt == joinedAt)?.Name, out string? member);
         return new ExchangeJobs(queue, member ?? "", joinedAt, new LogIndex(batch.Witness!.Value)) { Results = results };
     }

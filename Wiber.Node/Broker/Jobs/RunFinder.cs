@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.Model;
 
@@ -7,7 +8,7 @@ namespace Wiber.Node.Broker.Jobs;
 /// <summary>Connects runs with the jobs of queues. The groups must not change meanwhile.</summary>
 internal sealed class RunFinder(GroupTable groups)
 {
-    public RunTable Table => groups.Runs;
+    private RunTable Table => groups.Runs;
 
     /// <summary>How a job counts, if it was last known with an outcome. A queue can forget an outcome, or be deleted.</summary>
     public static RunOutcome OutcomeOf(JobStatus? status, RunOutcome known) => status switch
@@ -18,6 +19,31 @@ internal sealed class RunFinder(GroupTable groups)
         null or JobStatus.Unknown => known == RunOutcome.Done ? known : RunOutcome.Cancelled,
         _ => RunOutcome.Unfinished,
     };
+
+    /// <summary>The position of a member for <see cref="ListMembers"/>.</summary>
+    public static long PositionOf(RunMember member) => JobRows.Pack(member.Job);
+
+    /// <inheritdoc cref="RunTable.Find(string)"/>
+    public IEnumerable<StoredRun> Find(string id) => Table.Find(id);
+
+    /// <summary>The current state of a run, or null if it was removed.</summary>
+    public StoredRun? Refresh(StoredRun run) => Table.Find(run.Root, run.Number);
+
+    /// <inheritdoc cref="RunTable.ListRunsOf"/>
+    public IEnumerable<StoredRun> ListRunsOf(RunMember member) => Table.ListRunsOf(member);
+
+    /// <inheritdoc cref="RunTable.FindParent"/>
+    public StoredRun? FindParent(RunMember member) => Table.FindParent(member);
+
+    public IEnumerable<StoredRun> ListPrefixed(StoredRun principal) => Table.ListPrefixed(principal);
+
+    /// <inheritdoc cref="RunTable.ListMembers(StoredRun, RunOutcome, long, long)"/>
+    public IEnumerable<RunMember> ListMembers(StoredRun run, RunOutcome outcome, long owner = 0, long position = 0) =>
+        Table.ListMembers(run, outcome, owner, position);
+
+    /// <inheritdoc cref="RunTable.ListOpen"/>
+    public IEnumerable<StoredRun> ListOpen(StoredSchedule schedule, ITopicPartitions topics) =>
+        topics.FindTopic(schedule.Definition.Topic) is { } topic ? Table.ListOpen(schedule.Name, topic.Topic) : [];
 
     public RunMember? FindMember(string queue, JobId job) =>
         groups.Find(queue)?.Queue?.FindRows(job.Partition.Topic) is { } rows ? Table.FindMember(rows.Owner, job) : null;

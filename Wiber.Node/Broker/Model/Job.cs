@@ -37,6 +37,9 @@ internal readonly record struct JobId(TopicPartition Partition, long Offset)
     public static Comparer<JobId> Order { get; } = Comparer<JobId>.Create(
         static (x, y) => x.Partition != y.Partition ? x.Partition.CompareTo(y.Partition) : x.Offset.CompareTo(y.Offset));
 
+    public static Comparer<(long TimeUs, JobId Id)> ByTime { get; } = Comparer<(long TimeUs, JobId Id)>.Create(
+        static (x, y) => x.TimeUs != y.TimeUs ? x.TimeUs.CompareTo(y.TimeUs) : Order.Compare(x.Id, y.Id));
+
     public static JobId Read(ref FieldReader reader) =>
         new(new TopicPartition(reader.ReadInt32(), reader.ReadInt32()), reader.ReadInt64());
 

@@ -15,6 +15,9 @@ internal sealed record JobBounds
     /// <remarks>It also limits the jobs that wait for one run, because one entry ends all their waits.</remarks>
     public int RowsPerEntry { get; init; } = 1_000;
 
+    /// <summary>The rows that an entry only reads, which costs a fraction of changing them.</summary>
+    public int RowsReadPerEntry => 16 * RowsPerEntry;
+
     /// <summary>The outcomes that a queue keeps in each topic after retention has removed their messages.</summary>
     public int OutcomesKept { get; init; } = 3 * QueueLimits.RecordsPerOutcome;
 

@@ -39,7 +39,7 @@ internal sealed class LogRetentionPlanner(TopicTable topics, ConsumerGroups grou
         HashSet<string> kept =
         [
             PlannedDelivery.WaitingTopic,
-            .. groups.ListDeclared().Select(each => new QueueTopics(each.Topic))
+            .. groups.Jobs.ListDeclared().Select(each => new QueueTopics(each.Topic))
                 .SelectMany(each => new[] { each.Jobs, each.Dead, each.Fallback }),
         ];
         return

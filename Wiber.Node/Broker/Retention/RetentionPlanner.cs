@@ -42,7 +42,7 @@ internal sealed class RetentionPlanner(TopicTable topics)
         .SelectMany(topic => topic.Partitions.Select(
             partition => (partition, first: FindRetained(partition, topic.Config, findExpired, keys))))
         .Where(each => each.first <= each.partition.Bounds.FirstOffset
-            || groups.FindKeptRecords(each.partition) is not var (kept, front)
+            || groups.Jobs.FindKeptRecords(each.partition) is not var (kept, front)
             || kept > each.partition.Bounds.FirstOffset
             || (each.first > front && each.partition.HasKeyIndex)));
 
@@ -54,7 +54,7 @@ internal sealed class RetentionPlanner(TopicTable topics)
             topics.ToArray(), topic => topic.Config.DeletesFinished && topic.Partitions.Any(each => each.Bounds.FirstOffset < each.StableOffset));
         Dictionary<int, long[]> finished = groups.FindFinished(selected);
         Dictionary<int, long[]> scanned = groups.FindScanned(selected);
-        HashSet<string> declared = [.. groups.ListDeclared().Select(each => each.Topic)];
+        HashSet<string> declared = [.. groups.Jobs.ListDeclared().Select(each => each.Topic)];
         return
         [
             .. from topic in selected

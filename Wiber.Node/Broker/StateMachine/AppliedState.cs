@@ -1,6 +1,7 @@
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Schedules;
@@ -73,6 +74,10 @@ internal sealed class AppliedState : IPartitionContext
     public ScheduleTable Schedules { get; }
 
     public ConsumerGroups Groups { get; }
+
+    public JobQueries Jobs => Groups.Jobs;
+
+    public JobEngine JobEngine => Groups.JobEngine;
 
     public OwnerTable Owners { get; }
 
@@ -216,7 +221,7 @@ internal sealed class AppliedState : IPartitionContext
             Groups.Freeze(Changes.Groups), Batches, _buffers);
         Batches.Clear();
         delta = delta with { Tokens = _tokens == _frozenTokens ? null : _tokens, Schedules = Schedules.Freeze() };
-        delta = delta with { Owners = Owners.Freeze(), JobRows = Groups.FreezeRows() };
+        delta = delta with { Owners = Owners.Freeze(), JobRows = JobEngine.FreezeRows() };
         _frozenTokens = _tokens;
         _writing = Changes;
         Changes = new BrokerChanges();
@@ -234,7 +239,7 @@ internal sealed class AppliedState : IPartitionContext
         _writing = null;
         Ids.Written();
         Keys.Written();
-        Groups.RowsWritten();
+        JobEngine.RowsWritten();
     }
 }
 

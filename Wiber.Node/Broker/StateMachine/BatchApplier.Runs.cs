@@ -29,7 +29,7 @@ internal sealed partial class BatchApplier
         }
 
         var first = new JobId(new TopicPartition(step.Topic.Number, step.Partition.Partition), step.Partition.EndOffset);
-        ChildPlan plan = state.Groups.PlanChildren(link, first, children, at);
+        ChildPlan plan = state.JobEngine.PlanChildren(link, first, children, at);
         while (plan.Rejection is null && batch.MoveNext())
         {
             if (!plan.Outcomes[batch.Position].Duplicate && !batch.Current.Id.IsEmpty
@@ -81,7 +81,7 @@ internal sealed partial class BatchApplier
         {
             if (state.Schedules.FindRecent(jobs.Key) is { } recent)
             {
-                state.Groups.AddPrefixed(recent, [.. jobs], step.Entry, state.Changes.Groups);
+                state.JobEngine.AddPrefixed(recent, [.. jobs], step.Entry, state.Changes.Groups);
             }
         }
     }

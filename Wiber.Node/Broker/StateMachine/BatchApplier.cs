@@ -98,7 +98,7 @@ internal sealed partial class BatchApplier(AppliedState state)
         {
             ApplyOutcome stored = Store(step, batch, summary);
             return stored.With(state.Groups.Apply(
-                AcknowledgingBatch.ToCommand(batch, state.Groups), entry.Index, state.Changes.Groups, entry.Header.TimestampUs));
+                AcknowledgingBatch.ToCommand(batch, state.Jobs), entry.Index, state.Changes.Groups, entry.Header.TimestampUs));
         }
 
         if (BatchKinds.Of(batch) == BatchKind.Conditional
@@ -117,7 +117,7 @@ internal sealed partial class BatchApplier(AppliedState state)
         // A job can be retried, or a run be requested, after the leader has decided not to skip the occurrence.
         bool overlaps = state.Has(ClusterFeature.JobRows) && run.NextUs != ScheduledRun.OnRequest
             && state.Schedules.Find(run.Name) is { Definition.SkipsIfUnfinished: true } schedule
-            && state.Groups.ListUnfinishedRuns(schedule).Length > 0;
+            && state.Jobs.ListUnfinishedRuns(schedule).Length > 0;
         if (overlaps || !run.TryAdvance(state.Schedules, step.Entry))
         {
             return Refuse(step, ApplyStatus.ScheduleConflict, batch.Count);
@@ -129,7 +129,7 @@ internal sealed partial class BatchApplier(AppliedState state)
             run.NoteStored(state.Schedules, new(new(step.Topic.Number, batch.Partition), outcome.BaseOffset), state.ClusterVersion);
             if (state.Has(ClusterFeature.JobRows))
             {
-                state.Groups.AddScheduled(state.Schedules.FindRecent(run.Id)!.Value, step.Entry, state.Changes.Groups);
+                state.JobEngine.AddScheduled(state.Schedules.FindRecent(run.Id)!.Value, step.Entry, state.Changes.Groups);
             }
         }
 
@@ -248,16 +248,16 @@ internal sealed partial class BatchApplier(AppliedState state)
         }
 
         if ((summary.Fields & MessageFields.Headers) != 0 && batch.Numbers is null && state.Has(ClusterFeature.JobRows)
-            && state.Groups.HasQueues && JobArrival.MayBeIn(step.Entry.Body.Span))
+            && state.Jobs.HasQueues && JobArrival.MayBeIn(step.Entry.Body.Span))
         {
             NoteArrivals(step, batch, skipped, baseOffset);
         }
 
         if (children is not null)
         {
-            state.Groups.AddChildren(children, state.Schedules.FindRecent(children.Link.Id), step.Entry, state.Changes.Groups);
+            state.JobEngine.AddChildren(children, state.Schedules.FindRecent(children.Link.Id), step.Entry, state.Changes.Groups);
         }
-        else if (summary.HasIds && batch.Numbers is null && state.Groups.HasRuns)
+        else if (summary.HasIds && batch.Numbers is null && state.Jobs.HasRuns)
         {
             NotePrefixed(step, batch, skipped, baseOffset);
         }
@@ -281,7 +281,7 @@ internal sealed partial class BatchApplier(AppliedState state)
 
         if (arrivals.Count > 0)
         {
-            state.Groups.NoteStored(step.Topic.Number, arrivals, step.Entry, state.Changes.Groups);
+            state.JobEngine.OnStored(step.Topic.Number, arrivals, step.Entry, state.Changes.Groups);
         }
     }
 

@@ -108,7 +108,7 @@ internal sealed class CommandApplier(AppliedState state)
             state.Schedules.Set(command.Name, changed);
             if (command is SkipOccurrence && changed != old && state.Has(ClusterFeature.JobRows))
             {
-                state.Groups.EndBackoffs(changed!, entry, state.Changes.Groups);
+                state.JobEngine.EndBackoffs(changed!, entry, state.Changes.Groups);
             }
         }
 
@@ -117,11 +117,11 @@ internal sealed class CommandApplier(AppliedState state)
 
     private ApplyOutcome Apply(LogEntry entry, DeleteGroup command)
     {
-        bool isDeclared = state.Groups.FindPolicy(command.Group) is not null;
+        bool isDeclared = state.Jobs.FindPolicy(command.Group) is not null;
         GroupOutcome outcome = state.Groups.Apply(command, entry.Index, state.Changes.Groups, entry.Header.TimestampUs);
         if (isDeclared && outcome.Status == GroupStatus.Deleted)
         {
-            state.Groups.NoteQueueDeletion(command.Group, entry.Index);
+            state.Jobs.NoteQueueDeletion(command.Group, entry.Index);
         }
 
         return ApplyOutcome.OfGroup(entry, outcome);
@@ -129,7 +129,7 @@ internal sealed class CommandApplier(AppliedState state)
 
     private ApplyOutcome Apply(LogEntry entry, MaintainRuns command)
     {
-        state.Groups.MaintainRuns(
+        state.JobEngine.MaintainRuns(
             command.NowUs, run => state.Schedules.FindRecent(run.Id)?.Job == run.First, entry, state.Changes.Groups);
         return ApplyOutcome.Advanced(entry);
     }
@@ -157,7 +157,7 @@ internal sealed class CommandApplier(AppliedState state)
     {
         bool hadRows = state.Has(ClusterFeature.JobRows);
         state.Raise(raise, entry);
-        ulong digest = !hadRows && state.Has(ClusterFeature.JobRows) ? state.Groups.AdoptRows(entry, state.Changes.Groups) : 0;
+        ulong digest = !hadRows && state.Has(ClusterFeature.JobRows) ? state.JobEngine.AdoptRows(entry, state.Changes.Groups) : 0;
         ClusterHistory history = state.Horizon.History;
         bool isRestore = state.Horizon.RaisedAt == entry.Index && history.RestoredTo > LogIndex.Zero;
         if (isRestore)

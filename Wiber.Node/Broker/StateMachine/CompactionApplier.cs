@@ -54,7 +54,7 @@ internal sealed class CompactionApplier(AppliedState state)
     {
         foreach (int topic in topics.Distinct().Order())
         {
-            state.Groups.EndRemovedJobs(topic, deleted: null, entry, state.Changes.Groups);
+            state.JobEngine.OnRemoved(topic, deleted: null, entry, state.Changes.Groups);
         }
     }
 }

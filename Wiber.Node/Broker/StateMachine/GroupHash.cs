@@ -8,13 +8,13 @@ internal static class GroupHash
 {
     public static long CountRows(ConsumerGroup group) =>
         group.SubscriptionCount + group.Ownerships.Count + group.Offsets.Count + (group.Queue?.Count ?? 0)
-        + (group.Queue?.Ended.Records.Count ?? 0)
+        + (group.Queue?.EndedRecords.Count ?? 0)
         + ((group.MetadataBytes + (group.Classic?.DataBytes ?? 0)) / DigestSlice.BytesPerRow);
 
     public static DigestHash Of(ConsumerGroup group, DigestSlice slice)
     {
         DigestHash name = DigestHash.Of().Add(group.Name);
-        DigestHash rows = group.Queue?.Rows.Values.Aggregate(name, (hash, each) => hash.Add(each.Hash)) ?? name;
+        DigestHash rows = group.Queue?.HashRows(name) ?? name;
         return !slice.Contains(name.Value) ? name : (group.Queue?.Policy is { } policy ? rows.AddBytes(policy.Encode()) : rows)
             .Add(group.Generation, group.IsPaused ? 1 : 0, group.Queue?.DeadCount ?? -1)
             .Add(group.Totals.Done, group.Totals.Cancelled, group.Totals.Expired, group.Totals.FailureStreak, group.Mode.MaxRunning)
@@ -24,7 +24,7 @@ internal static class GroupHash
                 group.Ownerships, each => Of(each.Key).Add(each.Value.RevokedGeneration).Add(each.Value.Owner).Add(each.Value.Target)))
             .Add(DigestHash.Sum(group.Offsets, each => Of(each.Key, each.Value)))
             .Add(DigestHash.Sum(group.Queue?.All ?? [], job => Of(job.Id, job.State)))
-            .Add(DigestHash.Sum(group.Queue?.Ended.Records.AsEnumerable() ?? [], each => Of(each.Key, each.Value)));
+            .Add(DigestHash.Sum(group.Queue?.EndedRecords.AsEnumerable() ?? [], each => Of(each.Key, each.Value)));
     }
 
     private static DigestHash Of(TopicPartition partition) => DigestHash.Of(partition.Topic, partition.Partition);

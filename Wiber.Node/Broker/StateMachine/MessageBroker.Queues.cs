@@ -118,7 +118,7 @@ internal sealed partial class MessageBroker
     public bool IsCancelledJob(string topic, int partition, long offset) =>
         _state.Topics.Find(topic) is { } known && known.FindPartition(partition) is { } found
         && !(known.Config.Compaction is not null && found.IsHole(offset))
-        && Groups.IsCancelled(new JobId(new(found.Topic, partition), offset));
+        && Groups.Jobs.IsCancelled(new JobId(new(found.Topic, partition), offset));
 
     private static void AddToRuns(List<ScannedJobs> runs, ScannedJobs job)
     {

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
@@ -93,6 +94,8 @@ internal sealed partial class MessageBroker
 
     /// <summary>The consumer groups, as of the last entry applied.</summary>
     public ConsumerGroups Groups { get; }
+
+    public JobQueries Jobs => Groups.Jobs;
 
     /// <summary>The transactional ids, as of the last entry applied.</summary>
     public TransactionTable Transactions => _state.Transactions;

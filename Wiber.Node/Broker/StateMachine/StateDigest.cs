@@ -59,7 +59,7 @@ internal sealed record StateDigest(LogIndex Index, uint Turn, DigestSlice Slice,
             .Add(state.Schedules.Hash(slice))
             .AddBytes(slice.Number == 0 ? TokenCodec.Encode(state.Tokens) : []);
         hash = state.Rewinds.All.Aggregate(hash, (sum, rewind) => sum.Add(rewind.ToUs, rewind.ByUs));
-        hash = state.Groups.RunsHash is { } runs ? hash.Add(runs) : hash;
+        hash = state.Jobs.RunsHash is { } runs ? hash.Add(runs) : hash;
         return new StateDigest(state.Applied.Index, turn, slice, hash.Value, topics.ToDictionary(topic => topic.Number, HashRetention))
         {
             Shard = shard,

@@ -110,7 +110,7 @@ internal sealed class TopicApplier(AppliedState state)
         }
 
         ulong? workerDigest = EndDeclaredQueues(entry, topic.Name);
-        state.Groups.CancelJobs(topic.Number, entry.Index, state.Changes.Groups);
+        state.JobEngine.OnDeletingTopic(topic.Number, entry.Index, state.Changes.Groups);
         new TransactionApplier(state, entry).RemoveTopic(topic);
         state.Owners.Forget(OwnedResource.Topics, topic.Name);
         state.Topics.Delete(topic);
@@ -142,13 +142,13 @@ internal sealed class TopicApplier(AppliedState state)
     /// <returns>A digest of the changes, or null if there are none.</returns>
     private ulong? EndDeclaredQueues(LogEntry entry, string topic)
     {
-        string[] queues = [.. state.Groups.ListDeclared().Where(each => each.Topic == topic).Select(each => each.Queue)];
+        string[] queues = [.. state.Jobs.ListDeclared().Where(each => each.Topic == topic).Select(each => each.Queue)];
         if (queues.Length == 0 || !ClusterFeature.JobRows.IsIn(state.ClusterVersion))
         {
             return null;
         }
 
-        Array.ForEach(queues, queue => state.Groups.NoteQueueDeletion(queue, entry.Index));
+        Array.ForEach(queues, queue => state.Jobs.NoteQueueDeletion(queue, entry.Index));
         ulong? digest = null;
         foreach (SessionMember worker in state.Groups.ListSessions().Where(member => queues.Contains(member.Group)))
         {
@@ -185,7 +185,7 @@ internal sealed class TopicApplier(AppliedState state)
 
         partition.Delete(offset, state.Changes);
         state.Topics.HoleCount += leavesHole ? 1 : 0;
-        state.Groups.EndRemovedJobs(partition.Topic, new(new(partition.Topic, partition.Partition), offset), entry, state.Changes.Groups);
+        state.JobEngine.OnRemoved(partition.Topic, new(new(partition.Topic, partition.Partition), offset), entry, state.Changes.Groups);
         return Outcome(ApplyStatus.MessageDeleted, removedCount: 1);
     }
 

@@ -49,7 +49,7 @@ internal sealed class TrimApplier(AppliedState state)
                    where each.Partition < topic.Partitions.Count
                    let partition = topic.Partitions[each.Partition]
                    let first = Math.Min(each.FirstOffset, finished?[topic.Number][each.Partition] ?? partition.StableOffset)
-                   let kept = trim.IsForLimits ? state.Groups.FindKeptRecords(partition)?.First : null
+                   let kept = trim.IsForLimits ? state.Jobs.FindKeptRecords(partition)?.First : null
                    where Math.Min(first, kept ?? first) > partition.Bounds.FirstOffset
                    select (partition, Math.Min(first, kept ?? first)),
             ];
@@ -74,11 +74,11 @@ internal sealed class TrimApplier(AppliedState state)
     {
         if (trim.KeepsUnfinished && partition.CanAdvanceFront(to))
         {
-            partition.AdvanceFront(state.Groups.ListKeptJobs(partition, to), state);
+            partition.AdvanceFront(state.Jobs.ListKeptJobs(partition, to), state);
         }
-        else if (trim.IsForLimits && state.Groups.FindKeptRecords(partition) is var (_, front) && front < to && partition.HasKeyIndex)
+        else if (trim.IsForLimits && state.Jobs.FindKeptRecords(partition) is var (_, front) && front < to && partition.HasKeyIndex)
         {
-            partition.Thin(state.Groups.AdvanceRecordFront(partition, front, to), state.Changes);
+            partition.Thin(state.JobEngine.AdvanceRecordFront(partition, front, to), state.Changes);
         }
     }
 

@@ -35,7 +35,7 @@ internal sealed class DeliveryServices
         Func<ReplicaStatus> status = env.Replica.GetStatus;
         var due = new JobSignal();
         Delays = new DelayedDelivery(env.Clocks.ReadCalendar, due.Set) { Late = new LateDelays(env.Disk) };
-        _broker.Groups.OnRunAwaited = due.Set;
+        _broker.Jobs.OnRunAwaited = due.Set;
         Admission = new AdmissionControl(
             env.Tokens is not null, env.Settings, _broker, new ClusterLimits(env.Settings.Cluster.Limits, _broker), budget, env.Logger,
             Delays.Tally, new QuotaClocks(() => env.Jobs.NowMs, () => clocks.Timestamps.Now))

@@ -78,7 +78,7 @@ internal static class BrokerMetrics
                 "wiber.queue.failing",
                 MetricUnit.Count,
                 "1 for each queue with a dead job, or a job that keeps failing.",
-                () => broker.Groups.ListFailing().Select(each => MetricSample.Of(1, "group", each.Queue))),
+                () => broker.Jobs.ListFailing().Select(each => MetricSample.Of(1, "group", each.Queue))),
             Metric.Gauges(
                 "wiber.queue.oldest_lease.age",
                 MetricUnit.Seconds,

@@ -4,6 +4,7 @@ using Wiber.Node.Background.Consumers;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Background.Retention;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Metrics;
 
@@ -28,7 +29,7 @@ internal static class ProblemMetrics
             "wiber.queue.problem.jobs",
             MetricUnit.Count,
             "Jobs of a failing queue that need an operator, by state: dead or failing.",
-            () => broker.Groups.ListFailing().SelectMany(CountJobs)),
+            () => broker.Jobs.ListFailing().SelectMany(CountJobs)),
         Metric.Gauges(
             "wiber.queue.failing.workers",
             MetricUnit.Count,

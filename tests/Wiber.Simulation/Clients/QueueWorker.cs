@@ -125,7 +125,7 @@ internal sealed class QueueWorker
     }
 
     /// <summary>A record has no id, so each try of a request stores a message of its own.</summary>
-    private JobOutput[] ListOutputs(MessageBroker broker, ExchangeJobs exchange) => broker.Groups.FindPolicy(Group) is null ? [] :
+    private JobOutput[] ListOutputs(MessageBroker broker, ExchangeJobs exchange) => broker.Jobs.FindPolicy(Group) is null ? [] :
     [
         .. from id in exchange.Results.Select(result => result.First).Concat(exchange.Failures.Select(failure => failure.Job)).Take(3)
            select new JobOutput

@@ -40,7 +40,7 @@ internal sealed class SendBackClient(World world, IReadOnlyList<SimulatedNode> n
 
     private void Send(SimulatedNode leader, JobId dead)
     {
-        if (leader.Broker.Groups.TryFindJobs(QueueModel.Name, jobs => jobs.Find(dead), out FoundJob job) && job.Status == JobStatus.Dead)
+        if (leader.Broker.Jobs.TryFindJobs(QueueModel.Name, jobs => jobs.Find(dead), out FoundJob job) && job.Status == JobStatus.Dead)
         {
             world.Tally.Add("send-backs");
             IEnumerable<QueueStep> steps = new SendBack(leader.Broker, QueueModel.Name, mayDelete: _ => world.Chance(800)).Run([job]);

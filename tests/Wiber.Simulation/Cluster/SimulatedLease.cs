@@ -67,7 +67,7 @@ internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJo
 
     private QueueOutlook? Foresee()
     {
-        QueueOutlook? outlook = node.Broker.Groups.Foresee(request, node.Timestamp, out _);
+        QueueOutlook? outlook = node.Broker.Jobs.Foresee(request, node.Timestamp, out _);
         HasEnded = IsFenced = outlook is null;
         return outlook;
     }

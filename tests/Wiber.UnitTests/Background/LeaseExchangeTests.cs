@@ -20,7 +20,7 @@ public sealed class LeaseExchangeTests
     {
         var queue = new QueueBench("m");
         ExchangeJobs poll = queue.Command("m") with { Max = 1 };
-        QueueOutlook outlook = queue.Groups.Groups.Foresee(poll, default, out _)!;
+        QueueOutlook outlook = queue.Groups.Groups.Jobs.Foresee(poll, default, out _)!;
         MessageBroker broker = TestBroker.Open(new MemoryBrokerStore(), new TestLog());
         var exchange = new LeaseExchange(broker, new FailingWorkers(broker.Groups, () => true), caller: null!, poll, [], outlook, waitMs);
         var waits = new List<int>();

@@ -25,7 +25,7 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
     private const int ReadsPerPage = 10;
 
     /// <summary>Null unless the queue is declared.</summary>
-    private readonly string? _topic = broker.Groups.FindPolicy(reader.Queue)?.Topic;
+    private readonly string? _topic = broker.Jobs.FindPolicy(reader.Queue)?.Topic;
 
     private string Topic => field ??= RequireTopic();
 

@@ -31,7 +31,7 @@ internal sealed class DelayedMessages(
 
     /// <summary>Adds the messages to the postponed jobs of a queue. The tally follows the log within a second.</summary>
     public GroupDescription AddToCounts(GroupDescription queue) =>
-        queue.Jobs is { } jobs && broker.Groups.FindPolicy(queue.Group)?.Topic is { } topic
+        queue.Jobs is { } jobs && broker.Jobs.FindPolicy(queue.Group)?.Topic is { } topic
         && queue.Partitions.Any(each => each.Topic == topic) && delays.Tally.Measure(topic).Count is > 0 and var count
             ? queue with { Jobs = jobs with { Waiting = jobs.Waiting + count, Postponed = jobs.Postponed + count } }
             : queue;
@@ -111,7 +111,7 @@ internal sealed class DelayedMessages(
     {
         var caller = Caller.Of(context.Request);
         if (broker.DelayedCount == 0
-            || broker.Groups.FindPolicy(deletion.Group)?.Topic is not { } topic
+            || broker.Jobs.FindPolicy(deletion.Group)?.Topic is not { } topic
             || broker.FindTopic(topic) is not { } found
             || broker.Groups.DescribeGroup(deletion.Group)?.Members.Count > 0
             || !broker.Groups.IsOnlyReader(deletion.Group, found.Number)

@@ -30,7 +30,7 @@ internal sealed class ForgottenDeadJobs(MessageBroker broker, Func<bool> isLeade
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         bool leads = isLeader() && broker.Supports(ClusterFeature.JobRows);
-        foreach ((string queue, long forgottenCount, OldLetters[] all) in leads ? broker.Groups.ListOldLetters() : [])
+        foreach ((string queue, long forgottenCount, OldLetters[] all) in leads ? broker.Jobs.ListOldLetters() : [])
         {
             OldLetters[] unsearched = Array.FindAll(all, letters => letters.UnclearCount == 0);
             bool areDead = unsearched.Sum(letters => Find(queue, letters).LongCount()) <= forgottenCount;
@@ -84,7 +84,7 @@ internal sealed class ForgottenDeadJobs(MessageBroker broker, Func<bool> isLeade
             foreach (StoredMessage letter in page.Messages.Where(letter => letter.Offset < letters.End.Offset))
             {
                 if (Read(queue, letters.Topic, letter) is { } job
-                    && broker.Groups.TryFindJobs(queue, jobs => jobs.Find(job.Id), out FoundJob found)
+                    && broker.Jobs.TryFindJobs(queue, jobs => jobs.Find(job.Id), out FoundJob found)
                     && found is { Status: JobStatus.Unknown, State: null } && found.Id == job.Id)
                 {
                     yield return job;

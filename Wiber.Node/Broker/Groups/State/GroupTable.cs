@@ -12,7 +12,7 @@ namespace Wiber.Node.Broker.Groups.State;
 /// The groups by name, with running totals and indexes, so that no command visits the idle ones. A group in the table may change
 /// only between <see cref="BeginEdit"/> and <see cref="EndEdits"/>.
 /// </summary>
-internal sealed class GroupTable(JobRowTable jobRows, JobBounds bounds)
+internal sealed class GroupTable
 {
     /// <summary>Scans take a part of the groups at a time. A digest has at most this many shards.</summary>
     public const int Buckets = 32;
@@ -32,6 +32,12 @@ internal sealed class GroupTable(JobRowTable jobRows, JobBounds bounds)
     /// <summary>The totals of the groups that are not being edited.</summary>
     private GroupTotals _settled;
 
+    public GroupTable(Func<JobRowKey, JobRowEntry?> seekJobRow, JobBounds bounds)
+    {
+        JobRows = new JobRowTable(seekJobRow);
+        (Runs, Bounds) = (new RunTable(JobRows), bounds);
+    }
+
     /// <summary>In no particular order.</summary>
     public IReadOnlyCollection<ConsumerGroup> Groups => _groups.Values;
 
@@ -47,11 +53,14 @@ internal sealed class GroupTable(JobRowTable jobRows, JobBounds bounds)
 
     public int CountMax => Supports(ClusterFeature.ManyGroups) ? GroupLimits.GroupsMax : GroupLimits.LegacyGroupsMax;
 
-    public JobRowTable JobRows => jobRows;
+    public JobRowTable JobRows { get; }
 
-    public RunTable Runs { get; } = new(jobRows);
+    /// <inheritdoc cref="JobRowTable.ChangeCount"/>
+    public int JobRowChangeCount => JobRows.ChangeCount;
 
-    public JobBounds Bounds => bounds;
+    public RunTable Runs { get; }
+
+    public JobBounds Bounds { get; }
 
     public int ClusterVersion { get; set; }
 
@@ -84,13 +93,13 @@ internal sealed class GroupTable(JobRowTable jobRows, JobBounds bounds)
     public int FindJobCapacity(JobQueue queue)
     {
         int shared = QueueLimits.JobsMax - Totals.Jobs;
-        return Math.Clamp(Math.Max(shared, QueueLimits.JobsPerQueueMin - queue.Count), 0, Math.Max(0, bounds.WorkingSet - queue.Count));
+        return Math.Clamp(Math.Max(shared, QueueLimits.JobsPerQueueMin - queue.Count), 0, Math.Max(0, Bounds.WorkingSet - queue.Count));
     }
 
     /// <summary>
     /// The number of due jobs that a queue can bring into memory. Some always fit, so that new jobs cannot starve retries.
     /// </summary>
-    public int FindLoadCapacity(JobQueue queue) => bounds.WorkingSet + bounds.RowsPerEntry - queue.Count;
+    public int FindLoadCapacity(JobQueue queue) => Bounds.WorkingSet + Bounds.RowsPerEntry - queue.Count;
 
     /// <summary>Why nothing can be done for a member; nothing if it can.</summary>
     /// <param name="group">The group's name.</param>
@@ -107,6 +116,14 @@ internal sealed class GroupTable(JobRowTable jobRows, JobBounds bounds)
     /// <summary>The groups that have an offset or an assigned partition in a topic, in no particular order.</summary>
     public IReadOnlyCollection<ConsumerGroup> ReadersOf(int topic) =>
         _readers.TryGetValue(topic, out Dictionary<ConsumerGroup, int>? readers) ? readers.Keys : Array.Empty<ConsumerGroup>();
+
+    /// <summary>The queues that read a partition, by name. Both collections can be large, so it searches the smaller.</summary>
+    public ConsumerGroup[] ListQueuesOf(TopicPartition partition) =>
+    [
+        .. (ReadersOf(partition.Topic).Count < _queues.Count ? ReadersOf(partition.Topic) : _queues)
+            .Where(group => group.Queue is not null && group.FindOffset(partition) is not null)
+            .OrderBy(group => group.Name, StringComparer.Ordinal),
+    ];
 
     public List<ConsumerGroup> FindShard(DigestSlice shard) =>
         [.. _buckets.Where((_, bucket) => shard.Contains(bucket)).SelectMany(bucket => bucket ?? [])];
@@ -174,9 +191,9 @@ internal sealed class GroupTable(JobRowTable jobRows, JobBounds bounds)
     }
 
     /// <summary>Puts a stored state back in place.</summary>
-    public static GroupTable Restore(GroupRows rows, JobRowTable jobRows, JobBounds bounds)
+    public static GroupTable Restore(GroupRows rows, Func<JobRowKey, JobRowEntry?> seekJobRow, JobBounds bounds)
     {
-        var table = new GroupTable(jobRows, bounds);
+        var table = new GroupTable(seekJobRow, bounds);
         foreach (GroupRow row in rows.Groups)
         {
             table.Add(new ConsumerGroup(row.Group)
@@ -215,7 +232,7 @@ internal sealed class GroupTable(JobRowTable jobRows, JobBounds bounds)
             queue.Restore(jobs.Select(row => (row.Id, row.State)));
         }
 
-        foreach (JobRows each in jobRows.Load())
+        foreach (JobRows each in table.JobRows.Load())
         {
             table.Get(each.Group).Queue!.Rows.Add(each.Topic, each);
         }

@@ -1,4 +1,3 @@
-using Wiber.Node.Broker.Jobs.Rows.Legacy;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.Jobs.Rows;
@@ -9,7 +8,7 @@ internal sealed class FailingJobs
     /// <summary>Failed attempts or crashes. Fewer are the transient errors that retries are for.</summary>
     public const int FailuresMin = 3;
 
-    private readonly SortedSet<(long TimeUs, JobId Id)> _byFailure = new(EndedJobs.ByTime);
+    private readonly SortedSet<(long TimeUs, JobId Id)> _byFailure = new(JobId.ByTime);
 
     public int Count => _byFailure.Count;
 

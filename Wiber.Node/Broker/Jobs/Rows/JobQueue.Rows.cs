@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Jobs.Rows.Legacy;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.Jobs.Rows;
@@ -19,6 +20,13 @@ internal sealed partial class JobQueue
     public bool HasJobs =>
         Count + Ended.CountRecords(JobPhase.CancelledAhead) + JobRows.Unfinished.Sum(CountRows) > 0
         || Rows.Values.Any(rows => rows.ListScopes(JobMark.Ahead).Any());
+
+    /// <inheritdoc cref="EndedJobs.Records"/>
+    public IReadOnlyDictionary<JobId, JobState> EndedRecords => Ended.Records;
+
+    public bool HasRows => Rows.Count > 0;
+
+    public DigestHash HashRows(DigestHash seed) => Rows.Values.Aggregate(seed, (hash, each) => hash.Add(each.Hash));
 
     public JobRows? FindRows(int topic) => Rows.GetValueOrDefault(topic);
 
@@ -128,9 +136,3 @@ internal sealed partial class JobQueue
         return null;
     }
 }
-
-/// <summary>See <see cref="JobMark.OldLetters"/>.</summary>
-/// <param name="Topic">The number of the jobs' topic.</param>
-/// <param name="End">The position after the last such letter.</param>
-/// <param name="UnclearCount">See <see cref="JobMark.UnclearLetters"/>; 0 until the leader has searched them.</param>
-internal readonly record struct OldLetters(int Topic, JobId End, long UnclearCount);

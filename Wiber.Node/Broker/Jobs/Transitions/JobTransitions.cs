@@ -60,7 +60,7 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
 
     public override void EndRemoved(int topic, JobId? deleted)
     {
-        IEnumerable<JobId> ids = deleted is { } only ? [only] : Queue.ListInBackoff(topic).Take(16 * Bounds.RowsPerEntry);
+        IEnumerable<JobId> ids = deleted is { } only ? [only] : Queue.ListInBackoff(topic).Take(Bounds.RowsReadPerEntry);
         foreach (JobId id in ids.ToArray())
         {
             if (Queue.FindSpan(id) is { State: { Holder: null, IsRecord: false } } job && FindRemoval(id) is { } phase)

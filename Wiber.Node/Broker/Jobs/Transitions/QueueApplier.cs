@@ -1,5 +1,6 @@
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Jobs.Legacy;
 using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Clock;
@@ -15,7 +16,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
     /// <summary>The policy as of this entry, unless the worker has settings of its own.</summary>
     private StoredPolicy? Policy => command.UsesPolicy ? _queue.Policy : null;
 
-    public static GroupOutcome Exchange(GroupStep step, ExchangeJobs command, Func<GroupStep, GroupEdit, JobLedger> openLedger)
+    public static GroupOutcome Exchange(GroupStep step, ExchangeJobs command)
     {
         if (!step.TryFindMember(command, command.Member, command.JoinedAt, out GroupEdit? edit, out GroupOutcome? refusal))
         {
@@ -27,7 +28,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
             return GroupStep.Refuse(command, GroupStatus.NotQueue);
         }
 
-        QueueOutcome outcome = new QueueApplier(step, edit, openLedger(step, edit), command).Apply();
+        QueueOutcome outcome = new QueueApplier(step, edit, LegacyJobs.OpenLedger(step, edit), command).Apply();
         return GroupStep.Done(edit, GroupStatus.Exchanged) with { Queue = outcome };
     }
 

@@ -43,21 +43,32 @@ internal sealed class RunApplier(GroupStep step)
         }
     }
 
-    public void AddScheduled(RecentRun recent, ConsumerGroup[] queues)
+    /// <summary>
+    /// Starts the run of a schedule's message. Any reader can create a queue, so it counts only if none is declared.
+    /// </summary>
+    public void AddScheduled(RecentRun recent)
     {
+        ConsumerGroup[] all = step.Table.ListQueuesOf(recent.Job.Partition);
+        if (all.Length == 0)
+        {
+            return;
+        }
+
+        string? topic = step.Topics.FindName(recent.Job.Partition.Topic);
+        ConsumerGroup[] queues = Array.FindAll(all, each => each.Queue!.Policy?.Topic == topic) is [_, ..] declared ? declared : all;
         StoredRun run = Runs.Create(parent: null, RunKind.Scheduled, recent.Id, queues[0].Name, recent.Job, step.TimestampUs);
         Array.ForEach(queues, queue => Add(run, queue, [recent.Job], isFirst: true));
     }
 
     /// <summary>Counts jobs whose ids start with that of a schedule's run.</summary>
-    public void AddPrefixed(RecentRun recent, ConsumerGroup[] queues, JobId[] jobs)
+    public void AddPrefixed(RecentRun recent, JobId[] jobs)
     {
         if (_finder.FindScheduled(recent) is not { } principal)
         {
             return;
         }
 
-        foreach (ConsumerGroup queue in queues)
+        foreach (ConsumerGroup queue in step.Table.ListQueuesOf(jobs[0].Partition))
         {
             StoredRun run = Runs.ListPrefixed(principal).FirstOrDefault(each => each.Queue == queue.Name)
                 ?? Runs.Create(
@@ -66,11 +77,24 @@ internal sealed class RunApplier(GroupStep step)
         }
     }
 
-    /// <summary>Ends the backoff of some unfinished jobs, if nothing else keeps them from ending.</summary>
-    public void EndBackoffs(IEnumerable<(ConsumerGroup Queue, FoundJob Job)> unfinished)
+    /// <summary>Makes the retries of a schedule's unfinished runs due, if those wait for nothing else.</summary>
+    public void EndBackoffs(StoredSchedule schedule)
     {
+        IEnumerable<(ConsumerGroup Queue, FoundJob Job)> members =
+            from run in _finder.ListOpen(schedule, step.Topics)
+            from member in Runs.ListMembers(run, RunOutcome.Unfinished)
+            let queue = _finder.FindQueue(member)
+            where queue is not null
+            select (queue, _finder.FindJob(member)!.Value);
+        IEnumerable<(ConsumerGroup Queue, FoundJob Job)> recent =
+            from run in schedule.RecentRuns
+            from queue in step.Table.ListQueuesOf(run.Job.Partition)
+            select (queue, new JobFinder(queue, queue.Queue!).Find(run.Job));
         (ConsumerGroup Queue, FoundJob Job)[] jobs =
-            [.. unfinished.Where(each => each.Job.State is not { IsHeld: true }).Take(Budget)];
+        [
+            .. members.Concat(recent).Where(each => each.Job is { Status: < JobStatus.Done, State: not { IsHeld: true } })
+                .Distinct().Take(Budget),
+        ];
         if (Array.TrueForAll(jobs, each => each.Job.State?.Phase is JobPhase.Retrying or JobPhase.Blocked))
         {
             foreach (var queue in jobs.Where(each => each.Job.Status == JobStatus.Retrying)

@@ -1,8 +1,8 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Jobs.Legacy;
 using Wiber.Node.Broker.Jobs.Rows;
-using Wiber.Node.Broker.Jobs.Rows.Legacy;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.Jobs.Transitions;
@@ -18,7 +18,7 @@ internal sealed class SteeringApplier(GroupStep step)
             return GroupStep.Refuse(command, group is null ? GroupStatus.UnknownGroup : GroupStatus.NotQueue);
         }
 
-        return JobLedgers.Open(step, step.Edit(group)).Steer(command);
+        return LegacyJobs.OpenLedger(step, step.Edit(group)).Steer(command);
     }
 
     public GroupOutcome Limit(LimitQueue command)
@@ -47,6 +47,25 @@ internal sealed class SteeringApplier(GroupStep step)
         GroupOutcome outcome = GroupStep.Done(edit, GroupStatus.Steered);
         step.RemoveIfVoid(edit.Group);
         return outcome;
+    }
+
+    public GroupOutcome Reset(GroupEdit edit, ResetOffsets command)
+    {
+        var jobs = new JobTransitions(step, edit)
+        {
+            Totals = new OutcomeTotals(0, edit.Group.Totals.Cancelled, 0, 0),
+            SkippedBy = command.By,
+        };
+        int budget = step.Table.Bounds.RowsPerEntry;
+        foreach (PartitionOffset offset in command.Offsets)
+        {
+            CommittedOffset known = edit.Group.FindOffset(offset.Partition) ?? new CommittedOffset(offset.Offset, "");
+            edit.SetOffset(offset.Partition, known with { StartOffset = 0 }, isReset: true, keepsRows: true);
+            budget = jobs.Reset(offset.Partition, offset.Offset, command.SkipsJobs, budget);
+        }
+
+        jobs.Complete();
+        return GroupStep.Done(edit, budget > 0 ? GroupStatus.Reset : GroupStatus.ResetIncomplete);
     }
 
     /// <summary>Applies a command of the leader's background work.</summary>
@@ -78,31 +97,13 @@ internal sealed class SteeringApplier(GroupStep step)
         }
     }
 
-    /// <summary>Moves the jobs of every queue to rows, when the cluster gains <see cref="ClusterFeature.JobRows"/>.</summary>
-    public void AdoptRows()
-    {
-        foreach (ConsumerGroup group in Sort(step.Table.Queues))
-        {
-            Change(group, jobs =>
-            {
-                ILookup<bool, JobSpan> byHorizon = group.Queue!.Ended.Records.Select(each => new JobSpan(each.Key, each.Value))
-                    .OrderBy(record => record.Id, JobId.Order).ToLookup(record => record.Id.Offset == EndedJobs.HorizonOffset);
-                jobs.Edit.SetDeadCount(Math.Max(0, group.Queue.DeadCount - group.Queue.Ended.CountRecords(JobPhase.Dead)));
-                jobs.Edit.RemoveRecords(byHorizon.SelectMany(records => records).Select(record => record.Id));
-                jobs.Adopt(
-                    [.. byHorizon[false]],
-                    byHorizon[true].ToDictionary(record => record.Id.Partition, record => record.State.Details.End));
-            });
-        }
-    }
-
     /// <inheritdoc cref="JobLedger.EndRemoved"/>
     public void EndRemoved(int topic, JobId? deleted)
     {
         foreach (ConsumerGroup group in FindQueues(topic))
         {
             GroupEdit edit = step.Edit(group);
-            JobLedger ledger = JobLedgers.Open(step, edit);
+            JobLedger ledger = LegacyJobs.OpenLedger(step, edit);
             ledger.EndRemoved(topic, deleted);
             ledger.Complete();
             edit.Complete();

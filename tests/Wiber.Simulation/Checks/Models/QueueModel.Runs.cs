@@ -1,6 +1,7 @@
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
@@ -75,20 +76,20 @@ internal sealed partial class QueueModel
         _runMembers.RemoveAll(member => topics.Find(member.Job.Id.Partition.Topic) is null);
 
         // An entry that ends more members than its budget leaves the rest to later entries, and they stay unfinished until then.
-        bool hasPostponed = Groups.ReadRuns(runs => runs.Table.HasUpkeep(long.MinValue));
+        bool hasPostponed = Groups.Jobs.HasUpkeep(new MaintainRuns(long.MinValue));
         foreach (Member member in _runMembers)
         {
             bool isPostponed = hasPostponed && member.Outcome == RunOutcome.Unfinished
-                && Groups.ReadRuns(runs => runs.FindMember(Name, member.Current.Id)?.Outcome) == RunOutcome.Unfinished;
+                && Groups.Jobs.ReadRuns(runs => runs.FindMember(Name, member.Current.Id)?.Outcome) == RunOutcome.Unfinished;
             member.Outcome = isPostponed ? RunOutcome.Unfinished : OutcomeOf(member);
         }
 
         foreach (Member parent in _runMembers.FindAll(member => member.Children.Count > 0))
         {
             RunCounts expected = parent.Counts;
-            RunCounts? actual = Groups.ReadRuns(runs =>
+            RunCounts? actual = Groups.Jobs.ReadRuns(runs =>
                 runs.FindMember(Name, parent.Current.Id) is { } member
-                    ? runs.Table.ListRunsOf(member).First().Counts
+                    ? runs.ListRunsOf(member).First().Counts
                     : default(RunCounts?));
             Check.That(actual == expected, $"the run of {parent.Job.Id} has {actual} after entry {index}, not {expected}");
 

@@ -111,7 +111,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
             Array.ForEach(EndsWithTopic ? [.. _members.Keys] : Array.Empty<string>(), member => Leave(member, hasCrashed: false));
         }
 
-        Check.That(Groups.FindPolicy(Name) == _policy, $"the queue does not have its declared policy after entry {index}");
+        Check.That(Groups.Jobs.FindPolicy(Name) == _policy, $"the queue does not have its declared policy after entry {index}");
         _jobs.RemoveAll(job => topics.Find(job.Id.Partition.Topic) is null);
         _jobs.FindAll(job => job is { IsCancelled: true, Holder: null }).ForEach(job => Finish(index, job, JobEnd.Cancelled));
         if (_exchange?.Scan is { } scan && scan.Ranges.Any(range => HasAdvanced(new TopicPartition(scan.Topic, range.Partition))))
@@ -144,7 +144,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
     }
 
     private FoundJob Find(JobId id) =>
-        Groups.TryFindJobs(Name, jobs => jobs.Find(id), out FoundJob found) ? found : new(id, JobStatus.Unknown, null);
+        Groups.Jobs.TryFindJobs(Name, jobs => jobs.Find(id), out FoundJob found) ? found : new(id, JobStatus.Unknown, null);
 
     /// <summary>The state of a job that the queue knows as unfinished, or null.</summary>
     private JobState? FindTracked(JobId id) => Find(id) is { State: { IsRecord: false } state } found && found.Id == id ? state : null;

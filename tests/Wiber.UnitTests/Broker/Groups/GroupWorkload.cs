@@ -96,7 +96,7 @@ internal sealed class GroupWorkload(TestLog log, int seed)
             IsolatesSuspects = _random.Next(2) == 0,
             Backoff = new RetryBackoff(_random.Next(2) * 1_000, 1_000),
         };
-        QueueOutlook? outlook = leader.Groups.Foresee(command, new(log.TimestampUs), out _);
+        QueueOutlook? outlook = leader.Groups.Jobs.Foresee(command, new(log.TimestampUs), out _);
         bool hasJobControl = ClusterFeature.JobControl.IsIn(log.InitialVersion);
         switch (_random.Next(20))
         {

@@ -46,7 +46,7 @@ public sealed class AddedPartitionTests
 
     private JobStatus FindStatus(long offset)
     {
-        _bench.Groups.TryFindJobs("g", jobs => jobs.Find(new JobId(Added, offset)).Status, out JobStatus status);
+        _bench.Groups.Jobs.TryFindJobs("g", jobs => jobs.Find(new JobId(Added, offset)).Status, out JobStatus status);
         return status;
     }
 }

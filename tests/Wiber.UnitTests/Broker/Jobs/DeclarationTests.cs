@@ -33,7 +33,7 @@ public sealed class DeclarationTests : IDisposable
         Assert.Equal(GroupStatus.Steered, declaration.Status);
         Assert.True(_bench.Broker.FindConfig("q")!.DeletesFinished);
         Assert.NotNull(_bench.Broker.FindConfig("q.job-output"));
-        Assert.NotNull(_bench.Broker.Groups.FindPolicy("q"));
+        Assert.NotNull(_bench.Broker.Jobs.FindPolicy("q"));
     }
 
     [Fact]

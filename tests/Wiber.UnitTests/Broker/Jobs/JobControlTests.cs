@@ -105,7 +105,7 @@ public sealed class JobControlTests
         _queue.Publish("a", key: 0, count: 4);
         _queue.Lease("a", 2);
         Assert.Equal([2], _queue.Lease("b"));
-        Assert.Equal(0, _queue.Groups.Groups.Foresee(_queue.Command("b"), default, out _)!.AvailableCount);
+        Assert.Equal(0, _queue.Groups.Groups.Jobs.Foresee(_queue.Command("b"), default, out _)!.AvailableCount);
 
         _queue.Send(_queue.Command("a") with { Results = [new(new(_queue.Partition, 0), 2, JobResultKind.Postponed) { DelayMs = 5 }] });
         Assert.Equal([3], _queue.Lease("b"));
@@ -147,7 +147,7 @@ public sealed class JobControlTests
             _queue.Join("a");
         }
 
-        Assert.Contains("crashed", Assert.Single(_queue.Groups.Groups.ListFailing()).Failing.Latest.State!.Value.Details.LastError, StringComparison.Ordinal);
+        Assert.Contains("crashed", Assert.Single(_queue.Groups.Groups.Jobs.ListFailing()).Failing.Latest.State!.Value.Details.LastError, StringComparison.Ordinal);
         _queue.Acknowledge("a", Assert.Single(_queue.Lease("a")));
         Assert.False(_queue.Counts.IsFailing);
     }
@@ -181,7 +181,7 @@ public sealed class JobControlTests
         old.Groups.Groups.SetVersion(ClusterVersion.Newest);
         old.Acknowledge("a", 0, 4);
 
-        Assert.True(old.Groups.Groups.TryFindJobs(
+        Assert.True(old.Groups.Groups.Jobs.TryFindJobs(
             "g",
             jobs => Enumerable.Range(0, 4).Select(i => jobs.Find(new JobId(old.Partition, i)).Status).ToArray(),
             out JobStatus[] states));
@@ -193,7 +193,7 @@ public sealed class JobControlTests
 
     private FoundJob Find(long offset)
     {
-        Assert.True(_queue.Groups.Groups.TryFindJobs("g", jobs => jobs.Find(new JobId(_queue.Partition, offset)), out FoundJob job));
+        Assert.True(_queue.Groups.Groups.Jobs.TryFindJobs("g", jobs => jobs.Find(new JobId(_queue.Partition, offset)), out FoundJob job));
         return job;
     }
 }

@@ -13,9 +13,6 @@ internal sealed class EndedJobs
     /// <summary>The offset under which the <see cref="JobPhase.Horizon"/> of a partition is stored.</summary>
     public const long HorizonOffset = -1;
 
-    public static readonly Comparer<(long TimeUs, JobId Id)> ByTime = Comparer<(long TimeUs, JobId Id)>.Create(
-        static (x, y) => x.TimeUs != y.TimeUs ? x.TimeUs.CompareTo(y.TimeUs) : JobId.Order.Compare(x.Id, y.Id));
-
     private readonly Dictionary<JobId, JobState> _records = [];
     private readonly SortedSet<JobId> _starts = new(JobId.Order);
     private readonly Dictionary<JobPhase, PhaseIndex> _byPhase = [];
@@ -108,7 +105,7 @@ internal sealed class EndedJobs
 
     private sealed class PhaseIndex
     {
-        public SortedSet<(long TimeUs, JobId Id)> ByAge { get; } = new(ByTime);
+        public SortedSet<(long TimeUs, JobId Id)> ByAge { get; } = new(JobId.ByTime);
 
         public long ErrorChars { get; set; }
     }

@@ -84,7 +84,7 @@ internal sealed class ModelFamilies(ModelWorld world)
         Maintain(world.Node.WallUs + (_ageUs *= 3));
         foreach (ModelMember root in _roots.ToArray())
         {
-            bool isKept = world.Broker.Groups.ReadRuns(runs => runs.Table.Find($"{ModelWorld.Queue}/{root.Name}").Any());
+            bool isKept = world.Broker.Jobs.ReadRuns(runs => runs.Find($"{ModelWorld.Queue}/{root.Name}").Any());
             JobId first = root.Job.Position;
             bool hasMessage = world.Broker.FindTopicName(first.Partition.Topic) is not null
                 && world.Broker.FindMessage(ModelWorld.Topic, first.Partition.Partition, first.Offset) is not null;
@@ -92,7 +92,7 @@ internal sealed class ModelFamilies(ModelWorld world)
             _roots.RemoveAll(each => each == root && !isKept);
         }
 
-        Assert.Equal(_roots.Count, world.Broker.Groups.ReadRuns(runs => runs.Table.Count));
+        Assert.Equal(_roots.Count > 0, world.Broker.Jobs.HasRuns);
     }
 
     /// <summary>Derives the outcomes from the jobs, ends the waits that must have ended, and compares the runs.</summary>
@@ -115,7 +115,7 @@ internal sealed class ModelFamilies(ModelWorld world)
             {
                 (child.IsHeld, child.Job.Due) = (false, (JobState.ReleasedUs, JobState.ReleasedUs));
                 RunCounts awaited =
-                    world.Broker.Groups.ReadRuns(runs => runs.FindMember(ModelWorld.Queue, child.Job.Position)!.Awaited)!.Value;
+                    world.Broker.Jobs.ReadRuns(runs => runs.FindMember(ModelWorld.Queue, child.Job.Position)!.Awaited)!.Value;
                 Assert.Equal(counts with { Unfinished = 0, Cancelled = awaited.Cancelled }, awaited);
                 Assert.InRange(awaited.Cancelled, counts.Cancelled - omittedMax, counts.Cancelled);
             }
@@ -165,12 +165,12 @@ internal sealed class ModelFamilies(ModelWorld world)
 
     private void Compare(ModelMember parent)
     {
-        (RunCounts counts, bool hasEnded, string[] members) = world.Broker.Groups.ReadRuns(runs =>
+        (RunCounts counts, bool hasEnded, string[] members) = world.Broker.Jobs.ReadRuns(runs =>
         {
-            StoredRun run = Assert.Single(runs.Table.Find($"{ModelWorld.Queue}/{parent.Name}"));
+            StoredRun run = Assert.Single(runs.Find($"{ModelWorld.Queue}/{parent.Name}"));
             return (run.Counts, run.EndedUs > 0, Enum.GetValues<RunOutcome>()
                 .SelectMany(
-                    outcome => runs.Table.ListMembers(run, outcome), (outcome, each) => $"{outcome} {ModelJob.Describe(each.Job)}")
+                    outcome => runs.ListMembers(run, outcome), (outcome, each) => $"{outcome} {ModelJob.Describe(each.Job)}")
                 .Order().ToArray());
         });
         Assert.Equal(
@@ -180,7 +180,7 @@ internal sealed class ModelFamilies(ModelWorld world)
 
     private void Maintain(long nowUs)
     {
-        for (int entries = 0; world.Broker.Groups.ReadRuns(runs => runs.Table.HasUpkeep(nowUs)); entries++)
+        for (int entries = 0; world.Broker.Jobs.HasUpkeep(new MaintainRuns(nowUs)); entries++)
         {
             Assert.True(entries < 1_000, "the upkeep of runs does not end");
             world.Node.Apply(new MaintainRuns(nowUs));

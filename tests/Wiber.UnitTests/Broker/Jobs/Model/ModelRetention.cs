@@ -102,7 +102,7 @@ internal sealed class ModelRetention(ModelWorld world)
 
     private void Maintain(MaintainQueue command)
     {
-        for (int entries = 0; Model.HasRows && world.Broker.Groups.HasUpkeep(command); entries++)
+        for (int entries = 0; Model.HasRows && world.Broker.Jobs.HasUpkeep(command); entries++)
         {
             Assert.True(entries < EntriesMax, "the upkeep does not end");
             world.Apply(command, GroupStatus.Steered);

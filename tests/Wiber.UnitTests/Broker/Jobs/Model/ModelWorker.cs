@@ -63,7 +63,7 @@ internal sealed class ModelWorker(string name, ModelWorld world)
         do
         {
             // Like the leader, it proposes nothing if its outlook shows nothing to do.
-            QueueOutlook outlook = world.Broker.Groups.Foresee(Poll, world.Node.Clocks.Timestamp, out _)!;
+            QueueOutlook outlook = world.Broker.Jobs.Foresee(Poll, world.Node.Clocks.Timestamp, out _)!;
             JobScan? scan = Scan(outlook);
             outcome = scan is null && outlook.AvailableCount == 0
                 ? new QueueOutcome([], _after)

@@ -58,7 +58,7 @@ internal sealed class ModelWorld : IDisposable
         : null;
 
     public long FindScanOffset(TopicPartition partition) =>
-        Broker.Groups.TryFindJobs(Queue, jobs => jobs.FindScanOffset(partition), out long offset) ? offset : 0;
+        Broker.Jobs.TryFindJobs(Queue, jobs => jobs.FindScanOffset(partition), out long offset) ? offset : 0;
 
     public string CreateLetterId(ModelJob job) =>
         $"dead:{Queue}:{job.Position.Partition.Topic}:{job.Position.Partition.Partition}:{job.Position.Offset}:{Node.Log.Count}";
