@@ -6,6 +6,7 @@ using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Client.Text;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;
@@ -139,6 +140,28 @@ public sealed partial class WiberClient
             cancellationToken);
 
     internal static bool IsUnstarted(GroupDescription group) => group is { Jobs: not null, Partitions.Count: 0, Members.Count: 0 };
+
+    /// <summary>The warning for a result of <see cref="LimitQueueAsync"/> that may have created a queue from a mistyped name, or null.</summary>
+    internal async Task<string?> FindCreationWarningAsync(GroupDescription queue, CancellationToken cancellationToken)
+    {
+        if (!IsUnstarted(queue) || queue.Jobs!.Policy is not null)
+        {
+            return null;
+        }
+
+        string[] queues = [];
+        try
+        {
+            queues = await JobLookup.ListQueuesAsync(this, cancellationToken).ConfigureAwait(false);
+        }
+        catch (WiberApiException)
+        {
+            // The limit is set, so a missing suggestion does not fail the command.
+        }
+
+        string suggestion = Spelling.FindNearest(queue.Group, queues.Except([queue.Group])) is { } nearest ? $" (did you mean \"{nearest}\"?)" : "";
+        return TerminalText.Escape($"queue {queue.Group} is new and has no policy and no workers{suggestion}; {Remedies.DeleteMistyped}");
+    }
 
     /// <summary>
     /// Lists jobs page by page, and reads a page only when the caller asks for it. The list omits the dead jobs that were published after

@@ -12,6 +12,8 @@ internal static partial class Remedies
     public const string SetPolicy = "give it one with wiber queue set or Set-WiberQueue";
     public const string ReplacePolicy = "change it with wiber queue set or Set-WiberQueue, or replace it with --force or -Force";
     public const string ChangeTimeLimit = "change it with Set-WiberQueue -TimeLimit or wiber queue set --time-limit";
+    public const string DeleteMistyped = "if the name is wrong, delete it with wiber queue delete or Remove-WiberQueue";
+    public const string JoinDeclared = "name only the queue, as in wiber queue run QUEUE or Register-WiberHandler QUEUE";
     public const string ReplaceSchedule = "replace it with --force or -Force";
 
     private static readonly (string Shell, string Library)[] Replacements =
@@ -20,6 +22,8 @@ internal static partial class Remedies
         (SetPolicy, "give it one with AlterQueueAsync, or with AddQueue in a host"),
         (ReplacePolicy, "change it with AlterQueueAsync, or declare it with AddQueue in a host"),
         (ChangeTimeLimit, "change the queue's QueuePolicy.TimeLimitMs"),
+        (DeleteMistyped, "if the name is wrong, delete it with DeleteGroupAsync"),
+        (JoinDeclared, "join it with JoinQueueAsync, or with AddWiberWorker in a host"),
         (ReplaceSchedule, "replace it with ScheduleOptions.Replace, or declare it with AddSchedule in a host"),
     ];
 
@@ -36,6 +40,6 @@ internal static partial class Remedies
     [GeneratedRegex(@" with: wiber topics (create|alter) \S+( --compact)?")]
     private static partial Regex TopicCommand();
 
-    [GeneratedRegex(@"until you run wiber groups resume \S+ \(\S+ in PowerShell\)")]
+    [GeneratedRegex(@"until you run wiber \w+ resume \S+ \(\S+ in PowerShell\)")]
     private static partial Regex ResumeCommand();
 }

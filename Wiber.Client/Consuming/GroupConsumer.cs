@@ -43,8 +43,8 @@ public sealed class GroupConsumer : IWiberConsumer
     {
         Group = requests.Group;
         Member = requests.Member;
-        Warning = !joined.Paused ? joined.Warning
-            : PauseWatch.Describe(client, Group, options.Queue) + (joined.Warning is null ? "" : $"; {joined.Warning}");
+        string? warning = joined.Warning is null ? null : client.Reword(joined.Warning);
+        Warning = !joined.Paused ? warning : PauseWatch.Describe(client, Group, options.Queue) + (warning is null ? "" : $"; {warning}");
         _time = client.Time;
         _timeLimitRemedy = client.Reword(Remedies.ChangeTimeLimit);
         _timeLimit = options.TimeLimit;
@@ -120,6 +120,11 @@ public sealed class GroupConsumer : IWiberConsumer
         var requests = new MemberRequests(client, group, options);
         GroupAssignment joined = await client.WaitForClusterAsync(
             () => requests.JoinAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
+        if (joined.Policy is not null && !options.Topics.Contains(group))
+        {
+            joined = joined with { Warning = await FindTopicWarningAsync(client, group, options, cancellationToken).ConfigureAwait(false) };
+        }
+
         var consumer = new GroupConsumer(client, options, requests, joined);
         consumer._keeper.Take(joined, consumer._stop.Token);
         try
@@ -176,6 +181,24 @@ public sealed class GroupConsumer : IWiberConsumer
     internal long? FindStartOffset(Message message) =>
         Array.Find(_partitions.ToArray(), each => each.Partition == new PartitionRef(message.Topic, message.Partition))
             ?.At(message.Offset + 1).StartOffset;
+
+    /// <summary>A node accepts another topic than that of a declared queue if the queue already reads it, or if the node is older.</summary>
+    private static async Task<string?> FindTopicWarningAsync(
+        WiberClient client, string queue, GroupConsumerOptions options, CancellationToken cancellationToken)
+    {
+        try
+        {
+            string topic = (await client.GetQueueAsync(queue, cancellationToken).ConfigureAwait(false)).Topic;
+            return options.Topics.Contains(topic)
+                ? null
+                : $"this worker runs none of the jobs that are started in queue {queue}, because it does not read its topic {topic}";
+        }
+        catch (WiberApiException)
+        {
+            // The worker has joined, so a missing warning does not stop it.
+            return null;
+        }
+    }
 
     private async IAsyncEnumerable<Message> DeliverAsync(bool isForHandler, [EnumeratorCancellation] CancellationToken cancellationToken)
     {

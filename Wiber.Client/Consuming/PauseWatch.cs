@@ -15,7 +15,7 @@ internal sealed class PauseWatch(WiberClient client, string queue, Action<string
 
     public static string Describe(WiberClient client, string name, bool isQueue) => client.Reword(
         (isQueue ? $"queue {name} is paused, so no job starts" : $"group {name} is paused, so it receives no messages")
-        + $" until you run wiber groups resume {ShellQuote.Sh(name)} "
+        + $" until you run wiber {(isQueue ? "queue" : "groups")} resume {ShellQuote.Sh(name)} "
         + $"(Resume-Wiber{(isQueue ? "Queue" : "ConsumerGroup")} in PowerShell)");
 
     /// <summary>Runs until it is canceled.</summary>

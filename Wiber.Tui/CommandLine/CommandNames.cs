@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using Wiber.Client.Text;
 
 namespace Wiber.Tui.CommandLine;
@@ -13,19 +14,43 @@ internal static class CommandNames
     /// <summary>These list without a subcommand.</summary>
     private static readonly string[] Listing = ["topics", "groups", "jobs", "transactions", "quotas"];
 
-    private static readonly Dictionary<string, string> Suggestions = new(StringComparer.OrdinalIgnoreCase)
-    {
-        ["publish"] = "send",
-        ["produce"] = "send",
-        ["consume"] = "receive",
-        ["subscribe"] = "receive",
-        ["queues"] = "queue or groups",
-        ["dashboard"] = "gateway",
-        ["web"] = "gateway",
-        ["health"] = "doctor",
-        ["problems"] = "doctor",
-        ["cron"] = "schedule",
-    };
+    /// <summary>Each command, with the guesses of one or two words that mean it. Commas separate guesses, and bars alternatives.</summary>
+    private static readonly (string Command, string Guesses)[] Meanings =
+    [
+        ("send", "publish|produce|pub|post"),
+        ("receive", "consume|subscribe|sub|read|cat|messages"),
+        ("receive TOPIC --follow", "tail|follow|watch"),
+        ("gateway", "dashboard|web|ui"),
+        ("doctor", "health|problems|alerts|check"),
+        ("schedule", "cron"),
+        ("monitor", "top|tui"),
+        ("status", "ps|nodes|leader|info|cluster, cluster|node status|info|list"),
+        ("up", "cluster start|up"),
+        ("down", "shutdown, cluster stop|down"),
+        ("init", "cluster init|create"),
+        ("--version", "version"),
+        ("queue list", "queues|ls|list, queue ls, jobs queues"),
+        ("queue create", "declare, queue new|declare, create|new queue"),
+        ("queue show", "queue status|describe|info|stats|get|workers"),
+        ("queue set", "queue update|alter|edit|limit"),
+        ("queue pause", "pause, queue stop|suspend"),
+        ("queue resume", "resume"),
+        ("queue start", "enqueue|submit, jobs start|add|create|new|submit|run|send|enqueue, queue add|send|push|submit|enqueue"),
+        ("queue run", "work, worker run|start, queue work|worker|consume"),
+        ("jobs", "queue jobs"),
+        ("jobs QUEUE --state dead", "failed, jobs dead|failed, queue dead|failed"),
+        ("jobs show", "jobs describe|get|status|info|logs|log|output|result"),
+        ("jobs retry", "retry, jobs restart|rerun|requeue, queue retry"),
+        ("jobs cancel", "cancel, jobs stop|kill|delete|remove|rm, queue cancel"),
+        ("jobs cancel QUEUE --state waiting", "purge, queue|jobs purge|clear|empty"),
+        ("jobs wait", "wait, queue wait"),
+        ("schedule create", "schedule add|new"),
+        ("schedule create --force", "schedule set|update|edit|alter"),
+        ("schedule history", "schedule show|describe|runs"),
+        ("topics create", "create|new topic"),
+        ("topics describe", "topics show|info|get"),
+        ("groups describe", "groups show|info|get"),
+    ];
 
     /// <summary>Makes <c>list</c>, <c>delete</c> and <c>remove</c> aliases of the subcommands that have those effects.</summary>
     public static void AddAliases(Command parent)
@@ -53,7 +78,45 @@ internal static class CommandNames
             ? [.. args[..at], .. args[(at + 1)..]]
             : null;
 
-    public static string Suggest(string word, Command parent) => parent is RootCommand && Suggestions.TryGetValue(word, out string? name)
-        ? $"did you mean {name}?"
-        : Spelling.Suggest(word, [.. parent.Subcommands.Where(each => !each.Hidden).Select(each => each.Name)]);
+    /// <summary>Returns the error for a command line whose command is unknown, and the command whose help applies; or null.</summary>
+    public static (string Error, string? Command)? Correct(ParseResult parsed)
+    {
+        CommandResult result = parsed.CommandResult;
+        Command parent = result.Command;
+        if (parent.Subcommands.Count == 0 || parsed.UnmatchedTokens is not [[not '-', ..], ..])
+        {
+            return null;
+        }
+
+        // In "jobs start mail", the parser takes "start" for a queue.
+        string[] words = [.. result.Children.OfType<ArgumentResult>().SelectMany(each => each.Tokens).Select(token => token.Value), .. parsed.UnmatchedTokens];
+        string[] known = [.. parent.Subcommands.Where(each => !each.Hidden).Select(each => each.Name)];
+        string? nearest = Spelling.FindNearest(words[0], known);
+        bool isRoot = parent is RootCommand;
+        string? pair = !isRoot ? FindMeaning(parent.Name, words[0])
+            : words is [var first, var second, ..]
+                ? FindMeaning(first, second) ?? (nearest is null ? null : FindMeaning(nearest, second))
+            : null;
+        if ((pair ?? (isRoot ? FindMeaning(words[0]) : null)) is { } meant)
+        {
+            string guess = string.Join(' ', words.Take(isRoot && pair is not null ? 2 : 1));
+            return (
+                $"unknown command \"{guess}\"; did you mean wiber {meant}?",
+                string.Join(' ', meant.Split(' ').TakeWhile(word => char.IsLower(word[0])).Prepend("wiber")));
+        }
+
+        string hint = parent.Name == "jobs" && words.Length == 2
+                ? $"expected one of: {string.Join(", ", known)}, as in wiber jobs show {words[0]} {words[1]}"
+            : nearest is not null ? $"did you mean {nearest}?"
+            : isRoot ? "wiber --help --all lists the commands"
+            : parent.Name == "worker"
+                ? $"to run a worker, use wiber queue run {words[0]} -- PROGRAM, or as a service wiber worker install {words[0]} -- PROGRAM"
+            : Spelling.Suggest(words[0], known);
+        return ($"unknown command \"{words[0]}\"; {hint}", null);
+    }
+
+    private static string? FindMeaning(params string[] words) => Array.Find(Meanings, meaning => meaning.Guesses.Split(", ")
+        .Select(guess => guess.Split(' '))
+        .Any(guess => guess.Length == words.Length
+            && guess.Zip(words).All(each => each.First.Split('|').Contains(each.Second, StringComparer.OrdinalIgnoreCase)))).Command;
 }

@@ -155,7 +155,10 @@ internal sealed class CommandContext(
 
     public bool HasTimeout => Arguments.GetResult(options.Timeout) is { Implicit: false };
 
-    public Palette Palette => new(Streams.UsesColor && !IsJson);
+    public Palette Palette => new(Streams.UsesColor && !IsJson, IsForPeople ? Streams.MeasureWidth() : null);
+
+    /// <summary>Whether results are text in a terminal. Any other output keeps its released columns, rows and names for scripts.</summary>
+    public bool IsForPeople => Streams.IsOutputTerminal && !IsJson;
 
     /// <summary>The configuration that the command has read, or null.</summary>
     public ClusterConfig? LoadedConfig { get; private set; }
@@ -164,6 +167,17 @@ internal sealed class CommandContext(
     public IReadOnlyList<Uri>? Addresses => ClusterAddresses.TryParse(
         ConfigPath is { Length: > 0 } ? ConfigPath : Environment.GetEnvironmentVariable(ClusterConfig.PathVariable),
         out IReadOnlyList<Uri>? addresses) ? addresses : null;
+
+    /// <summary>Writes lines, and flushes them so that no later note overtakes them.</summary>
+    public void Print(IEnumerable<string> lines)
+    {
+        foreach (string line in lines)
+        {
+            Output.WriteLine(line);
+        }
+
+        Output.Flush();
+    }
 
     /// <summary>Reads the cluster's configuration file, for a command that works with files or processes.</summary>
     /// <exception cref="ClusterConfigException">There is none, or it cannot be used.</exception>
@@ -204,7 +218,7 @@ internal sealed class CommandContext(
     /// <summary>A client of the cluster that is meant: that of --kafka, else that of --config.</summary>
     public async Task<WiberClient> ConnectAsync() => Arguments.GetValue(options.Kafka) is { } kafka
         ? await ConnectAsync(kafka)
-        : Addresses is { } addresses ? new WiberClient(addresses, ClientOptions) : Connect(LoadConfig());
+        : Addresses is { } addresses ? new WiberClient(addresses, ClientOptions) : ConnectIfRunning(LoadConfig());
 
     /// <summary>A client of a Kafka cluster; what is between them ends with the verb.</summary>
     public async Task<WiberClient> ConnectAsync(KafkaPlace kafka)
@@ -229,7 +243,7 @@ internal sealed class CommandContext(
     /// </summary>
     public async Task<WiberClient> ConnectToLeaderAsync(ClusterConfig config)
     {
-        WiberClient client = Connect(config);
+        WiberClient client = ConnectIfRunning(config);
         await client.PreferLeaderAsync(CancellationToken);
         return client;
     }
@@ -242,6 +256,12 @@ internal sealed class CommandContext(
         _ending.Dispose();
         _kafkaLost.Dispose();
     }
+
+    /// <summary>A person learns at once that a local cluster is stopped. A script waits, because the cluster may be about to start.</summary>
+    private WiberClient ConnectIfRunning(ClusterConfig config) =>
+        Streams is { IsInputTerminal: true, IsOutputTerminal: true } && !HasTimeout && config == LoadedConfig && LocalCluster.IsStopped(config)
+            ? throw new CommandException(ExitCode.NoLeader, "cannot connect")
+            : Connect(config);
 
     private async Task WatchAsync(KafkaBridge bridge)
     {

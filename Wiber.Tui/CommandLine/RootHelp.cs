@@ -2,25 +2,69 @@ using System.CommandLine;
 
 namespace Wiber.Tui.CommandLine;
 
-/// <summary>Writes <c>wiber --help</c>, with the commands in sections. System.CommandLine has only one flat list.</summary>
+/// <summary>
+/// Writes <c>wiber --help</c>, with the commands in sections. System.CommandLine has only one flat list. The first screen has the
+/// commands that a new user needs, and <c>--all</c> has the others and the options.
+/// </summary>
 internal static class RootHelp
 {
     private const int Columns = 80;
     private const int CommandColumns = 15;
+    private const int FirstColumns = 11;
     private const int OptionColumns = 22;
 
-    public static void Write(RootCommand root, TextWriter output)
+    private const string Examples = """
+        Examples:
+          wiber demo                            kill a leader, and lose no message
+          wiber init && wiber up                start three nodes on this machine
+          wiber queue create mail               declare a queue
+          wiber queue run mail -- ./send-mail   run a program for each of its jobs
+          wiber queue start mail hello --wait   start a job, and print its output
+          wiber send chat hello                 publish a message
+          wiber receive chat --follow           print messages as they arrive
+        """;
+
+    private const string Notes = """
+        Exit codes: 0 success, 1 failure, 2 invalid usage or configuration, 3 no leader
+        or timeout, 130 interrupted. Results are written to standard output, and
+        diagnostics to standard error. NO_COLOR=1 disables colors.
+        """;
+
+    private static readonly (string Section, string[] Commands)[] First =
+    [
+        ("Cluster", ["demo", "init", "up", "status", "monitor", "doctor", "down"]),
+        ("Jobs", ["queue", "jobs", "schedule", "worker"]),
+        ("Messages", ["send", "receive", "topics", "groups"]),
+        ("Servers", ["setup", "install", "backup"]),
+    ];
+
+    public static void Write(RootCommand root, TextWriter output, bool listsAll)
     {
-        output.WriteLine($"{root.Description}\n\nUsage:\n  wiber COMMAND [options]\n  wiber COMMAND --help");
-        foreach (IGrouping<string?, Verb> section in root.Subcommands.OfType<Verb>().GroupBy(verb => verb.Section))
+        output.WriteLine($"{root.Description}\n\nUsage: wiber COMMAND [options]");
+        Verb[] verbs = [.. root.Subcommands.OfType<Verb>()];
+        IEnumerable<IGrouping<string?, Verb>> sections = listsAll
+            ? verbs.GroupBy(verb => verb.Section)
+            : from first in First from name in first.Commands group verbs.Single(verb => verb.Name == name) by (string?)first.Section;
+        foreach (IGrouping<string?, Verb> section in sections)
         {
             output.WriteLine($"\n{section.Key}:");
             foreach (Verb verb in section)
             {
-                WriteRow(output, verb.Name, CommandColumns, verb.Description!);
+                WriteRow(output, verb.Name, listsAll ? CommandColumns : FirstColumns, verb.Description!);
             }
         }
 
+        if (listsAll)
+        {
+            WriteOptions(root, output);
+        }
+
+        output.WriteLine($"\n{Examples}\n");
+        output.WriteLine(listsAll ? Notes : "For a command, run wiber COMMAND --help. For all of them: wiber --help --all");
+    }
+
+    private static void WriteOptions(RootCommand root, TextWriter output)
+    {
         output.WriteLine("\nOptions:");
         foreach (Option option in root.Options.Where(each => !each.Hidden))
         {
@@ -30,8 +74,6 @@ internal static class RootHelp
                 : option.Description!;
             WriteRow(output, option.HelpName is { } value ? $"{names} <{value}>" : names, OptionColumns, text);
         }
-
-        output.WriteLine();
     }
 
     private static void WriteRow(TextWriter output, string name, int indent, string description)

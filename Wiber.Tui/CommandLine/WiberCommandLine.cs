@@ -13,21 +13,6 @@ namespace Wiber.Tui.CommandLine;
 /// <summary>The command line of <c>wiber</c>.</summary>
 internal static class WiberCommandLine
 {
-    private const string Notes = """
-        Examples:
-          wiber demo                       kill the leader of a temporary cluster and verify that no message is lost
-          wiber init && wiber up           configure a local three-node cluster and start it
-          wiber send chat "hello"          publish a message to the topic chat
-          wiber receive chat --follow      print the messages of chat as they arrive
-          wiber monitor                    open the full-screen monitor (also: wiber without a command)
-          wiber up --web                   open the web dashboard at http://localhost:8080
-          wiber kill n1; wiber status      simulate a node crash and see which node is the leader
-          wiber doctor                     diagnose problems and suggest fixes
-
-        Exit codes: 0 success, 1 failure, 2 invalid usage or configuration, 3 no leader or timeout, 130 interrupted.
-        Results are written to standard output, and diagnostics to standard error. NO_COLOR=1 disables colors.
-        """;
-
     /// <summary>An argument that begins with @ is a text, and no file with more arguments.</summary>
     private static readonly ParserConfiguration Configuration = new() { ResponseFileTokenReplacer = null };
 
@@ -52,6 +37,11 @@ internal static class WiberCommandLine
             return ExitCode.Usage;
         }
 
+        if (args is ["help", .. var command])
+        {
+            args = [.. command, "--help"];
+        }
+
         ParseResult parsed = root.Parse(TextArguments.Protect(args, root), Configuration);
         if (CommandNames.WithoutList(args, parsed) is { } shortened)
         {
@@ -61,12 +51,15 @@ internal static class WiberCommandLine
         string[] errors = [.. EmptyValues.Find(parsed.CommandResult)];
         if (errors.Length + parsed.Errors.Count > 0 && parsed.Action is not (HelpWithNotes or PrintVersion))
         {
-            foreach (string message in errors.Length > 0 ? errors : DescribeErrors(parsed))
+            // After an unknown command every argument is an error too, so only the command is reported.
+            (string Error, string? Command)? unknown = CommandNames.Correct(parsed);
+            foreach (string message in
+                errors.Length > 0 ? errors : unknown is { Error: var error } ? [error] : parsed.Errors.Select(Describe).Distinct())
             {
                 streams.Error.WriteLine($"wiber: {message}");
             }
 
-            streams.Error.WriteLine($"Try: {string.Join(' ', Path(parsed.CommandResult))} --help");
+            streams.Error.WriteLine($"Try: {unknown?.Command ?? string.Join(' ', Path(parsed.CommandResult))} --help");
             return ExitCode.Usage;
         }
 
@@ -96,12 +89,6 @@ internal static class WiberCommandLine
     private static IEnumerable<string> Path(CommandResult command) =>
         command.Parent is CommandResult parent ? Path(parent).Append(command.Command.Name) : ["wiber"];
 
-    /// <summary>After an unknown command every argument is an error too, so only the command is reported.</summary>
-    private static IEnumerable<string> DescribeErrors(ParseResult parsed) =>
-        parsed.CommandResult.Command is { Subcommands.Count: > 0 } parent && parsed.UnmatchedTokens is [[not '-', ..] word, ..]
-            ? [$"unknown command \"{word}\"; {CommandNames.Suggest(word, parent)}"]
-            : parsed.Errors.Select(Describe).Distinct();
-
     private static string Describe(ParseError error) =>
         error.SymbolResult is ArgumentResult { Tokens.Count: 0, Parent: CommandResult } missing
             ? $"{missing.Argument.Name} is missing"
@@ -123,14 +110,16 @@ internal static class WiberCommandLine
 
     internal static RootCommand Create(CommandStreams streams, WiberClientOptions? clientDefaults = null)
     {
-        var root = new RootCommand("Run, manage and monitor a Wiber cluster, inject faults, and publish and consume messages.");
+        var root = new RootCommand("Run a replicated cluster of job queues, schedules and message topics.");
         var options = new GlobalOptions();
         options.AddTo(root);
+        var all = new Option<bool>("--all") { Description = "With --help, list all commands and options." };
+        root.Options.Add(all);
         foreach (Option option in root.Options)
         {
             if (option is HelpOption help)
             {
-                help.Action = new HelpWithNotes((HelpAction)help.Action!, Notes);
+                help.Action = new HelpWithNotes((HelpAction)help.Action!, all);
             }
             else if (option is VersionOption version)
             {
@@ -175,7 +164,7 @@ internal sealed class Verb(string name, string description, string notes) : Comm
     /// <summary>What help shows after the options.</summary>
     public string Notes { get; } = notes;
 
-    /// <summary>The heading under which <c>wiber --help</c> lists a top-level command.</summary>
+    /// <summary>The heading under which <c>wiber --help --all</c> lists a top-level command.</summary>
     public string? Section { get; set; }
 
     /// <summary>Whether the command declares, starts or runs jobs, so that --timeout looks like their time limit.</summary>
@@ -183,7 +172,7 @@ internal sealed class Verb(string name, string description, string notes) : Comm
 }
 
 /// <summary>Prints the help of a command, and after it the verb's notes and examples.</summary>
-internal sealed class HelpWithNotes(HelpAction help, string rootNotes) : SynchronousCommandLineAction
+internal sealed class HelpWithNotes(HelpAction help, Option<bool> all) : SynchronousCommandLineAction
 {
     public override bool ClearsParseErrors => true;
 
@@ -192,7 +181,7 @@ internal sealed class HelpWithNotes(HelpAction help, string rootNotes) : Synchro
         TextWriter output = parseResult.InvocationConfiguration.Output;
         if (parseResult.CommandResult.Command is RootCommand root)
         {
-            RootHelp.Write(root, output);
+            RootHelp.Write(root, output, listsAll: parseResult.GetResult(all) is { Implicit: false });
         }
         else
         {
@@ -201,9 +190,9 @@ internal sealed class HelpWithNotes(HelpAction help, string rootNotes) : Synchro
             Array.ForEach(inherited, argument => argument.Hidden = true);
             help.Invoke(parseResult);
             Array.ForEach(inherited, argument => argument.Hidden = false);
+            output.WriteLine((parseResult.CommandResult.Command as Verb)?.Notes);
         }
 
-        output.WriteLine((parseResult.CommandResult.Command as Verb)?.Notes ?? rootNotes);
         output.Flush();
         return ExitCode.Done;
     }

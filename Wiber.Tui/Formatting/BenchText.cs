@@ -90,7 +90,7 @@ internal static class DoctorText
 
     public static IEnumerable<string> Lines(IReadOnlyList<ClusterFinding> findings, Palette palette)
     {
-        var table = new TextTable("result", "check", "target", "finding");
+        var table = new TextTable("result", "check", "target", "finding") { WrapsLast = true };
         foreach (ClusterFinding finding in findings)
         {
             // What nodes wrote may hold anything.

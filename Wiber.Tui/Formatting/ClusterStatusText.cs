@@ -12,7 +12,10 @@ internal static class ClusterStatusText
     {
         yield return Headline(status, palette);
         string[] sizes = status.Nodes.Any(node => node.Storage is not null) ? [">live", ">disk", ">reclaimable"] : [];
-        var table = new TextTable(["node", "state", "role", ">term", ">commit", ">applied", ">lag", "url", ">pid", .. sizes]);
+        var table = new TextTable(["node", "state", "role", ">term", ">commit", ">applied", ">lag", "url", ">pid", .. sizes])
+        {
+            Optional = [">reclaimable", ">live", ">applied", ">commit", ">pid", ">term"],
+        };
         foreach (ClusterNodeStatus node in status.Nodes)
         {
             long?[] bytes = [node.Storage?.LiveBytes, node.Storage?.DiskBytes + node.Storage?.StateBytes, node.Storage?.ReclaimableBytes];
@@ -31,7 +34,7 @@ internal static class ClusterStatusText
             ]);
         }
 
-        foreach (string line in table.Lines(palette).Concat(VersionLine(status)).Concat(KafkaLine(status)).Concat(Notes(status)))
+        foreach (string line in table.Lines(palette).Concat(palette.Wrap([.. VersionLine(status), .. KafkaLine(status), .. Notes(status)])))
         {
             yield return line;
         }
@@ -40,14 +43,14 @@ internal static class ClusterStatusText
     /// <summary>Where the nodes are and who leads.</summary>
     public static IEnumerable<string> Short(ClusterStatus status, Palette palette)
     {
-        var table = new TextTable("node", "url", ">pid", "role", ">term");
+        var table = new TextTable("node", "url", ">pid", "role", ">term") { Optional = [">pid"] };
         foreach (ClusterNodeStatus node in status.Nodes)
         {
             Cell role = node.Role is null ? State(node) : RoleOf(node, status);
             table.Add(Name(node, status), Cell.Of(node.Url), Cell.Of(node.Pid), role, Cell.Of(node.Term));
         }
 
-        return table.Lines(palette).Concat(KafkaLine(status)).Concat(Notes(status));
+        return table.Lines(palette).Concat(palette.Wrap([.. KafkaLine(status), .. Notes(status)]));
     }
 
     /// <summary>The cluster's name and its leader in a line.</summary>
@@ -139,7 +142,7 @@ internal static class MembersText
     /// <summary>A member a line, the leader marked, and what does not fit together.</summary>
     public static IEnumerable<string> Of(MemberList members, ClusterConfig config, Palette palette)
     {
-        var table = new TextTable("node", "role", "url", ">peers", ">match", "active", "disk");
+        var table = new TextTable("node", "role", "url", ">peers", ">match", "active", "disk") { Optional = [">peers", ">match"] };
         foreach (ClusterMember member in members.Nodes)
         {
             bool isLeader = member.Id == members.Leader;
@@ -153,7 +156,7 @@ internal static class MembersText
                 Cell.Of(member.Disk));
         }
 
-        return table.Lines(palette).Concat(Notes(members, config));
+        return table.Lines(palette).Concat(palette.Wrap(Notes(members, config)));
     }
 
     private static Cell Active(ClusterMember member) => member.Active switch

@@ -10,47 +10,52 @@ namespace Wiber.Tui.Formatting;
 internal static class JobsText
 {
     private const int PayloadWidthMax = 60;
+    private const int LabelWidth = 10;
 
-    /// <summary>Returns a table that fits into a terminal's width, or without a width one line per job with every column.</summary>
-    public static IEnumerable<string> ToTable(IEnumerable<QueueJob> jobs, Palette palette, int? width, bool needsQueue)
+    /// <summary>Returns a table of jobs by name for a terminal, or else one line per job with its position and every column.</summary>
+    public static IEnumerable<string> ToTable(IEnumerable<QueueJob> jobs, Palette palette, bool needsQueue, DateTimeOffset now)
     {
+        bool isTerminal = palette.Width is not null;
         var table = new TextTable(
-            "queue", "job", "state", ">attempts", "id", "key", "worker", "retry in", "time (UTC)", "payload", "last error or progress");
+            "queue", "job", "state", ">attempts", "id", "key", "worker", "retry in", "time (UTC)", "payload", "last error or progress")
+        {
+            Optional = ["id", "key", .. needsQueue ? [] : (string[])["queue"], "worker", ">attempts", "retry in", "payload"],
+            Filler = "payload",
+            WrapsLast = true,
+        };
         foreach (QueueJob job in jobs)
         {
             table.Add(
-                new Cell(job.Queue),
-                new Cell(JobControl.PositionOf(job)),
+                Cell.Of(needsQueue || !isTerminal ? job.Queue : null),
+                new Cell(isTerminal ? JobNames.Of(job) : JobControl.PositionOf(job)),
                 new Cell(job.State, ToneOf(job.Status)),
                 Cell.Of(job.RecordedAttempts),
-                Cell.Of(job.Id),
+                Cell.Of(isTerminal ? null : job.Id),
                 Cell.Of(job.Key),
                 Cell.Of(job.WorkerLabel),
-                Cell.Of(job.NextRetry - DateTimeOffset.UtcNow is { } left
-                    ? Quantity.RoughTime(Math.Max(0, (long)left.TotalMilliseconds))
-                    : null),
-                Cell.Of(job.Time?.UtcDateTime.ToString(width is null ? "s" : "MM-dd HH:mm", CultureInfo.InvariantCulture)),
-                new Cell(TextColumns.Truncate(job.Preview?.ReplaceLineEndings(" ") ?? "-", width ?? PayloadWidthMax)),
+                Cell.Of(job.NextRetry - now is { } left ? Quantity.RoughTime(Math.Max(0, (long)left.TotalMilliseconds)) : null),
+                Cell.Of(job.Time?.UtcDateTime.ToString(isTerminal ? "MM-dd HH:mm" : "s", CultureInfo.InvariantCulture)),
+                new Cell(TextColumns.Truncate(job.Preview?.ReplaceLineEndings(" ") ?? "-", palette.Width ?? PayloadWidthMax)),
                 Cell.Of(job.DescribeLatest()) with { Tone = Tone.Faint });
         }
 
-        string[] queue = needsQueue ? [] : ["queue"];
-        return width is { } columns
-            ? table.Fit(palette, columns, ["id", "key", .. queue, ">attempts", "retry in", "worker"])
-            : table.Lines(palette);
+        return table.Lines(palette);
     }
 
-    /// <summary>Returns every field of a job, with its whole last error.</summary>
-    public static IEnumerable<string> ToDetails(QueueJob job, params string[] output)
+    /// <summary>Returns every field of a job, with its whole last error. A terminal omits the fields that are empty.</summary>
+    public static IEnumerable<string> ToDetails(QueueJob job, Palette palette, params string[] output)
     {
+        bool isTerminal = palette.Width is not null;
         (string Name, string? Value)[] fields =
         [
-            ("job", JobControl.PositionOf(job)),
-            .. FieldsOf(job, job.WorkerLabel, TimestampConverter.ToText),
+            ("job", isTerminal ? JobNames.Of(job) : JobControl.PositionOf(job)),
+            .. isTerminal ? [("queue", job.Queue)] : Array.Empty<(string, string?)>(),
+            .. FieldsOf(job, job.WorkerLabel, TimestampConverter.ToText)
+                .Where(field => !isTerminal || (field.Value is not null && field.Name != "id")),
             .. (job.LastError?.Split('\n') ?? []).Select(line => ("error", (string?)line.TrimEnd('\r'))),
             .. output.Select(line => ("output", (string?)line)),
         ];
-        return fields.Select(field => $"{field.Name,-10}{TerminalText.Escape(field.Value ?? "-")}").Append("");
+        return fields.SelectMany(field => palette.Label(field.Name, LabelWidth, field.Value ?? "-")).Append("");
     }
 
     /// <summary>Returns the single-line fields of a job's details, unescaped.</summary>

@@ -14,7 +14,7 @@ internal static class MirrorText
             return [];
         }
 
-        var table = new TextTable("topic", ">partition", ">messages", "sha-256", "compared");
+        var table = new TextTable("topic", ">partition", ">messages", "sha-256", "compared") { WrapsLast = true };
         foreach (MirrorCheck check in checks)
         {
             string hash = check.Hash.Length > HashCharsShown ? check.Hash[..HashCharsShown].ToLowerInvariant() : "-";

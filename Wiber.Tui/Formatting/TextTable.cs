@@ -1,17 +1,41 @@
 using System.Text;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 using Wiber.Tui.Terminal;
 
 namespace Wiber.Tui.Formatting;
 
-/// <summary>Rows of cells as aligned lines of plain text.</summary>
+/// <summary>
+/// Rows of cells as aligned lines of plain text. In a terminal, a table drops its optional columns until it fits, and then shortens its
+/// longest texts. It never cuts a column that is aligned to the right.
+/// </summary>
 /// <param name="columns">The headings; one that begins with <c>&gt;</c> heads a column aligned to the right.</param>
 internal sealed class TextTable(params string[] columns)
 {
     private const string Gap = "  ";
-    private const int TruncatedWidthMin = 20;
+
+    /// <summary>A longer text is shortened before another column is dropped for it.</summary>
+    private const int TextWidthMax = 32;
+
+    private const int TextWidthMin = 8;
+    private const int FillerWidthMin = 16;
+
+    /// <summary>With less room, the last column is wrapped below its row instead of beside it.</summary>
+    private const int WrappedWidthMin = 40;
+
+    /// <summary>A shortened text keeps what distinguishes it from this many rows before and after it.</summary>
+    private const int Neighbors = 50;
 
     private readonly List<Cell[]> _rows = [];
+
+    /// <summary>The columns that a terminal omits if they are empty, and in this order while the table is too wide.</summary>
+    public string[] Optional { get; init; } = [];
+
+    /// <summary>The column that takes the remaining width in a terminal, and is truncated at its end.</summary>
+    public string? Filler { get; init; }
+
+    /// <summary>Whether the last column has sentences, which a terminal wraps.</summary>
+    public bool WrapsLast { get; init; }
 
     /// <summary>Escapes the cells before they are measured, which also keeps each row on one line.</summary>
     public void Add(params Cell[] row)
@@ -23,50 +47,119 @@ internal sealed class TextTable(params string[] columns)
     /// <summary>The lines, the heading first, without blanks at their ends.</summary>
     public IEnumerable<string> Lines(Palette palette)
     {
-        Cell[] heading = columns.Select(column => new Cell(column.TrimStart('>').ToUpperInvariant(), Tone.Faint)).ToArray();
-        int[] widths = columns.Select((_, i) => _rows.Append(heading).Max(row => row[i].Text.Length)).ToArray();
-        return _rows.Prepend(heading).Select(row => Line(row, widths, palette));
-    }
-
-    /// <summary>
-    /// Returns the lines for a terminal. The last column is wrapped below its row, and the column before it is truncated.
-    /// </summary>
-    /// <param name="palette">The colors.</param>
-    /// <param name="width">The terminal's width.</param>
-    /// <param name="optional">The columns to omit if they are empty, and in this order while the table is too wide.</param>
-    public IEnumerable<string> Fit(Palette palette, int width, params string[] optional)
-    {
-        int truncated = columns.Length - 2;
-        int[] widths = [.. columns.Select((name, i) => _rows.Select(row => row[i].Text.Length).Append(name.TrimStart('>').Length).Max())];
-        List<int> shown = [.. Enumerable.Range(0, truncated).Where(i => !optional.Contains(columns[i]) || _rows.Any(row => row[i].HasValue))];
-        int FreeWidth() => width - shown.Sum(i => widths[i] + Gap.Length);
-        foreach (string name in optional.TakeWhile(_ => FreeWidth() < Math.Min(widths[truncated], TruncatedWidthMin)))
+        List<Column> shown = [.. columns.Select((name, i) => new Column(name, [.. _rows.Select(row => row[i])]))];
+        if (palette.Width is not { } width)
         {
-            shown.Remove(Array.IndexOf(columns, name));
+            return Align(shown, palette);
         }
 
-        int free = Math.Max(TruncatedWidthMin, FreeWidth());
-        var table = new TextTable([.. shown.Append(truncated).Select(i => columns[i])]);
-        table._rows.AddRange(_rows.Select(row =>
-            (Cell[])[.. shown.Select(i => row[i]), row[truncated] with { Text = TextColumns.Truncate(row[truncated].Text, free) }]));
-        return table.Lines(palette).SelectMany((line, i) => i > 0 && _rows[i - 1][^1] is { HasValue: true } note
-            ? TextColumns.Wrap(note.Text, width - Gap.Length).Select(text => Gap + palette.Apply(note.Tone, text)).Prepend(line)
-            : [line]);
+        Column? wrapped = WrapsLast ? shown[^1] : null;
+        shown.RemoveAll(column => column == wrapped || (Optional.Contains(column.Name) && !column.HasValue));
+        Fit(shown, width);
+        return wrapped is { HasValue: true } ? AddWrapped(shown, wrapped, palette, width) : Align(shown, palette);
     }
 
-    private string Line(Cell[] row, int[] widths, Palette palette)
+    private static int Measure(IEnumerable<int> widths) => widths.Sum(width => width + Gap.Length) - Gap.Length;
+
+    private static IEnumerable<string> Align(List<Column> shown, Palette palette)
     {
-        var line = new StringBuilder();
-        for (int i = 0; i < row.Length; i++)
+        for (int row = -1; row < shown[0].Cells.Length; row++)
         {
-            string padding = new(' ', widths[i] - row[i].Text.Length);
-            string text = palette.Apply(row[i].Tone, row[i].Text);
-            bool isLast = i == row.Length - 1;
-            line.Append(columns[i].StartsWith('>') ? padding + text : isLast ? text : text + padding);
-            line.Append(isLast ? "" : Gap);
+            var line = new StringBuilder();
+            foreach (Column column in shown)
+            {
+                Cell cell = row < 0 ? new Cell(column.Heading, Tone.Faint) : column.Cells[row];
+                string padding = new(' ', column.Width - TextColumns.Width(cell.Text));
+                string text = palette.Apply(cell.Tone, cell.Text);
+                bool isLast = column == shown[^1];
+                line.Append(column.IsNumber ? padding + text : isLast ? text : text + padding).Append(isLast ? "" : Gap);
+            }
+
+            yield return line.ToString();
+        }
+    }
+
+    private IEnumerable<string> AddWrapped(List<Column> shown, Column wrapped, Palette palette, int width)
+    {
+        int start = Measure(shown.Select(column => column.Width)) + Gap.Length;
+        bool isBeside = Filler is null && width - start >= Math.Min(wrapped.Width, WrappedWidthMin);
+        string margin = new(' ', isBeside ? start : Gap.Length);
+        string[][] pieces =
+        [
+            .. wrapped.Cells.Select(cell => cell.HasValue || isBeside
+                ? TextColumns.Wrap(cell.Text, width - margin.Length, indent: 1).Select(text => text.TrimStart()).ToArray()
+                : []),
+        ];
+        List<Column> all = isBeside
+            ? [.. shown, new Column(wrapped.Name, [.. wrapped.Cells.Select((cell, row) => cell with { Text = pieces[row][0] })])]
+            : shown;
+        return Align(all, palette).SelectMany((line, i) => i == 0
+            ? [line]
+            : pieces[i - 1].Skip(isBeside ? 1 : 0).Select(text => margin + palette.Apply(wrapped.Cells[i - 1].Tone, text)).Prepend(line));
+    }
+
+    private void Fit(List<Column> shown, int width)
+    {
+        Dictionary<Column, int> needed = shown.ToDictionary(
+            column => column, column => column.Name == Filler ? column.Truncate(FillerWidthMin).Width : column.Shorten(TextWidthMax).Width);
+        foreach (string name in Optional.TakeWhile(_ => Measure(shown.Select(column => needed[column])) > width))
+        {
+            shown.RemoveAll(column => column.Name == name);
         }
 
-        return line.ToString();
+        int filler = shown.FindIndex(column => column.Name == Filler);
+        int[] widths = [.. shown.Select((column, i) => i == filler ? needed[column] : column.Width)];
+        int[] texts = [.. Enumerable.Range(0, shown.Count).Where(i => !shown[i].IsNumber)];
+        while (Measure(widths) > width
+            && texts.Where(i => widths[i] > Math.Max(TextWidthMin, shown[i].Heading.Length)).ToArray() is [_, ..] longer)
+        {
+            widths[longer.MaxBy(i => widths[i])]--;
+        }
+
+        foreach (int i in texts.Where(i => i != filler))
+        {
+            shown[i] = shown[i].Shorten(widths[i]);
+            widths[i] = shown[i].Width;
+        }
+
+        if (filler >= 0)
+        {
+            shown[filler] = shown[filler].Truncate(widths[filler] + Math.Max(0, width - Measure(widths)));
+        }
+    }
+
+    private sealed class Column(string name, Cell[] cells)
+    {
+        public string Name { get; } = name;
+
+        public Cell[] Cells { get; } = cells;
+
+        public string Heading => Name.TrimStart('>').ToUpperInvariant();
+
+        public bool IsNumber => Name.StartsWith('>');
+
+        public bool HasValue => Cells.Any(cell => cell.HasValue);
+
+        public int Width { get; } = cells.Select(cell => TextColumns.Width(cell.Text)).Append(name.TrimStart('>').Length).Max();
+
+        public Column Truncate(int width) => new(Name, [.. Cells.Select(cell => cell with { Text = TextColumns.Truncate(cell.Text, width) })]);
+
+        public Column Shorten(int width) =>
+            IsNumber || Width <= width ? this : new(Name, [.. Cells.Select((cell, row) => cell with { Text = Shorten(row, width) })]);
+
+        private string Shorten(int row, int width)
+        {
+            IEnumerable<string> others = Cells.Take(Math.Max(0, row - Neighbors)..(row + Neighbors)).Select(cell => cell.Text);
+            string text = Cells[row].Text;
+
+            // A wide character takes two columns.
+            for (int chars = width; TextColumns.Width(text) > width && chars >= TextWidthMin; chars--)
+            {
+                text = JobNames.Shorten(Cells[row].Text, chars, others);
+            }
+
+            return TextColumns.Truncate(text, width);
+        }
     }
 }
 
@@ -94,9 +187,24 @@ internal enum Tone
     Accent,
 }
 
-/// <summary>Colours for a terminal; without them every text stays as it is.</summary>
-internal readonly record struct Palette(bool IsEnabled)
+/// <summary>How a terminal shows text. Redirected output has neither colors nor a width, so every text stays as it is.</summary>
+/// <param name="IsEnabled">Whether colors are used.</param>
+/// <param name="Width">The terminal's width, or null.</param>
+internal readonly record struct Palette(bool IsEnabled, int? Width = null)
 {
+    /// <summary>Wraps sentences without colors at blanks.</summary>
+    public IEnumerable<string> Wrap(IEnumerable<string> lines) =>
+        Width is { } width ? lines.SelectMany(line => TextColumns.Wrap(TerminalText.Escape(line), width, indent: 2)) : lines;
+
+    /// <summary>Returns a field of a detailed view, with its value escaped, and wrapped beside its label.</summary>
+    public IEnumerable<string> Label(string label, int labelWidth, string value)
+    {
+        string line = label.PadRight(labelWidth) + TerminalText.Escape(value);
+        return Width is { } width && width > 2 * labelWidth
+            ? TextColumns.Wrap(line[labelWidth..], width - labelWidth).Select((text, i) => (i == 0 ? label : "").PadRight(labelWidth) + text)
+            : [line];
+    }
+
     public string Apply(Tone tone, string text) => !IsEnabled || CodeOf(tone) is not { } code
         ? text
         : TerminalWriter.Control($"\e[{code}m") + text + TerminalWriter.Control("\e[0m");

@@ -14,7 +14,10 @@ internal static class TimeText
     public static IEnumerable<string> Of(ClusterTimeDocument cluster, Palette palette)
     {
         yield return Headline(cluster, palette);
-        var table = new TextTable("node", "clock", ">wall ms", ">bound ms", ">delay ms", ">drift ppm", ">age", "check");
+        var table = new TextTable("node", "clock", ">wall ms", ">bound ms", ">delay ms", ">drift ppm", ">age", "check")
+        {
+            Optional = [">delay ms", ">drift ppm", ">age"],
+        };
         var rows = new SortedDictionary<string, Cell[]>(StringComparer.Ordinal);
         foreach (NodeTime node in cluster.Nodes)
         {
@@ -41,7 +44,7 @@ internal static class TimeText
             table.Add(row);
         }
 
-        foreach (string line in table.Lines(palette).Concat(Notes(cluster)))
+        foreach (string line in table.Lines(palette).Concat(palette.Wrap(Notes(cluster))))
         {
             yield return line;
         }
@@ -50,7 +53,10 @@ internal static class TimeText
     /// <summary>The offsets of all nodes' wall clocks over time, a node a line.</summary>
     public static IEnumerable<string> Of(ClusterTimeStatisticsDocument cluster, Palette palette)
     {
-        var table = new TextTable("node", ">rounds", ">good", ">wall ms", ">mean", ">median", ">std", ">least", ">most");
+        var table = new TextTable("node", ">rounds", ">good", ">wall ms", ">mean", ">median", ">std", ">least", ">most")
+        {
+            Optional = [">median", ">rounds", ">std", ">mean"],
+        };
         foreach (NodeTimeStatistics node in cluster.Nodes)
         {
             OffsetStatistics? offsets = node.Offsets;

@@ -10,6 +10,21 @@ internal static class TopicText
     /// <summary>Its settings and its partitions.</summary>
     public static IEnumerable<string> Of(TopicDescription topic, Palette palette)
     {
+        var table = new TextTable(">partition", ">first", ">end", ">messages");
+        foreach (PartitionDescription partition in topic.Partitions)
+        {
+            table.Add(
+                Cell.Of(partition.Partition),
+                Cell.Of(partition.FirstOffset),
+                Cell.Of(partition.EndOffset),
+                Cell.Of(partition.MessageCount));
+        }
+
+        return palette.Wrap(Summarize(topic)).Concat(table.Lines(palette));
+    }
+
+    private static IEnumerable<string> Summarize(TopicDescription topic)
+    {
         yield return $"topic {topic.Topic}: {topic.MessageCount} messages, kept {Retention(topic)}, "
             + $"payloads up to {Quantity.Bytes(topic.MessageBytesMax)}, acks {topic.Acks}";
         if (topic is { LiveBytes: { } live, DiskBytes: { } disk, ReclaimableBytes: { } reclaimable })
@@ -27,21 +42,6 @@ internal static class TopicText
         {
             yield return $"held back by {topic.UnclaimedCount} {(topic.UnclaimedCount == 1 ? "message" : "messages")} that no group "
                 + "receives; start a consumer at the earliest offset, or reset a group past that point";
-        }
-
-        var table = new TextTable(">partition", ">first", ">end", ">messages");
-        foreach (PartitionDescription partition in topic.Partitions)
-        {
-            table.Add(
-                Cell.Of(partition.Partition),
-                Cell.Of(partition.FirstOffset),
-                Cell.Of(partition.EndOffset),
-                Cell.Of(partition.MessageCount));
-        }
-
-        foreach (string line in table.Lines(palette))
-        {
-            yield return line;
         }
     }
 
@@ -72,7 +72,10 @@ internal static class TopicsText
     public static IEnumerable<string> Of(IReadOnlyList<TopicDescription> topics, Palette palette)
     {
         string[] sizes = topics.Any(topic => topic.DiskBytes is not null) ? [">live", ">disk", ">reclaimable"] : [];
-        var table = new TextTable(["topic", ">partitions", ">messages", "kept", "acks", .. sizes]);
+        var table = new TextTable(["topic", ">partitions", ">messages", "kept", "acks", .. sizes])
+        {
+            Optional = [">reclaimable", "acks", ">live", ">partitions", "kept"],
+        };
         foreach (TopicDescription topic in topics)
         {
             long?[] bytes = [topic.LiveBytes, topic.DiskBytes, topic.ReclaimableBytes];
@@ -99,7 +102,10 @@ internal static class GroupsText
     /// <summary>A group a line.</summary>
     public static IEnumerable<string> Of(IReadOnlyList<GroupSummary> groups, Palette palette)
     {
-        var table = new TextTable("group", "state", ">members", ">offsets", ">generation", "kind", ">lag");
+        var table = new TextTable("group", "state", ">members", ">offsets", ">generation", "kind", ">lag")
+        {
+            Optional = [">generation", ">offsets", "kind"],
+        };
         foreach (GroupSummary group in groups)
         {
             table.Add(
@@ -116,7 +122,10 @@ internal static class GroupsText
     }
 
     /// <summary>One group: how far it is in each partition, and its members.</summary>
-    public static IEnumerable<string> Of(GroupDescription group, Palette palette)
+    public static IEnumerable<string> Of(GroupDescription group, Palette palette) =>
+        palette.Wrap(Summarize(group)).Concat(ToTables(group, palette));
+
+    private static IEnumerable<string> Summarize(GroupDescription group)
     {
         string kind = group.Kind == "kafka" ? ", Kafka clients" : "";
         bool isQueue = group.Jobs is not null;
@@ -145,8 +154,12 @@ internal static class GroupsText
         {
             yield return $"stuck: {stuck.Topic}[{stuck.Partition}]@{stuck.Offset} keeps failing; the consumer logs the error";
         }
+    }
 
-        var partitions = new TextTable("topic", ">partition", ">offset", ">end", ">lag", "member");
+    private static IEnumerable<string> ToTables(GroupDescription group, Palette palette)
+    {
+        bool isQueue = group.Jobs is not null;
+        var partitions = new TextTable("topic", ">partition", ">offset", ">end", ">lag", "member") { Optional = [">end"] };
         foreach (GroupPartition partition in group.Partitions)
         {
             partitions.Add(
@@ -164,7 +177,10 @@ internal static class GroupsText
             yield return line;
         }
 
-        var members = new TextTable("member", isQueue ? ">running" : ">partitions", ">timeout", "client", "topics");
+        var members = new TextTable("member", isQueue ? ">running" : ">partitions", ">timeout", "client", "topics")
+        {
+            Optional = [">timeout", "topics"],
+        };
         foreach (GroupMemberDescription member in group.Members)
         {
             members.Add(
@@ -185,5 +201,5 @@ internal static class GroupsText
         }
     }
 
-    private static Cell State(string state) => new(state, state is "stable" or "empty" ? Tone.Plain : Tone.Warning);
+    private static Cell State(string state) => new(state, state is "stable" or "empty" or "active" or "idle" ? Tone.Plain : Tone.Warning);
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Tui.CommandLine;
 
@@ -59,7 +60,7 @@ internal sealed class ConsumerArguments
         Option[] given = [.. ((Option[])[_group, _queue]).Where(option => result.GetResult(option) is not null)];
         if (given.Length > 1 || (given.Length == 0 && isRequired))
         {
-            result.AddError("specify exactly one of --group and --queue");
+            result.AddError("specify exactly one of --group and --queue; for a declared queue, use wiber queue run QUEUE -- PROGRAM");
         }
         else if (given.Length == 0 && (result.GetResult(_member) ?? result.GetResult(_sessionTimeout)) is { } stray)
         {
@@ -86,6 +87,8 @@ internal sealed class ConsumerArguments
 
     /// <summary>Describes a consumer that has joined.</summary>
     public static string Describe(GroupConsumer consumer, GroupConsumerOptions options) =>
-        $"member {consumer.Member} of {(options.Queue ? "queue" : "group")} {consumer.Group}"
+        (options.Queue
+            ? $"worker {WorkerName.Of(consumer.Member, $"{Environment.MachineName}/{Environment.ProcessId}")} of queue {consumer.Group}"
+            : $"member {consumer.Member} of group {consumer.Group}")
         + (consumer.Warning is { } warning ? $"; {warning}" : "");
 }

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Reading;
 using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
@@ -21,7 +22,7 @@ internal static class DeadVerb
         var verb = new Verb("dead", "List, inspect and republish dead-lettered messages.", """
             A consumer group with an attempt limit (wiber run --attempts) moves a message that keeps failing to a dead-letter topic,
             by default TOPIC.dead, together with the failure reason and its original position. To discard all dead letters, delete
-            that topic: wiber topics delete orders.dead.
+            that topic: wiber topics delete orders.dead. For the dead jobs of a queue, use wiber jobs QUEUE --state dead.
 
             Examples:
               wiber dead list orders.dead
@@ -34,6 +35,19 @@ internal static class DeadVerb
         return verb;
     }
 
+    public static TextTable CreateTable() =>
+        new(">partition", ">offset", "from", "group", ">attempts", "reason") { Optional = [">attempts"], WrapsLast = true };
+
+    public static Cell[] ToRow(DeadLetter letter) =>
+    [
+        Cell.Of(letter.Message.Partition),
+        Cell.Of(letter.Message.Offset),
+        new Cell(PlaceOf(letter)),
+        new Cell(letter.Group),
+        Cell.Of(letter.Attempts),
+        new Cell(letter.Reason.Split('\n')[0].Trim()),
+    ];
+
     private static Verb CreateList(CommandRunner runner)
     {
         var verb = new Verb("list", "List the dead letters of a topic.", """
@@ -45,10 +59,14 @@ internal static class DeadVerb
             """);
         Argument<string> topic = AddTopic(verb);
         Option<int?> partition = AddPartition(verb);
+        var all = new Option<bool>("--all") { Description = "In a terminal, include the letters of jobs. Other output always has them." };
+        verb.Options.Add(all);
         runner.Bind(verb, async context =>
         {
             using WiberClient client = await context.ConnectToLeaderAsync(await context.LoadClusterAsync());
-            var table = new TextTable(">partition", ">offset", "from", "group", ">attempts", "reason");
+            OwnTopics own = context.IsForPeople ? await OwnTopics.ReadAsync(client, context.CancellationToken) : new([]);
+            var queues = new SortedSet<string>(StringComparer.Ordinal);
+            TextTable table = CreateTable();
             await foreach (DeadLetter letter in ReadAsync(
                 client, context, context.Arguments.GetRequiredValue(topic), context.Arguments.GetValue(partition)))
             {
@@ -56,19 +74,20 @@ internal static class DeadVerb
                 {
                     context.Output.WriteLine(JsonLine.Of(letter.Message));
                 }
-
-                table.Add(
-                    Cell.Of(letter.Message.Partition),
-                    Cell.Of(letter.Message.Offset),
-                    new Cell(PlaceOf(letter)),
-                    new Cell(letter.Group),
-                    Cell.Of(letter.Attempts),
-                    new Cell(letter.Reason.Split('\n')[0].Trim()));
+                else if (own.IsJob(letter) && !context.Arguments.GetValue(all))
+                {
+                    queues.Add(letter.Group);
+                }
+                else
+                {
+                    table.Add(ToRow(letter));
+                }
             }
 
-            foreach (string line in context.IsJson ? [] : table.Lines(context.Palette))
+            context.Print(context.IsJson ? [] : table.Lines(context.Palette));
+            foreach (string queue in queues)
             {
-                context.Output.WriteLine(line);
+                context.Error.WriteLine($"wiber: for the jobs of a queue, add --all, or see: wiber jobs {ShellQuote.Sh(queue)} --state dead");
             }
 
             return ExitCode.Done;

@@ -13,7 +13,7 @@ internal static class DemoVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb(
-            "demo", "Start a cluster, kill its leader while publishing 1,000 messages, and verify them all.", """
+            "demo", "Kill the leader of a temporary cluster, and verify 1,000 messages.", """
             Uses free ports and a temporary directory. It does not read cluster.toml or affect a running cluster. It verifies that
             every acknowledged message is stored on every node exactly once, unchanged, at its acknowledged offset and in producer
             order, and that all nodes have the same log. Otherwise it lists the differences and exits with code 1. The demo takes a

@@ -16,7 +16,7 @@ internal static class DoctorVerb
 {
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("doctor", "Diagnose problems with the cluster and this machine, and suggest fixes.", """
+        var verb = new Verb("doctor", "Find problems of the cluster and its jobs, and suggest fixes.", """
             On this machine, checks cluster.toml, the runtime, the node executable and the open file limit. For each local node,
             checks the ports, data directory, free space, fsync latency, and the log since the last start. For the cluster, checks
             the leader, nodes, fault tolerance, membership, lag, replica consistency, clocks, versions and certificate expiry. To

@@ -25,10 +25,10 @@ internal static class GroupsVerb
         var reports = new NamedVerbs<GroupReport>(runner, "group", report => report.ToJson(), (report, palette) => report.ToLines(palette));
         return verbs.CreateList(
             "groups",
-            "List, describe, pause, reset and delete consumer groups and queues.",
+            "List, describe, pause, reset and delete consumer groups.",
             """
             Without a subcommand, lists the groups. A group is created when its first member joins: wiber receive TOPIC --group
-            NAME. KIND is queue if the members join with --queue, and kafka if they are Kafka clients.
+            NAME. KIND is kafka if the members are Kafka clients. A queue is a group of the kind queue; see wiber queue.
             With --json: {"groups": [{"group", "kind", "state", "generation", "memberCount", "offsetCount", "lag", "paused"?}]}.
 
             Examples:
@@ -37,12 +37,13 @@ internal static class GroupsVerb
               wiber groups pause billing
               wiber groups reset billing --topic orders --to earliest
             """,
-            async (client, context) =>
+            async (client, context, foldsQueues) =>
             {
                 IReadOnlyList<GroupSummary> groups = await client.GetGroupsAsync(context.CancellationToken);
-                return context.IsJson
-                    ? [JsonLine.Of(new GroupList { Groups = groups })]
-                    : GroupsText.Of(groups, context.Palette);
+                GroupSummary[] shown = [.. groups.Where(group => !foldsQueues || group.Kind != "queue")];
+                return (
+                    context.IsJson ? [JsonLine.Of(new GroupList { Groups = groups })] : GroupsText.Of(shown, context.Palette),
+                    groups.Count - shown.Length);
             },
             reports.CreateDescribe(
                 "Show a group's members, and its offset and lag in each partition.",
@@ -113,7 +114,8 @@ internal static class GroupsVerb
     private static Verb CreateLimit(CommandRunner runner, NamedVerbs<GroupDescription> verbs)
     {
         var verb = new Verb("limit", "Limit the running jobs of a queue across all workers.", $"""
-            Creates the queue if it does not exist. Jobs that are already running finish.
+            Jobs that are already running finish. If the queue does not exist, the command creates it without a policy, and warns.
+            For a declared queue, prefer wiber queue set --max-running.
             {ResultNote}
 
             Examples:
@@ -133,10 +135,9 @@ internal static class GroupsVerb
             (string name, int limit) = (context.Arguments.GetRequiredValue(group), (int)context.Arguments.GetValue(max)!);
             GroupDescription queue = await client.LimitQueueAsync(name, limit, context.CancellationToken);
             verbs.Print(context, queue);
-            if (queue is { Members.Count: 0, Partitions.Count: 0 })
+            if (await client.FindCreationWarningAsync(queue, context.CancellationToken) is { } warning)
             {
-                context.Error.WriteLine(
-                    $"wiber: queue {name} is new and has no workers; if the name is wrong, run `wiber groups delete {name}`");
+                context.Error.WriteLine($"wiber: warning: {warning}");
             }
 
             return ExitCode.Done;

@@ -17,11 +17,11 @@ internal static class JobChangeVerbs
 
     public static Verb CreateCancel() => new("cancel", "Cancel jobs, even while they run.", """
         A running job is cancelling until its worker has stopped it. Other queues and groups still receive its message. The
-        command also discards dead jobs. It fails if a job that you specify by position or ID is done or expired.
+        command also discards dead jobs. It fails if a job that you specify by JOB or --id is done or expired.
         With --run and no queue, it cancels the whole run, so that a job that waits for the run does not start.
 
         Examples:
-          wiber jobs cancel render videos@41 videos@42
+          wiber jobs cancel render intro outro
           wiber jobs cancel render --state retrying
           wiber jobs cancel --run nightly
         """);
@@ -31,7 +31,7 @@ internal static class JobChangeVerbs
         With --run and no queue, the command retries the dead and retrying jobs of the run in all queues.
 
         Examples:
-          wiber jobs retry render --id intro.mp4
+          wiber jobs retry render intro
           wiber jobs retry render --state dead
           wiber jobs retry --run nightly
         """);
@@ -69,7 +69,7 @@ internal static class JobChangeVerbs
                 foreach ((QueueJob job, string error) in control.Errors)
                 {
                     // A key or state can also match jobs that have finished meanwhile, or long ago.
-                    (job.CanCancel || job.Status == JobStatus.Unknown || selection.IsExact(context.Arguments) ? errors : finished)
+                    (job.CanCancel || job.Status == JobStatus.Unknown || selection.IsExact(context.Arguments, queue) ? errors : finished)
                         .Add(error);
                 }
 

@@ -38,18 +38,18 @@ internal static class JobOutputPrinter
 
         if (isTerminal && !output.IsText && !context.IsJson)
         {
-            context.Error.WriteLine($"wiber: the output of job {JobControl.PositionOf(job)} is not UTF-8, so it is printed in base64");
+            context.Error.WriteLine($"wiber: the output of job {JobControl.NameOf(job)} is not UTF-8, so it is printed in base64");
         }
 
         if (output.Truncated)
         {
-            context.Error.WriteLine($"wiber: the output of job {JobControl.PositionOf(job)} is truncated; {JobOutput.Limits}");
+            context.Error.WriteLine($"wiber: the output of job {JobControl.NameOf(job)} is truncated; {JobOutput.Limits}");
         }
 
         if (job.Status != JobStatus.Done)
         {
             string cause = job.LastError is { } error ? $": {JobError.Summarize(error)}" : "";
-            context.Error.WriteLine($"wiber: job {JobControl.PositionOf(job)} is {job.State}{cause}");
+            context.Error.WriteLine($"wiber: job {JobControl.NameOf(job)} is {job.State}{cause}");
         }
 
         return job.Status == JobStatus.Done && !output.Truncated;

@@ -58,8 +58,7 @@ internal sealed class JobPrinter(CommandContext context, bool needsQueue = false
 
     private void PrintRows()
     {
-        int? width = context.Streams.IsOutputTerminal ? context.Streams.MeasureWidth() : null;
-        foreach (string line in JobsText.ToTable(_rows, context.Palette, width, needsQueue).Skip(_hasHeading ? 1 : 0))
+        foreach (string line in JobsText.ToTable(_rows, context.Palette, needsQueue, DateTimeOffset.UtcNow).Skip(_hasHeading ? 1 : 0))
         {
             context.Output.WriteLine(line);
         }

@@ -7,9 +7,11 @@ using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Verbs;
 
-/// <summary>The filters and positions that select jobs in <c>wiber jobs</c>.</summary>
+/// <summary>The filters and names that select jobs in <c>wiber jobs</c>.</summary>
 internal sealed class JobSelection
 {
+    private const string SpecifyJobs = "specify either the IDs of the jobs, or --state, --key, --id, --run, --since or --until";
+
     private readonly Option<string?> _state = new("--state")
     {
         Description = "Select the jobs in this state: waiting, running, cancelling, retrying, postponed, done, dead, cancelled or expired. "
@@ -32,9 +34,16 @@ internal sealed class JobSelection
 
     private readonly Option<DateTimeOffset?> _until = FilterOptions.Time("--until", "Select the jobs that were published before this time.");
 
-    private readonly Argument<string[]> _positions = new("JOB")
+    private readonly Argument<string?> _queue = new("QUEUE")
     {
-        Description = "Jobs as wiber queue start and wiber send print them: TOPIC[PARTITION]@OFFSET, or TOPIC@OFFSET in partition 0.",
+        Description = "The queue. Omit it with --run to include all queues. A single job also needs none if it is given as QUEUE/ID, or, "
+            + "except in a wait, by an ID that only one queue has.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    private readonly Argument<string[]> _names = new("JOB")
+    {
+        Description = "Jobs by their IDs, also as a table has shortened them, or by handles such as render@41 from wiber queue start.",
         Arity = ArgumentArity.ZeroOrMore,
     };
 
@@ -42,28 +51,48 @@ internal sealed class JobSelection
 
     private Option[] Filters => [_state, _key, _id, _run, _since, _until];
 
-    /// <summary>Adds the queue, which a run can replace, and the positions as an alternative to the filters.</summary>
-    public Argument<string?> AddArguments(Verb verb, bool isRequired)
+    /// <summary>Adds the queue, which a run can replace, and the names of jobs as an alternative to the filters.</summary>
+    public void AddArguments(Verb verb)
     {
-        var queue = new Argument<string?>("QUEUE")
-        {
-            Description = "The queue. Omit it with --run to include all queues.", Arity = ArgumentArity.ZeroOrOne,
-        };
-        verb.Arguments.Add(queue);
-        verb.Arguments.Add(_positions);
+        verb.Arguments.Add(_queue);
+        verb.Arguments.Add(_names);
         verb.Validators.Add(result =>
         {
-            bool hasFilter = Filters.Any(filter => result.GetResult(filter) is not null);
-            if (result.GetResult(queue) is not { Tokens.Count: > 0 } && result.GetResult(_run) is null)
+            if (result.GetResult(_queue) is not { Tokens.Count: > 0 } && result.GetResult(_run) is null)
             {
                 result.AddError("specify QUEUE, or a run with --run");
             }
-            else if (result.GetResult(_positions) is { Tokens.Count: > 0 } ? hasFilter : isRequired && !hasFilter)
+            else if (result.GetResult(_names) is { Tokens.Count: > 0 } && Filters.Any(filter => result.GetResult(filter) is not null))
             {
-                result.AddError("specify either the positions of the jobs, or --state, --key, --id, --run, --since or --until");
+                result.AddError(SpecifyJobs);
             }
         });
-        return queue;
+    }
+
+    /// <summary>Returns the queue, or null for a run. A single argument that is not a queue names a job, whose queue is returned.</summary>
+    /// <param name="client">The client.</param>
+    /// <param name="context">The command.</param>
+    /// <param name="isRequired">Whether a queue alone is an error. Otherwise it may be a queue that does not exist yet.</param>
+    /// <exception cref="CommandException">No job is selected.</exception>
+    public async Task<string?> FindQueueAsync(WiberClient client, CommandContext context, bool isRequired)
+    {
+        string? word = context.Arguments.GetValue(_queue);
+        if (word is null || !IsEmpty(context.Arguments, word) || (!isRequired && JobLookup.FindQueue(word) is null))
+        {
+            return word;
+        }
+
+        string[] queues = await JobLookup.ListQueuesAsync(client, context.CancellationToken);
+        if (!isRequired)
+        {
+            return !queues.Contains(word) && JobLookup.FindQueue(word) is { } owner && queues.Contains(owner) ? owner : word;
+        }
+
+        return !queues.Contains(word)
+            && await JobLookup.FindInAnyQueueAsync(client, word, context.CancellationToken) is { Queue: var queue }
+            ? queue
+            : throw new CommandException(
+                ExitCode.Usage, queues.Contains(word) ? SpecifyJobs : $"\"{word}\" is neither a queue nor a job; `wiber queue list` lists the queues");
     }
 
     public JobFilter ReadFilter(ParseResult arguments) => new()
@@ -80,14 +109,14 @@ internal sealed class JobSelection
     public string Describe(ParseResult arguments, string? queue) =>
         queue is null ? $"run {arguments.GetValue(_run)}" : $"queue {queue}";
 
-    /// <summary>Reads the jobs at the specified positions, or else those that match the filters. No page is empty.</summary>
-    /// <exception cref="CommandException">A position is invalid, or no job has the specified ID.</exception>
+    /// <summary>Reads the named jobs, or else those that match the filters. No page is empty.</summary>
+    /// <exception cref="CommandException">No job has the specified ID.</exception>
     public async IAsyncEnumerable<IReadOnlyList<QueueJob>> ReadAsync(WiberClient client, CommandContext context, string? queue)
     {
-        if (queue is not null && context.Arguments.GetValue(_positions) is [_, ..] positions)
+        if (queue is not null && ReadNames(context.Arguments, queue) is [_, ..] names)
         {
             yield return await client.SendJobsAsync(
-                queue, "status", [.. positions.Select(JobPosition.Parse).Distinct()], context.CancellationToken);
+                queue, "status", await new JobLookup(client, queue).FindAsync(names, context.CancellationToken), context.CancellationToken);
             yield break;
         }
 
@@ -106,12 +135,14 @@ internal sealed class JobSelection
     }
 
     /// <summary>Waits for the selected jobs.</summary>
-    /// <exception cref="CommandException">A position is invalid, or no job has the specified ID.</exception>
-    public async Task<IReadOnlyList<QueueJob>> WaitAsync(JobControl control, CommandContext context, string queue, TimeSpan? timeout)
+    /// <exception cref="CommandException">No job has the specified ID.</exception>
+    public async Task<IReadOnlyList<QueueJob>> WaitAsync(
+        WiberClient client, JobControl control, CommandContext context, string queue, TimeSpan? timeout)
     {
         ParseResult arguments = context.Arguments;
-        IReadOnlyList<QueueJob> ended = arguments.GetValue(_positions) is [_, ..] positions
-            ? await control.WaitAsync([.. positions.Select(JobPosition.Parse).Distinct()], timeout, context.CancellationToken)
+        IReadOnlyList<QueueJob> ended = ReadNames(arguments, queue) is [_, ..] names
+            ? await control.WaitAsync(
+                await new JobLookup(client, queue).FindAsync(names, context.CancellationToken), timeout, context.CancellationToken)
             : await control.WaitAsync(ReadFilter(arguments), timeout, context.CancellationToken);
         RequireMatch(arguments, queue, ended.Count > 0);
         return ended;
@@ -123,11 +154,14 @@ internal sealed class JobSelection
             ? await new RunJobs(client, filter).FindMissingAsync(context.CancellationToken)
             : null;
 
-    public bool IsEmpty(ParseResult arguments) =>
-        arguments.GetValue(_positions) is not [_, ..] && ReadFilter(arguments) == default;
+    public bool IsEmpty(ParseResult arguments, string queue) => ReadNames(arguments, queue) is [] && ReadFilter(arguments) == default;
 
     /// <summary>Whether the command names single jobs.</summary>
-    public bool IsExact(ParseResult arguments) => arguments.GetValue(_positions) is [_, ..] || arguments.GetValue(_id) is not null;
+    public bool IsExact(ParseResult arguments, string? queue) => ReadNames(arguments, queue) is [_, ..] || arguments.GetValue(_id) is not null;
+
+    /// <summary>If <see cref="FindQueueAsync"/> has returned another queue than the first argument, that argument is the job.</summary>
+    private string[] ReadNames(ParseResult arguments, string? queue) =>
+        arguments.GetValue(_queue) is { } word && word != queue ? [word] : arguments.GetValue(_names) ?? [];
 
     private void RequireMatch(ParseResult arguments, string? queue, bool hasMatch)
     {

@@ -20,10 +20,10 @@ internal static class JobsVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("jobs", "List, cancel, retry and wait for the jobs of queues.", """
+        var verb = new Verb("jobs", "List, show, cancel, retry and wait for jobs.", """
             Without a subcommand, lists the unfinished jobs. With a filter, it also lists jobs that have ended. With --run and no
             queue, it lists the run's jobs in all queues, with the failures first.
-            A terminal shows the columns that fit, and below each job its progress or last error.
+            A terminal shows each job by its ID with the columns that fit, and below it its progress or last error.
             With --json, prints one line per job: {"queue", "topic", "topicNumber", "partition", "offset", "state", "id", "key",
             "preview", "attempts", "worker", "since", "nextRetry", "lastError"}, plus "client", "failedAt", "progress",
             "lastAttempt", "changedBy", "changedAt", "parent", "waitsFor" and "run" where they apply.
@@ -32,8 +32,8 @@ internal static class JobsVerb
               wiber jobs render
               wiber jobs render --state dead --since 12h
               wiber jobs --run nightly
-              wiber jobs show render videos@41
-              wiber jobs cancel render --id intro.mp4
+              wiber jobs show render intro
+              wiber jobs cancel render intro
               wiber jobs retry render --state dead
               wiber jobs wait render
             """);
@@ -47,30 +47,18 @@ internal static class JobsVerb
         verb.Arguments.Add(queue);
         var selection = new JobSelection(verb);
         verb.Options.Add(max);
-        runner.Bind(verb, context =>
+        runner.Bind(verb, async context =>
         {
             string? name = context.Arguments.GetValue(queue);
-            return RunAsync(context, name, client => ListAsync(context, client, selection, name, context.Arguments.GetValue(max)));
+            using WiberClient client = await context.ConnectToLeaderAsync();
+            return await QueueHint.AddAsync(
+                context, client, name, () => ListAsync(context, client, selection, name, context.Arguments.GetValue(max)));
         });
         AddShow(runner, verb);
         Add(runner, verb, JobChangeVerbs.CreateCancel(), needsSelection: true, JobChangeVerbs.CancelAsync);
         Add(runner, verb, JobChangeVerbs.CreateRetry(), needsSelection: true, JobChangeVerbs.RetryAsync);
         AddWait(runner, verb);
         return verb;
-    }
-
-    private static async Task<int> RunAsync(CommandContext context, string? queue, Func<WiberClient, Task<int>> run)
-    {
-        using WiberClient client = await context.ConnectToLeaderAsync();
-        try
-        {
-            return await run(client);
-        }
-        catch (WiberApiException error) when (queue is not null && error.Code == WiberErrorCodes.UnknownGroup)
-        {
-            string hint = await QueueHint.FindAsync(client, queue, context.CancellationToken);
-            throw new WiberApiException(error.Code, error.Status, $"{error.Detail}; {hint}", error);
-        }
     }
 
     private static async Task<int> ListAsync(CommandContext context, WiberClient client, JobSelection selection, string? queue, long? max)
@@ -143,14 +131,14 @@ internal static class JobsVerb
     private static void AddShow(CommandRunner runner, Verb parent)
     {
         var verb = new Verb("show", "Show jobs with their whole last error and their output.", """
-            If the worker runs with --keep-output, a job has the output, start and duration of its last attempt. Binary output is
+            If its queue keeps output, a job has the output, start and duration of its last attempt. Binary output is
             shown in base64, but --output writes it unchanged to a file or a pipe.
             With --output --json, prints one line per job: {"job", "payloadBase64", "contentType", "truncated", "attempt"?}.
 
             Examples:
-              wiber jobs show render videos@41
+              wiber jobs show render intro
               wiber jobs show render --state dead --since 12h
-              wiber jobs show render --id intro.mp4 --output > report.txt
+              wiber jobs show render intro --output > report.txt
             """);
         var onlyOutput = new Option<bool>("--output")
         {
@@ -177,9 +165,9 @@ internal static class JobsVerb
 
                 foreach (QueueJob job in page)
                 {
-                    context.Output.WriteLine(context.IsJson
-                        ? JsonLine.Of(job)
-                        : string.Join('\n', JobsText.ToDetails(job, await JobOutputPrinter.DescribeAsync(client, job, context.CancellationToken))));
+                    context.Print(context.IsJson
+                        ? [JsonLine.Of(job)]
+                        : JobsText.ToDetails(job, context.Palette, await JobOutputPrinter.DescribeAsync(client, job, context.CancellationToken)));
                 }
             }
 
@@ -195,7 +183,7 @@ internal static class JobsVerb
     private static void AddWait(CommandRunner runner, Verb parent)
     {
         var verb = new Verb("wait", "Wait until jobs have ended, and show the progress.", """
-            Without positions or filters, waits for the jobs that are unfinished now, including delayed ones. It also counts the dead
+            Without JOB or filters, waits for the jobs that are unfinished now, including delayed ones. It also counts the dead
             jobs until you retry or cancel them, and the jobs that expired in the last 24 hours.
             If the queue has not had a worker yet, waits for one. Prints the counts and the jobs that did not succeed,
             or with --json every job. Exits with 0 if all are done, 1 if not, and 3 after --within.
@@ -206,7 +194,7 @@ internal static class JobsVerb
 
             Examples:
               wiber jobs wait render
-              wiber jobs wait render --id intro.mp4 --within 10m
+              wiber jobs wait render intro --within 10m
               wiber jobs wait --run nightly
             """);
         var within = new Option<long?>("--within")
@@ -230,7 +218,7 @@ internal static class JobsVerb
             using (var progress = new ProgressLine(context.Streams))
             {
                 ended = await selection.WaitAsync(
-                    new JobControl(client, queue, progress.Show) { Warn = progress.Warn }, context, queue, timeout);
+                    client, new JobControl(client, queue, progress.Show) { Warn = progress.Warn }, context, queue, timeout);
             }
 
             if (ended.Count == 0 && await selection.FindMissingRunAsync(client, context) is { } missing)
@@ -262,7 +250,7 @@ internal static class JobsVerb
     private static void Add(CommandRunner runner, Verb parent, Verb verb, bool needsSelection, SelectionAction run)
     {
         var selection = new JobSelection(verb);
-        Argument<string?> queue = selection.AddArguments(verb, needsSelection);
+        selection.AddArguments(verb);
         verb.Validators.Add(result =>
         {
             // A filter of the list would be ignored, so the command would act on more jobs than intended.
@@ -272,10 +260,11 @@ internal static class JobsVerb
                 result.AddError($"specify the queue and the filters after \"{verb.Name}\"");
             }
         });
-        runner.Bind(verb, context =>
+        runner.Bind(verb, async context =>
         {
-            string? name = context.Arguments.GetValue(queue);
-            return RunAsync(context, name, client => run(context, client, name, selection));
+            using WiberClient client = await context.ConnectToLeaderAsync();
+            string? name = await selection.FindQueueAsync(client, context, needsSelection);
+            return await QueueHint.AddAsync(context, client, name, () => run(context, client, name, selection));
         });
         parent.Subcommands.Add(verb);
     }

@@ -13,20 +13,33 @@ namespace Wiber.Tui.Verbs;
 internal sealed class NamedVerbs<T>(
     CommandRunner runner, string noun, Func<T, string> toJson, Func<T, Palette, IEnumerable<string>> toText)
 {
-    /// <summary>The verb that lists all of them and has the others below it.</summary>
+    /// <summary>The verb that lists them and has the others below it. A terminal omits those of queues, unless --all is given.</summary>
+    /// <param name="name">The name of the verb.</param>
+    /// <param name="summary">What it does.</param>
+    /// <param name="notes">Its help.</param>
+    /// <param name="list">Returns the lines, and how many items it has omitted. Its last argument is whether to omit any.</param>
+    /// <param name="others">The subcommands.</param>
     public Verb CreateList(
         string name,
         string summary,
         string notes,
-        Func<WiberClient, CommandContext, Task<IEnumerable<string>>> list,
+        Func<WiberClient, CommandContext, bool, Task<(IEnumerable<string> Lines, int Omitted)>> list,
         params ReadOnlySpan<Verb> others)
     {
         var verb = new Verb(name, summary, notes);
+        var all = new Option<bool>("--all") { Description = $"In a terminal, include the {name} of queues. Other output always has them." };
+        verb.Options.Add(all);
         runner.AddKafka(verb);
         runner.Bind(verb, async context =>
         {
             using WiberClient client = await context.ConnectToLeaderAsync();
-            Print(context, await list(client, context));
+            (IEnumerable<string> lines, int omitted) = await list(client, context, context.IsForPeople && !context.Arguments.GetValue(all));
+            context.Print(lines);
+            if (omitted > 0)
+            {
+                context.Error.WriteLine($"wiber: {omitted} more for queues; see wiber queue list, or add --all");
+            }
+
             return ExitCode.Done;
         });
         foreach (Verb other in others)
@@ -91,13 +104,5 @@ internal sealed class NamedVerbs<T>(
     }
 
     public void Print(CommandContext context, T item) =>
-        Print(context, context.IsJson ? [toJson(item)] : toText(item, context.Palette));
-
-    private static void Print(CommandContext context, IEnumerable<string> lines)
-    {
-        foreach (string line in lines)
-        {
-            context.Output.WriteLine(line);
-        }
-    }
+        context.Print(context.IsJson ? [toJson(item)] : toText(item, context.Palette));
 }

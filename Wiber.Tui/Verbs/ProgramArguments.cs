@@ -1,7 +1,7 @@
 using System.CommandLine;
-using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Processes;
 using Wiber.Client.Services;
@@ -98,7 +98,7 @@ internal sealed class ProgramArguments
             },
             OnFailure = failure =>
             {
-                streams.Log(Describe(failure));
+                streams.Log(Describe(failure, options.Queue));
                 work.Count(failure);
             },
         };
@@ -111,18 +111,17 @@ internal sealed class ProgramArguments
         return ExitCode.Done;
     }
 
-    private static string Describe(MessageFailure failure)
+    private static string Describe(MessageFailure failure, bool isJob)
     {
         Message message = failure.Message;
         string next = failure switch
         {
+            { DeadLetter: not null } when isJob => "the job is dead",
             { DeadLetter: { } dead } => $"dead-lettered to {dead.Topic}[{dead.Partition}]@{dead.Offset}",
             { Pause: { } pause } => $"retrying in {Quantity.Time((long)pause.TotalMilliseconds)}",
             _ => "not retried, because it was cancelled or is no longer in its topic",
         };
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"{message.Topic}[{message.Partition}]@{message.Offset} failed, attempt {failure.Attempt}, ")
-            + $"{failure.Reason}; {next}";
+        string name = isJob ? $"job {TerminalText.Escape(JobNames.Of(message))}" : $"{message.Topic}[{message.Partition}]@{message.Offset}";
+        return $"{name} failed, attempt {failure.Attempt}, {failure.Reason}; {next}";
     }
 }

@@ -17,7 +17,7 @@ internal static class QueueStartVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("start", "Start a job, or one job for each line of standard input.", """
-            Prints one position per job, with which wiber jobs shows, cancels or waits for it. With --json, prints the results
+            Prints one handle per job, or in a terminal the ID that you gave it. wiber jobs accepts both. With --json, prints the results
             of wiber send. A delayed job is postponed until it is due. If a job already has the ID, it keeps its payload and its time.
             Blank lines are skipped. For a PowerShell handler to receive JSON as an object, add --content-type application/json.
 
@@ -42,7 +42,7 @@ internal static class QueueStartVerb
         var parent = new Option<string?>("--parent")
         {
             Description =
-                "Start the jobs in the run of this job, given as QUEUE/ID. In a worker's program, pass WIBER_MESSAGE_JOB.",
+                "Start the jobs in the run of this job, given by its ID or as QUEUE/ID. In a worker's program, pass WIBER_MESSAGE_JOB.",
             HelpName = "JOB",
         };
         var after = new Option<string?>("--after")
@@ -63,25 +63,29 @@ internal static class QueueStartVerb
             {
                 result.AddError("--after cannot be combined with --parent, --delay or --at");
             }
-            else if ((result.GetResult(parent) ?? result.GetResult(after))?.Tokens is [var job]
-                && ParentJob.Split(job.Value) is null)
-            {
-                result.AddError($"a parent must be QUEUE/ID or the value of WIBER_MESSAGE_JOB, not \"{job.Value}\"");
-            }
         });
-        runner.Bind(verb, context =>
+        runner.Bind(verb, async context =>
         {
             ParseResult given = context.Arguments;
-            ParentJob? run =
-                (given.GetValue(parent) ?? given.GetValue(after)) is { } job ? new(job, given.GetValue(after) is not null) : null;
-            return RunAsync(context, given.GetRequiredValue(name), run, send, given.GetValue(wait));
+            using WiberClient client = await context.ConnectAsync();
+            ParentJob? run = (given.GetValue(parent) ?? given.GetValue(after)) is { } job
+                ? new(await FindParentAsync(client, job, context.CancellationToken), given.GetValue(after) is not null)
+                : null;
+            return await RunAsync(context, client, given.GetRequiredValue(name), run, send, given.GetValue(wait));
         });
         return verb;
     }
 
-    private static async Task<int> RunAsync(CommandContext context, string name, ParentJob? parent, SendOptions send, bool waits)
+    /// <summary>QUEUE/ID goes to the node as it is, because starting a child needs no right to list the queues.</summary>
+    private static async Task<string> FindParentAsync(WiberClient client, string name, CancellationToken cancellationToken) =>
+        ParentJob.Split(name) is not null && JobNames.ParseHandle(name) is null && !name.Contains(JobNames.Ellipsis, StringComparison.Ordinal)
+            ? name
+        : await JobLookup.FindInAnyQueueAsync(client, name, cancellationToken) is { Id: not null } job ? ParentJob.NameOf(job.Queue, job.Id)
+        : throw new CommandException(ExitCode.Usage, $"no queue has a job \"{name}\"; specify the parent as QUEUE/ID, or pass WIBER_MESSAGE_JOB");
+
+    private static async Task<int> RunAsync(
+        CommandContext context, WiberClient client, string name, ParentJob? parent, SendOptions send, bool waits)
     {
-        using WiberClient client = await context.ConnectAsync();
         QueueDescription queue = await client.GetQueueAsync(name, context.CancellationToken);
         var jobs = new List<JobRange>();
         var dropped = new DroppedDuplicates();
@@ -99,7 +103,9 @@ internal static class QueueStartVerb
                 }
                 else
                 {
-                    context.Output.WriteLine(context.IsJson ? JsonLine.Of(result) : JobPosition.Format(job));
+                    context.Output.WriteLine(context.IsJson ? JsonLine.Of(result)
+                        : context.IsForPeople ? JobNames.Of(result.Id, job)
+                        : JobNames.HandleOf(job));
                 }
             }
 
@@ -108,7 +114,7 @@ internal static class QueueStartVerb
         if (ignored is not null)
         {
             context.Error.WriteLine(
-                $"warning: an ID belongs to the message {JobPosition.Format(ignored.ToRange())}, which the queue will not run; "
+                $"warning: an ID belongs to the message {JobNames.HandleOf(ignored.ToRange())}, which the queue will not run; "
                 + "start the job with a new ID");
         }
 

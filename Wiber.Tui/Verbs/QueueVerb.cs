@@ -3,7 +3,6 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
-using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 
@@ -14,17 +13,24 @@ internal static class QueueVerb
 {
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("queue", "Declare a queue, and start and run its jobs.", """
-            A declared queue has its policy in the cluster: attempts, a time limit, and how long jobs and their output are kept.
-            To list, cancel and retry jobs, see wiber jobs. To list, pause and delete queues, see wiber groups.
+        var verb = new Verb("queue", "Declare, list and pause queues, and start and run their jobs.", """
+            Without a subcommand, lists the queues. A declared queue has its policy in the cluster: attempts, a time limit, and how
+            long jobs and their output are kept. To list, cancel and retry jobs, see wiber jobs.
 
             Examples:
               wiber queue create reports
               wiber queue run reports -- ./export-report
               wiber queue start reports ana --wait
+              wiber queue list
             """);
+        runner.Bind(verb, QueueControlVerbs.ListAsync);
         Array.ForEach(
-            [CreateCreate(runner), CreateRun(runner), QueueStartVerb.Create(runner), CreateShow(runner), CreateSet(runner)], verb.Subcommands.Add);
+            [
+                QueueControlVerbs.CreateList(runner), CreateCreate(runner), CreateRun(runner), QueueStartVerb.Create(runner),
+                CreateShow(runner), CreateSet(runner), QueueControlVerbs.CreatePause(runner), QueueControlVerbs.CreateResume(runner),
+                QueueControlVerbs.CreateDelete(runner),
+            ],
+            verb.Subcommands.Add);
         return verb;
     }
 
@@ -78,14 +84,14 @@ internal static class QueueVerb
 
     private static Verb CreateShow(CommandRunner runner)
     {
-        var verb = new Verb("show", "Print the policy of a queue.", """
+        var verb = new Verb("show", "Show the status, jobs, workers and policy of a declared queue.", """
             With --json: {"queue", "topic", "policy": {"attempts", "pauseMs", "pauseMsMax", "timeLimitMs", "retentionMs", "keepOutput"}}.
             A limited queue's policy also has "maxRunning", and a paused queue has "paused": true.
 
             Examples:
               wiber queue show reports
             """);
-        return BindPolicy(runner, verb, (context, client, name) => client.GetQueueAsync(name, context.CancellationToken));
+        return BindPolicy(runner, verb, (context, client, name) => client.GetQueueAsync(name, context.CancellationToken), showsJobs: true);
     }
 
     private static Verb CreateRun(CommandRunner runner)
@@ -93,6 +99,7 @@ internal static class QueueVerb
         var verb = new Verb("run", "Run a program for each job of a queue.", """
             The payload is in the private file that WIBER_MESSAGE_PAYLOAD_FILE names, and standard input is empty. A job is done if the
             program exits with 0. Otherwise the queue's policy decides when it runs again. Start several workers to share the jobs.
+            To run the same worker as a service, use wiber worker install QUEUE -- PROGRAM.
             See wiber run for the other variables, and for postponing, permanent failures and shutdown.
 
             WIBER_MESSAGE_JOB names the job for wiber queue start --parent or --after. A job that waited for a run receives its
@@ -126,15 +133,29 @@ internal static class QueueVerb
         return verb;
     }
 
-    private static Verb BindPolicy(CommandRunner runner, Verb verb, Func<CommandContext, WiberClient, string, Task<QueueDescription>> request)
+    private static async Task<QueueSummary?> TrySummarizeAsync(WiberClient client, QueueDescription queue, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return QueueSummary.Of(await client.GetGroupAsync(queue.Queue, cancellationToken));
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.Forbidden)
+        {
+            // A token that only starts jobs can still read the policy.
+            return null;
+        }
+    }
+
+    private static Verb BindPolicy(
+        CommandRunner runner, Verb verb, Func<CommandContext, WiberClient, string, Task<QueueDescription>> request, bool showsJobs = false)
     {
         Argument<string> name = AddName(verb);
         runner.Bind(verb, async context =>
         {
             using WiberClient client = await context.ConnectAsync();
             QueueDescription queue = await request(context, client, context.Arguments.GetRequiredValue(name));
-            context.Output.WriteLine(context.IsJson ? JsonLine.Of(queue) : Describe(queue));
-            await context.Output.FlushAsync(context.CancellationToken);
+            QueueSummary? summary = showsJobs && !context.IsJson ? await TrySummarizeAsync(client, queue, context.CancellationToken) : null;
+            context.Print(context.IsJson ? [JsonLine.Of(queue)] : QueuesText.ToDetails(queue, summary, context.Palette));
             if (queue.Warning is { } warning)
             {
                 context.Error.WriteLine($"wiber: warning: {warning}");
@@ -143,26 +164,5 @@ internal static class QueueVerb
             return ExitCode.Done;
         });
         return verb;
-    }
-
-    private static string Describe(QueueDescription queue)
-    {
-        static string Time(long? ms) => Quantity.Time(ms ?? 0);
-
-        QueuePolicy policy = queue.Policy;
-        (string Name, string Value)[] rows =
-        [
-            ("queue", queue.Queue + (queue.Topic == queue.Queue ? "" : $", on topic {queue.Topic}")),
-            ("attempts", $"{(policy.Attempts > 0 ? policy.Attempts : "unlimited")}, with backoffs from {Time(policy.PauseMs)} to {Time(policy.PauseMsMax)}"),
-            ("time limit", policy.TimeLimitMs > 0 ? Time(policy.TimeLimitMs) : "none"),
-            ("unfinished and dead jobs", "never expire"),
-            ("done jobs", policy.RetentionMs > 0 ? $"kept for {Time(policy.RetentionMs)}, with their IDs and records" : "no age limit"),
-            ("output", policy.KeepOutput == true ? "kept" : "not kept"),
-            .. policy.MaxRunning is { } limit ? [("running jobs", $"at most {limit}")] : Array.Empty<(string, string)>(),
-            .. queue.Paused
-                ? [("state", $"paused; resume it with wiber groups resume {ShellQuote.Sh(queue.Queue)}")]
-                : Array.Empty<(string, string)>(),
-        ];
-        return string.Join('\n', rows.Select(row => $"{row.Name,-26}{row.Value}"));
     }
 }

@@ -18,7 +18,7 @@ internal static class ReceiveVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("receive", "Print the messages of a topic, follow it, or consume it in a group or queue.", $"""
+        var verb = new Verb("receive", "Print or follow the messages of a topic, or consume them.", $"""
             By default, prints the topic from the first message to its current end.
 
             With --follow, prints newly published messages until interrupted. On a terminal, it first prints the last {ShownCount}

@@ -11,7 +11,7 @@ internal static class RunVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("run", "Run a program for each message of a topic.", """
-            For jobs, prefer wiber queue, which has safe defaults.
+            For jobs, use wiber queue run. With --queue, this command creates a missing queue without a policy.
 
             The program receives the payload on standard input and the metadata in environment variables: WIBER_MESSAGE_TOPIC,
             _PARTITION, _OFFSET, _GROUP, _ATTEMPT, _ID, _KEY, _SENDER, _RECIPIENT, _CONTENT_TYPE and _TIMESTAMP. A header named
@@ -46,7 +46,6 @@ internal static class RunVerb
               wiber run orders --group billing -- python3 charge.py
               wiber run orders --group billing --attempts 5 --pause 2s -- ./charge --verbose
               wiber run orders --group billing --parallel 8 --time-limit 5m -- ./charge
-              wiber run videos --queue render --attempts 3 -- ./render
               wiber run prices --group clerks --reply -- ./price    reply to: wiber request prices tea
               wiber run orders --group audit --json -- sh -c 'cat >> orders.jsonl'
             """);

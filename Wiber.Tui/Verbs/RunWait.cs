@@ -46,8 +46,8 @@ internal static class RunWait
     /// <summary>An empty selection is an error, because it would look like a run that is done.</summary>
     private static async Task<JobRange[]> ReadJobsAsync(
         CommandContext context, WiberClient client, string queue, JobSelection selection) =>
-        selection.IsEmpty(context.Arguments)
-            ? throw new CommandException(ExitCode.Usage, "--whole-run needs the positions of the jobs, or a filter such as --id")
+        selection.IsEmpty(context.Arguments, queue)
+            ? throw new CommandException(ExitCode.Usage, "--whole-run needs the jobs, or a filter such as --state")
             : await selection.ReadAsync(client, context, queue).SelectMany(page => page).Select(job => job.ToRange())
                 .ToArrayAsync(context.CancellationToken) is [_, ..] jobs
             ? jobs

@@ -14,15 +14,16 @@ internal static class ScheduleVerb
 {
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("schedule", "Publish messages on a cron schedule.", """
+        var verb = new Verb("schedule", "Start jobs or publish messages on a cron schedule.", """
             The cluster publishes a schedule's message exactly once per occurrence. Without a subcommand, lists the schedules.
 
             Examples:
-              wiber schedule create nightly "0 2 * * *" imports start --time-zone Europe/Berlin
+              wiber schedule create nightly "0 2 * * *" --queue imports start --time-zone Europe/Berlin
               wiber schedule
             """);
         var list = new Verb("list", "List the schedules with their next run, and how their recent runs ended.", """
-            Times are in UTC. With --json: {"schedules": [{"name", "cron", "timeZone", "topic", "missed", "paused", "nextRun",
+            A terminal shows the times in each schedule's time zone. Other output has them in UTC.
+            With --json: {"schedules": [{"name", "cron", "timeZone", "topic", "missed", "paused", "nextRun",
             "lastRun", "owner", "error", "message"}]}, plus "skipIfUnfinished", "skipped", "warning" and "recentRuns" where they apply.
             To list the jobs of the latest run, use wiber jobs --run NAME.
 
@@ -71,7 +72,7 @@ internal static class ScheduleVerb
             headers wiber-schedule and wiber-schedule-time. The command prints the next three runs in the time zone of the schedule.
 
             Examples:
-              wiber schedule create nightly "0 2 * * *" imports start --time-zone Europe/Berlin
+              wiber schedule create nightly "0 2 * * *" --queue imports start --time-zone Europe/Berlin
               wiber schedule create probe "*/10 * * * * *" probes --missed none
             """);
         Argument<string> name = NameArgument();
@@ -185,11 +186,10 @@ internal static class ScheduleVerb
     {
         using WiberClient client = await context.ConnectAsync();
         IReadOnlyList<Schedule> all = await client.GetSchedulesAsync(context.CancellationToken);
-        context.Output.WriteLine(
-            context.IsJson ? $"{{\"schedules\":[{string.Join(',', all.Select(each => each.Json.GetRawText()))}]}}"
-            : all.Count == 0 ? "no schedules"
-            : ToTable(context, all));
-        await context.Output.FlushAsync(context.CancellationToken);
+        context.Print(
+            context.IsJson ? [$"{{\"schedules\":[{string.Join(',', all.Select(each => each.Json.GetRawText()))}]}}"]
+            : all.Count == 0 ? ["no schedules"]
+            : SchedulesText.ToTable(all, context.Palette));
         foreach (Schedule schedule in context.IsJson ? [] : all)
         {
             if (schedule.RecentRuns.FirstOrDefault(
@@ -205,7 +205,8 @@ internal static class ScheduleVerb
     private static async Task RunAsync(CommandContext context, WiberClient client, string name)
     {
         PublishAnswer run = await client.RunScheduleAsync(name, context.CancellationToken);
-        context.Output.WriteLine(context.IsJson ? JsonLine.Of(run) : $"{run.Topic}[{run.Partition}]@{run.Offset}");
+        context.Output.WriteLine(
+            context.IsJson ? JsonLine.Of(run) : context.IsForPeople ? run.Id : $"{run.Topic}[{run.Partition}]@{run.Offset}");
         if (run.OverlapWarning is { } warning)
         {
             context.Error.WriteLine($"wiber: warning: {warning}");
@@ -216,60 +217,23 @@ internal static class ScheduleVerb
     {
         Schedule schedule = (await client.GetSchedulesAsync(context.CancellationToken)).FirstOrDefault(each => each.Name == name)
             ?? throw new CommandException(ExitCode.Failed, $"schedule \"{name}\" does not exist");
-        var table = new TextTable("time (UTC)", "state", ">duration", ">jobs", ">done", ">dead", "run");
-        foreach (ScheduleRun run in schedule.RecentRuns)
-        {
-            table.Add(JobsText.ToRow(run, DateTimeOffset.UtcNow));
-        }
-
-        foreach (string line in context.IsJson ? schedule.RecentRuns.Select(JsonLine.Of)
+        context.Print(context.IsJson ? schedule.RecentRuns.Select(JsonLine.Of)
             : schedule.RecentRuns.Count == 0 ? ["no runs"]
-            : table.Lines(context.Palette))
-        {
-            context.Output.WriteLine(line);
-        }
+            : SchedulesText.ToHistory(schedule, context.Palette, DateTimeOffset.UtcNow));
     }
 
     private static void Print(CommandContext context, Schedule schedule)
     {
-        context.Output.WriteLine(context.IsJson ? schedule.Json.GetRawText() : ToTable(context, [schedule]));
+        context.Print(context.IsJson ? [schedule.Json.GetRawText()] : SchedulesText.ToTable([schedule], context.Palette));
         if (!context.IsJson && schedule.NextRuns is [_, ..] runs)
         {
-            context.Output.WriteLine($"next runs in {schedule.TimeZone}: "
-                + string.Join(", ", runs.Select(run => run.ToString("ddd yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture))));
+            string times = string.Join(", ", runs.Select(run => run.ToString("ddd yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)));
+            context.Print(context.Palette.Wrap([$"next runs in {schedule.TimeZone}: {times}"]));
         }
 
         if (schedule.Warning is { } warning)
         {
             context.Error.WriteLine($"wiber: warning: {warning}");
         }
-    }
-
-    private static string ToTable(CommandContext context, IReadOnlyList<Schedule> schedules)
-    {
-        string[] skipped = schedules.Any(each => each.SkipIfUnfinished) ? [">skipped"] : [];
-        var table = new TextTable(["name", "cron", "time zone", "topic", "missed", "next run", "last run", .. skipped, "recent runs"]);
-        foreach (Schedule schedule in schedules)
-        {
-            table.Add(
-            [
-                new Cell(schedule.Name),
-                new Cell(schedule.Cron),
-                new Cell(schedule.TimeZone),
-                new Cell(schedule.Topic),
-                new Cell(schedule.Missed.ToString().ToLowerInvariant()),
-                new Cell(schedule.NextRun?.ToString("u", CultureInfo.InvariantCulture) ?? "paused"),
-                new Cell(schedule.LastRun?.ToString("u", CultureInfo.InvariantCulture) ?? "-"),
-                .. skipped.Select(_ => Cell.Of(schedule.SkipIfUnfinished ? schedule.Skipped : null)),
-                JobsText.DescribeRuns(schedule),
-            ]);
-        }
-
-        IEnumerable<string> errors =
-            schedules.Where(each => each.Error is not null).Select(each => $"schedule {each.Name} cannot run: {each.Error}");
-        IEnumerable<string> lines = context.Streams.IsOutputTerminal
-            ? table.Fit(context.Palette, context.Streams.MeasureWidth(), "missed", "topic", "time zone", "cron")
-            : table.Lines(context.Palette);
-        return string.Join(context.Output.NewLine, lines.Concat(errors));
     }
 }

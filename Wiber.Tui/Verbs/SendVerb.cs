@@ -16,7 +16,7 @@ internal static class SendVerb
 {
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("send", "Publish a message, or one message for each line of standard input.", """
+        var verb = new Verb("send", "Publish a message, or one for each line of standard input.", """
             By default, returns when the message is on disk on a majority of nodes, and prints its position:
             TOPIC[PARTITION]@OFFSET id=ID. If the text looks like an option, put it after --.
 

@@ -12,7 +12,7 @@ internal static class SetupVerbs
 {
     public static Verb CreateSetup(CommandRunner runner)
     {
-        var verb = new Verb("setup", "Create the files of a cluster with TLS and tokens, with one node per host.", """
+        var verb = new Verb("setup", "Create a cluster with TLS and tokens, for one node per host.", """
             Writes cluster.toml, the CA, the token file, an admin login (login.token) and one bundle per host to the current
             directory, or next to the file specified by --config. Copy each bundle to its host and run `wiber install` there. Keep
             the directory private, and manage the cluster from it. No file is overwritten.

@@ -17,7 +17,7 @@ internal static class StatusVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("status", "Show the state, role, term, log position, process and disk use of every node.", """
+        var verb = new Verb("status", "Show the state, role, log position and disk use of every node.", """
             The leader is marked with *. ROLE is joining for a node that becomes a voter when it has caught up, learner for a node
             that never votes, and waiting for a node that is not a member. LAG is the number of committed entries that the node has
             not applied yet. For a node that does not respond within a second, only its process state is shown. The output also

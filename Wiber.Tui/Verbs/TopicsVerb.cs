@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
@@ -31,12 +32,14 @@ internal static class TopicsVerb
               wiber topics describe orders
               wiber topics --json | jq -r '.topics[].topic'
             """,
-            async (client, context) =>
+            async (client, context, foldsQueues) =>
             {
                 IReadOnlyList<TopicDescription> topics = await client.GetTopicsAsync(context.CancellationToken);
-                return context.IsJson
-                    ? [JsonLine.Of(new TopicList { Topics = topics })]
-                    : TopicsText.Of(topics, context.Palette);
+                OwnTopics own = foldsQueues ? await OwnTopics.ReadAsync(client, context.CancellationToken) : new([]);
+                TopicDescription[] shown = [.. topics.Where(topic => own.FindQueue(topic.Topic) is null)];
+                return (
+                    context.IsJson ? [JsonLine.Of(new TopicList { Topics = topics })] : TopicsText.Of(shown, context.Palette),
+                    topics.Count - shown.Length);
             },
             CreateCreate(runner, verbs),
             verbs.CreateDescribe(

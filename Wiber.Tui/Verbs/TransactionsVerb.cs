@@ -63,7 +63,7 @@ internal static class TransactionsVerb
 
     private static IEnumerable<string> ToLines(IReadOnlyList<OpenTransaction> transactions, Palette palette)
     {
-        var table = new TextTable("id", ">age", ">timeout", "partitions");
+        var table = new TextTable("id", ">age", ">timeout", "partitions") { WrapsLast = true };
         foreach (OpenTransaction open in transactions)
         {
             table.Add(

@@ -1,7 +1,10 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Configuration;
+using Wiber.Client.Messages;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
@@ -13,19 +16,27 @@ namespace Wiber.Tui.Verbs;
 /// <summary><c>wiber worker install</c>, and its hidden counterpart for Install-WiberWorker.</summary>
 internal static class WorkerInstallVerb
 {
+    private const string ProgramIsMissing = "PROGRAM is missing; specify it after --";
+
+    private static readonly string[] TopicOptions = ["--latest", "--keep-output", "--payload-file", "--dead-topic"];
+
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("install", "Install `wiber run`, or a watcher that sends alerts, as a service and start it.", """
-            After NAME, the arguments are those of `wiber run`. The program runs in the current directory, with the current PATH and
-            the token of this command. The command returns when the worker has joined. An existing worker of that name is replaced,
-            which also upgrades its copy of the CLI. When the service stops, running jobs may finish within --shutdown-grace.
+        var verb = new Verb("install", "Install a worker, or a watcher that sends alerts, as a service and start it.", """
+            Without TOPIC, the service runs `wiber queue run` with the same options, for the declared queue NAME or that of --queue.
+            With TOPIC, it runs `wiber run`, which passes the payload on standard input, and creates a missing queue without a policy.
+
+            The program runs in the current directory, with the current PATH and the token of this command. The command returns when
+            the worker has joined. An existing worker of that name is replaced, which also upgrades its copy of the CLI. When the
+            service stops, running jobs may finish within --shutdown-grace.
             With --json, the program receives JSON, and the result is a line of `wiber worker status --json`.
 
             With --watch, the service runs `wiber doctor --watch` instead, and takes no TOPIC: only --webhook or a program,
             --webhook-format and --time-limit. The URL is stored like the token, where other users cannot read it.
 
             Examples:
-              sudo wiber worker install render videos --queue render --attempts 3 --token-file render.token -- ./render
+              sudo wiber worker install render --token-file render.token -- ./render
+              sudo wiber worker install render-2 --queue render --parallel 4 -- ./render
               wiber worker install audit orders --group audit --user -- ./audit
               sudo wiber worker install alerts --watch --webhook https://chat.example.org/hooks/ops
             """);
@@ -37,34 +48,42 @@ internal static class WorkerInstallVerb
                 return DescribeWatcher(context.Arguments);
             }
 
-            ProgramCheck.Require(context.Arguments.GetRequiredValue<string[]>("PROGRAM"));
-            return new WorkerProgram(ListRunArguments(context.Arguments));
+            string[] arguments = ListRunArguments(context.Arguments);
+            string[] words = ListWords(context.Arguments);
+            string? declared = FindDeclaredQueue(context.Arguments);
+            ProgramCheck.Require(declared is null ? words[1..] : words);
+            return new WorkerProgram(arguments)
+            {
+                Check = declared is not null ? client => client.GetQueueAsync(declared, context.CancellationToken)
+                    : context.Arguments.GetValue<string?>("--queue") is { } queue ? client => CheckTopicAsync(context, client, queue, words[0])
+                    : null,
+            };
         });
 
         // A service runs indefinitely, and has no copy of the Kafka bridge.
         Verb run = RunVerb.Create(runner);
         run.Options.Where(option => option.Name is not ("--max" or "--kafka")).ToList().ForEach(verb.Options.Add);
         run.Arguments.ToList().ForEach(verb.Arguments.Add);
-        Array.ForEach<Option>([watch.Watch, watch.Webhook, watch.Format], verb.Options.Add);
+        var stdin = new Option<bool>("--stdin") { Description = "Without TOPIC, pass the payload on standard input instead of in a file." };
+        Array.ForEach<Option>([stdin, watch.Watch, watch.Webhook, watch.Format], verb.Options.Add);
         run.Arguments[0].Arity = ArgumentArity.ZeroOrOne;
         run.Arguments[1].Arity = ArgumentArity.ZeroOrMore;
         verb.Validators.Add(result =>
         {
             if (result.GetValue(watch.Watch))
             {
-                run.Options.Where(option => option.Name != "--time-limit" && result.GetResult(option) is { Implicit: false })
+                run.Options.Append(stdin).Where(option => option.Name != "--time-limit" && result.GetResult(option) is { Implicit: false })
                     .ToList().ForEach(option => result.AddError($"{option.Name} does not apply to --watch"));
             }
             else if ((result.GetResult(watch.Webhook) ?? result.GetResult(watch.Format)) is { Implicit: false } given)
             {
                 result.AddError($"{given.Option.Name} requires --watch");
             }
-            else if (
-                run.Arguments.FirstOrDefault(argument => result.GetResult(argument) is not { Tokens.Count: > 0 }) is { } missing)
+            else if (result.GetResult(run.Arguments[0]) is not { Tokens.Count: > 0 })
             {
-                result.AddError($"{missing.Name} is missing; specify the topic and, after --, the program");
+                result.AddError(ProgramIsMissing);
             }
-            else
+            else if ((result.GetResult("--group") ?? result.GetResult("--queue")) is not null)
             {
                 run.Validators.ForEach(validate => validate(result));
             }
@@ -90,8 +109,25 @@ internal static class WorkerInstallVerb
         return command;
     }
 
-    /// <summary>Translates the arguments of this command into those of <c>wiber run</c>.</summary>
-    internal static string[] ListRunArguments(ParseResult parsed) => ["run", .. ListOptions(parsed), "--", .. ListWords(parsed)];
+    /// <summary>Translates the arguments of this command into those of <c>wiber queue run</c> or <c>wiber run</c>.</summary>
+    /// <exception cref="CommandException">They mix the two forms. A validator cannot tell, because it does not see where -- is.</exception>
+    internal static string[] ListRunArguments(ParseResult parsed)
+    {
+        bool Has(string option) => parsed.GetResult(option) is OptionResult { Implicit: false };
+
+        if (FindDeclaredQueue(parsed) is { } queue)
+        {
+            return TopicOptions.FirstOrDefault(Has) is { } option
+                ? throw new CommandException(ExitCode.Usage, $"{option} applies only with TOPIC; a declared queue follows its policy")
+                : ["queue", "run", .. ListOptions(parsed, omitted: "--queue"), "--", queue, .. ListWords(parsed)];
+        }
+
+        string? problem = ListWords(parsed).Length < 2 ? ProgramIsMissing
+            : !Has("--group") && !Has("--queue") ? "with TOPIC, specify --group or --queue; for a declared queue, omit TOPIC"
+            : Has("--stdin") ? "--stdin applies only without TOPIC; with it, the payload is on standard input by default"
+            : null;
+        return problem is null ? ["run", .. ListOptions(parsed), "--", .. ListWords(parsed)] : throw new CommandException(ExitCode.Usage, problem);
+    }
 
     /// <summary>The webhook goes into a variable, because every user can read the arguments of a service.</summary>
     internal static WorkerProgram DescribeWatcher(ParseResult parsed)
@@ -106,9 +142,51 @@ internal static class WorkerInstallVerb
             : new WorkerProgram(["doctor", .. ListOptions(parsed), "--", .. program]);
     }
 
-    private static IEnumerable<string> ListOptions(ParseResult parsed) => parsed.CommandResult.Command.Options
+    /// <summary>
+    /// Returns the queue of a command line without TOPIC, or null. The parser takes the first word after NAME for the topic, and released
+    /// command lines may have a topic after --, so with --queue that word is the program only if it can be one.
+    /// </summary>
+    private static string? FindDeclaredQueue(ParseResult parsed)
+    {
+        Token first = parsed.GetResult("TOPIC")!.Tokens[0];
+        if (parsed.GetResult("--group") is not null
+            || parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash).Any(token => ReferenceEquals(token, first)))
+        {
+            return null;
+        }
+
+        return parsed.GetValue<string?>("--queue") is not { } queue ? parsed.GetRequiredValue<string>("NAME")
+            : ListWords(parsed) is [_] || !TopicName.TryValidate(first.Value, out _) || ProgramCheck.Find(first.Value) is not null ? queue
+            : null;
+    }
+
+    /// <summary>The worker would report these problems only in the service's log.</summary>
+    private static async Task CheckTopicAsync(CommandContext context, WiberClient client, string queue, string topic)
+    {
+        string? warning;
+        try
+        {
+            QueueDescription declared = await client.GetQueueAsync(queue, context.CancellationToken);
+            warning = declared.Topic != topic ? $"the jobs of queue {queue} are in topic {declared.Topic}, not in {topic}"
+                : context.Arguments.GetValue<bool>("--payload-file") ? null
+                : "with TOPIC, the program receives the payload on standard input, not in a file";
+            warning = warning is null ? null : $"{warning}; to install the worker of wiber queue run, omit TOPIC";
+        }
+        catch (WiberApiException error)
+        {
+            warning = error.Code == WiberErrorCodes.UnknownGroup ? $"the worker will run without a policy: {error.Detail}" : null;
+        }
+
+        if (warning is not null)
+        {
+            context.Error.WriteLine($"wiber: warning: {warning}");
+        }
+    }
+
+    private static IEnumerable<string> ListOptions(ParseResult parsed, string? omitted = null) => parsed.CommandResult.Command.Options
         .Concat(parsed.RootCommandResult.Command.Options)
         .Where(option => option.Name is not ("--account" or "--user" or "--config" or "--token-file" or "--webhook"))
+        .Where(option => option.Name != omitted)
         .Select(option => parsed.GetResult(option))
         .OfType<OptionResult>()
         .Where(result => !result.Implicit)
@@ -133,19 +211,21 @@ internal static class WorkerInstallVerb
         command.Options.Add(user);
         runner.Bind(command, async context =>
         {
+            WorkerProgram program = read(context);
             var installer = WorkerInstaller.Open(context.Arguments.GetValue(user));
-            WorkerRequest request = await ConnectAsync(context, read(context), context.Arguments.GetValue(account));
+            WorkerRequest request = await ConnectAsync(context, program, context.Arguments.GetValue(account));
             await installer.InstallAsync(context.Arguments.GetRequiredValue(name), request, context.CancellationToken);
             return await WorkerVerb.PrintAsync(context, installer, context.Arguments.GetRequiredValue(name));
         });
     }
 
-    /// <summary>Uses the cluster once, so that a wrong address or token does not replace a running worker.</summary>
+    /// <summary>Uses the cluster once, so that a wrong address, token or queue does not replace a running worker.</summary>
     private static async Task<WorkerRequest> ConnectAsync(CommandContext context, WorkerProgram program, string? account)
     {
         ClusterConfig config = await context.LoadClusterAsync();
         using WiberClient client = context.Connect(config);
         await client.GetTopicsAsync(context.CancellationToken);
+        await (program.Check?.Invoke(client) ?? Task.CompletedTask);
         string? token = context.ClientOptions.Token ?? ApiToken.FromEnvironment();
         if (token is null && (token = ClientLogin.Find(config)) is not null)
         {
@@ -179,5 +259,8 @@ internal static class WorkerInstallVerb
         public (string Path, string Manifest)? Script { get; init; }
 
         public string[] Variables { get; init; } = [];
+
+        /// <summary>Checks the worker against the cluster before it is installed.</summary>
+        public Func<WiberClient, Task>? Check { get; init; }
     }
 }

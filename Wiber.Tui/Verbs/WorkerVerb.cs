@@ -11,12 +11,12 @@ internal static class WorkerVerb
 {
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("worker", "Run workers as system services that restart after a failure.", """
-            A worker becomes a systemd unit or a Windows service named wiber-worker-NAME. For PowerShell handlers, use
-            Install-WiberWorker.
+        var verb = new Verb("worker", "Install workers as system services.", """
+            A worker becomes a systemd unit or a Windows service named wiber-worker-NAME, and restarts after a failure. To run a
+            worker in this terminal, use wiber queue run. For PowerShell handlers, use Install-WiberWorker.
 
             Examples:
-              sudo wiber worker install render videos --queue render -- ./render
+              sudo wiber worker install render -- ./render
               wiber worker status
               sudo wiber worker uninstall render
             """);
@@ -46,20 +46,21 @@ internal static class WorkerVerb
             }
         }
 
-        var table = new TextTable("name", "state", "account", "version", "command");
+        context.Print(context.IsJson ? workers.Select(SetupJson.Of) : ToTable(workers, context.Palette));
+        string[] failures = [.. workers.Where(each => each.State == "failed").Select(each => $"{each.Service} has failed (log: {each.Log})")];
+        return failures.Length == 0 ? ExitCode.Done : throw new CommandException(ExitCode.Failed, string.Join("; ", failures));
+    }
+
+    public static IEnumerable<string> ToTable(List<WorkerStatus> workers, Palette palette)
+    {
+        var table = new TextTable("name", "state", "account", "version", "command") { Optional = ["version"], WrapsLast = true };
         workers.ForEach(worker => table.Add(
             new Cell(worker.Name),
             new Cell(worker.State, worker.State == "failed" ? Tone.Bad : Tone.Plain),
             new Cell(worker.Account ?? "-"),
             new Cell(worker.Version ?? "-"),
             new Cell(worker.Command)));
-        foreach (string line in context.IsJson ? workers.Select(SetupJson.Of) : table.Lines(context.Palette))
-        {
-            context.Output.WriteLine(line);
-        }
-
-        string[] failures = [.. workers.Where(each => each.State == "failed").Select(each => $"{each.Service} has failed (log: {each.Log})")];
-        return failures.Length == 0 ? ExitCode.Done : throw new CommandException(ExitCode.Failed, string.Join("; ", failures));
+        return table.Lines(palette);
     }
 
     private static CommandException NotInstalled(string name) =>

@@ -14,11 +14,7 @@ internal static class ProgramCheck
     public static void Require(params string[] command)
     {
         string program = command[0];
-        string[] path = Path.GetFileName(program) == program ? (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator) : [];
-        string[] names = !OperatingSystem.IsWindows() ? [program] : Path.HasExtension(program) ? [program, $"{program}.exe"] : [$"{program}.exe"];
-        string? file = path.Prepend(Environment.CurrentDirectory)
-            .SelectMany(folder => names.Select(name => Path.Combine(folder, name)))
-            .FirstOrDefault(SystemProgram.IsExecutable);
+        string? file = Find(program);
         string? problem = file is null
             ? $"{program} is not a file that {Environment.UserName} can execute, in the current directory or on the PATH"
             : IsStorePackage(file)
@@ -29,6 +25,16 @@ internal static class ProgramCheck
         {
             throw new CommandException(ExitCode.Usage, problem);
         }
+    }
+
+    /// <summary>Returns the executable file of a program in the current directory or on the PATH, or null.</summary>
+    public static string? Find(string program)
+    {
+        string[] path = Path.GetFileName(program) == program ? (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator) : [];
+        string[] names = !OperatingSystem.IsWindows() ? [program] : Path.HasExtension(program) ? [program, $"{program}.exe"] : [$"{program}.exe"];
+        return path.Prepend(Environment.CurrentDirectory)
+            .SelectMany(folder => names.Select(name => Path.Combine(folder, name)))
+            .FirstOrDefault(SystemProgram.IsExecutable);
     }
 
     /// <summary>Matches both a package's own folder and that of the app execution aliases.</summary>

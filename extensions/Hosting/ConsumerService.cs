@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Telemetry;
 
@@ -170,7 +171,8 @@ internal sealed class ConsumerService : IHostedLifecycleService
         }
     }
 
-    private static string PlaceOf(Message message) => $"{message.Topic}[{message.Partition}]@{message.Offset}";
+    private static string PlaceOf(Message message) =>
+        message.Job is not null ? JobNames.Of(message) : $"{message.Topic}[{message.Partition}]@{message.Offset}";
 
     private void ReportStall(string? reason)
     {

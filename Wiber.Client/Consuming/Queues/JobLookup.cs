@@ -23,6 +23,28 @@ internal sealed class JobLookup(WiberClient client, string queue)
         : ParentJob.Split(name) is ({ Length: > 0 } first, { Length: > 0 }) && !first.Contains(JobNames.Ellipsis, StringComparison.Ordinal) ? first
         : null;
 
+    public static async Task<string[]> ListQueuesAsync(WiberClient client, CancellationToken cancellationToken) =>
+        [.. (await client.GetGroupsAsync(cancellationToken).ConfigureAwait(false)).Where(each => each.Kind == "queue").Select(each => each.Group)];
+
+    /// <summary>Finds a job without its queue. Returns null if no queue has it.</summary>
+    /// <exception cref="WiberApiException">The name matches several jobs, or a request failed.</exception>
+    public static async Task<QueueJob?> FindInAnyQueueAsync(WiberClient client, string name, CancellationToken cancellationToken)
+    {
+        var found = new List<QueueJob>();
+        foreach (string each in await ListQueuesAsync(client, cancellationToken).ConfigureAwait(false))
+        {
+            if (await new JobLookup(client, each).TryFindAsync(name, cancellationToken).ConfigureAwait(false) is { } job)
+            {
+                found.AddRange((await client.SendJobsAsync(each, "status", [job], cancellationToken).ConfigureAwait(false))
+                    .Where(state => state.Status != JobStatus.Unknown));
+            }
+        }
+
+        return found.Count <= 1
+            ? found.FirstOrDefault()
+            : throw Unknown($"several queues have a job \"{name}\"; specify one of them: {string.Join(", ", found.Select(job => job.Queue))}");
+    }
+
     /// <summary>Returns the positions of the named jobs, each once, in the given order. A handle is not checked.</summary>
     /// <exception cref="WiberApiException">
     /// A name matches no job or several (<see cref="WiberErrorCodes.UnknownJob"/>), or a request failed.
@@ -39,33 +61,35 @@ internal sealed class JobLookup(WiberClient client, string queue)
     }
 
     /// <inheritdoc cref="FindAsync(IEnumerable{string}, CancellationToken)"/>
-    public async Task<JobRange> FindAsync(string name, CancellationToken cancellationToken)
+    public async Task<JobRange> FindAsync(string name, CancellationToken cancellationToken) =>
+        await TryFindAsync(name, cancellationToken).ConfigureAwait(false)
+        ?? JobNames.ParseHandle(name)
+        ?? throw Unknown($"queue {queue} has no job \"{name}\"");
+
+    private static WiberApiException Unknown(string text) => new(WiberErrorCodes.UnknownJob, 404, TerminalText.Escape(text));
+
+    private async Task<JobRange?> TryFindAsync(string name, CancellationToken cancellationToken)
     {
-        JobRange? handle = JobNames.ParseHandle(name);
-        if (handle is not null && await MayReadAsync(handle.Topic, cancellationToken).ConfigureAwait(false))
+        if (JobNames.ParseHandle(name) is { } handle && await MayReadAsync(handle.Topic, cancellationToken).ConfigureAwait(false))
         {
             return handle;
         }
 
         List<QueueJob> jobs = await ListAsync(name, cancellationToken).ConfigureAwait(false);
-        if (jobs.Count == 0 && ParentJob.Split(name) is var (owner, id) && owner == queue)
+        if (jobs.Count == 0 && ParentJob.Split(name) is (var owner, { Length: > 0 } id) && owner == queue)
         {
             jobs = await ListAsync(id, cancellationToken).ConfigureAwait(false);
         }
 
-        return jobs switch
+        if (jobs.Count <= 1)
         {
-            [var job] => job.ToRange(),
-            [] => handle ?? throw Unknown($"queue {queue} has no job \"{name}\""),
-            _ => throw Unknown($"\"{name}\" matches several jobs of queue {queue}; specify one of them: " + string.Join(
-                ", ",
-                jobs.Take(ListedMatchesMax).Select(job => job.Id == jobs[0].Id && job.Id == jobs[1].Id
-                    ? JobNames.HandleOf(job.ToRange())
-                    : JobNames.Of(job)))),
-        };
-    }
+            return jobs.FirstOrDefault()?.ToRange();
+        }
 
-    private static WiberApiException Unknown(string text) => new(WiberErrorCodes.UnknownJob, 404, TerminalText.Escape(text));
+        IEnumerable<string> names =
+            jobs.Take(ListedMatchesMax).Select(job => jobs[0].Id == jobs[1].Id ? JobNames.HandleOf(job.ToRange()) : JobNames.Of(job));
+        throw Unknown($"\"{name}\" matches several jobs of queue {queue}; specify one, such as {string.Join(" or ", names)}");
+    }
 
     /// <summary>A queue that has not had a worker yet may come to read any topic.</summary>
     private async Task<bool> MayReadAsync(string topic, CancellationToken cancellationToken)

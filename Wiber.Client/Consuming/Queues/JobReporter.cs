@@ -170,10 +170,12 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
         if ((request.Acknowledged ?? request.Released ?? request.Started) is not null
             && await SendUntilConfirmedAsync(request).ConfigureAwait(false) is { Refused: [var refused, ..] })
         {
+            string? id = batch.Select(each => each.Job?.Message)
+                .FirstOrDefault(job => (job?.Topic, job?.Partition, job?.Offset) == (refused.Topic, refused.Partition, refused.Offset))?.Id;
             throw new WiberApiException(
                 "not_owner",
                 null,
-                $"the result of job {refused.Topic}[{refused.Partition}]@{refused.Offset} was rejected, "
+                $"the result of job {JobNames.Of(id, refused)} was rejected, "
                 + "because this worker does not hold its lease; the job may be delivered again");
         }
 

@@ -59,16 +59,18 @@ internal sealed class GroupMembersEndpoint(
         RequireValid(wanted, join);
         leadership.Require(context.Request);
         bool createsQueue = join.IsQueue && !broker.Groups.HasGroup(group);
+        if (join.IsQueue)
+        {
+            DeclaredQueues.RequireOwnTopic(broker, group, join.Topics);
+        }
+
         GroupOutcome outcome = (await proposer.ProposeAsync(join, context.Request)).Group!;
         if (outcome.Status != GroupStatus.Joined)
         {
             throw new ProblemException(GroupProblems.Of(outcome.Status, group, member));
         }
 
-        // After a deletion, or under a mistyped name, these include the jobs that are already done.
-        string? warning = createsQueue && broker.Groups.DescribeGroup(group)?.Partitions.Sum(each => each.Lag) is > 0 and var count
-            ? $"created queue {group}, which will run all existing messages ({count})"
-            : null;
+        string? warning = createsQueue ? DeclaredQueues.DescribeCreation(broker, Caller.Of(context.Request), group, join.Topics) : null;
         await AnswerAsync(context, group, member, outcome.JoinedAt, warning);
     }
 

@@ -51,6 +51,37 @@ internal static class DeclaredQueues
         return new ProblemException(GroupProblems.Of(GroupStatus.UnknownGroup, queue) with { Detail = detail });
     }
 
+    /// <summary>
+    /// Rejects a worker that would wait for jobs in another topic than that of its declared queue. Workers that an earlier release
+    /// accepted keep the topics that the queue already reads.
+    /// </summary>
+    /// <exception cref="ProblemException">The queue does not read one of the topics.</exception>
+    public static void RequireOwnTopic(MessageBroker broker, string queue, IReadOnlyList<string> topics)
+    {
+        if (broker.Groups.FindPolicy(queue) is { Topic: var own } && topics.Any(topic => topic != own)
+            && topics.Except(broker.Groups.DescribeGroup(queue)?.Partitions.Select(each => each.Topic) ?? [])
+                .FirstOrDefault(topic => topic != own) is { } other)
+        {
+            throw new ProblemException(GroupProblems.Invalid(
+                $"the jobs of queue \"{queue}\" are in topic \"{own}\", not in \"{other}\"; {Remedies.JoinDeclared}"));
+        }
+    }
+
+    /// <summary>The warning for a worker that has created a queue without a policy, or null if nothing suggests a mistake.</summary>
+    public static string? DescribeCreation(MessageBroker broker, Caller caller, string queue, IReadOnlyList<string> topics)
+    {
+        var declared = broker.Groups.ListDeclared().Where(each => caller.May(ClientAction.DescribeGroup, each.Queue)).ToArray();
+        string? meant = Spelling.FindNearest(queue, declared.Select(each => each.Queue))
+            ?? declared.Where(each => topics.Contains(each.Topic)).Select(each => each.Queue).FirstOrDefault();
+
+        // After a deletion, or under a mistyped name, these include the jobs that are already done.
+        long count = broker.Groups.DescribeGroup(queue)?.Partitions.Sum(each => each.Lag) ?? 0;
+        string existing = count > 0 ? $", which will run all existing messages ({count})" : "";
+        return meant is not null ? $"created queue {queue} without a policy (did you mean \"{meant}\"?){existing}; {Remedies.DeleteMistyped}"
+            : count > 0 ? $"created queue {queue}{existing}"
+            : null;
+    }
+
     /// <summary>Applies the values of a request, other than the retention and the running limit.</summary>
     /// <exception cref="ProblemException">A value is out of range.</exception>
     public static StoredPolicy Merge(StoredPolicy policy, QueuePolicy changes)

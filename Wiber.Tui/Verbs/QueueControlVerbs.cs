@@ -1,0 +1,113 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Wiber.Client;
+using Wiber.Client.Api.Groups;
+using Wiber.Tui.CommandLine;
+using Wiber.Tui.Formatting;
+
+namespace Wiber.Tui.Verbs;
+
+/// <summary><c>wiber queue list</c>, <c>pause</c>, <c>resume</c> and <c>delete</c>. They also apply to queues without a policy.</summary>
+internal static class QueueControlVerbs
+{
+    private const string Fields = """{"queue", "status", "waiting", "postponed", "running", "retrying", "dead", "done", "workers"}""";
+
+    public static Verb CreateList(CommandRunner runner)
+    {
+        var verb = new Verb("list", "List the queues with their status, jobs and workers.", $$"""
+            STATUS is the first that applies: paused; failing, if a job is dead or keeps failing; idle, if no job is due; unattended,
+            if there is no worker; or active. WAITING does not include the postponed and delayed jobs.
+            With --json: {"queues": [{{Fields}}]}.
+
+            Examples:
+              wiber queue list
+            """);
+        runner.Bind(verb, ListAsync);
+        return verb;
+    }
+
+    public static async Task<int> ListAsync(CommandContext context)
+    {
+        using WiberClient client = await context.ConnectToLeaderAsync();
+        IReadOnlyList<QueueSummary> queues = await QueueSummary.ListAsync(client, context.CancellationToken);
+        context.Print(
+            context.IsJson ? [new JsonObject { ["queues"] = new JsonArray([.. queues.Select(QueuesText.ToJson)]) }.ToJsonString()]
+            : queues.Count == 0 ? ["no queues; declare one with: wiber queue create NAME"]
+            : QueuesText.ToTable(queues, context.Palette));
+        return ExitCode.Done;
+    }
+
+    public static Verb CreatePause(CommandRunner runner) => Bind(
+        runner,
+        new Verb("pause", "Pause a queue, so that it starts no more jobs.", $"""
+            Running jobs finish, and new jobs wait. The pause survives restarts.
+            With --json: {Fields}.
+
+            Examples:
+              wiber queue pause reports
+            """),
+        async (context, client, queue) => Print(context, await client.PauseGroupAsync(queue.Queue, context.CancellationToken)));
+
+    public static Verb CreateResume(CommandRunner runner) => Bind(
+        runner,
+        new Verb("resume", "Resume a paused queue.", $"""
+            The command also succeeds if the queue is not paused.
+            With --json: {Fields}.
+
+            Examples:
+              wiber queue resume reports
+            """),
+        async (context, client, queue) => Print(context, await client.ResumeGroupAsync(queue.Queue, context.CancellationToken)));
+
+    public static Verb CreateDelete(CommandRunner runner)
+    {
+        var verb = new Verb("delete", "Delete a queue, with its policy and the states of its jobs.", """
+            The queue must have no workers. Its topics keep the payloads, dead letters and output until you delete them with wiber
+            topics delete. Asks for confirmation unless you specify --yes.
+
+            Examples:
+              wiber queue delete reports
+            """);
+        var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask for confirmation." };
+        verb.Options.Add(yes);
+        return Bind(runner, verb, (context, client, queue) =>
+        {
+            if (queue.Workers > 0)
+            {
+                throw new CommandException(
+                    ExitCode.Failed,
+                    $"cannot delete queue {queue.Queue} while it has workers; stop them first: "
+                    + string.Join(", ", queue.Group.Members.Select(each => WorkerName.Of(each.Member, each.Client))));
+            }
+
+            long unfinished = queue.Jobs.Waiting + queue.Running + queue.Retrying;
+            Confirmation.Require(
+                context, context.Arguments.GetValue(yes), $"Delete queue {queue.Queue} with {unfinished} unfinished and {queue.Dead} dead jobs?");
+            return client.DeleteGroupAsync(queue.Queue, context.CancellationToken);
+        });
+    }
+
+    private static Verb Bind(CommandRunner runner, Verb verb, Func<CommandContext, WiberClient, QueueSummary, Task> change)
+    {
+        Argument<string> argument = QueueVerb.AddName(verb);
+        runner.Bind(verb, async context =>
+        {
+            string name = context.Arguments.GetRequiredValue(argument);
+            using WiberClient client = await context.ConnectToLeaderAsync();
+            return await QueueHint.AddAsync(context, client, name, async () =>
+            {
+                QueueSummary queue = QueueSummary.Of(await client.GetGroupAsync(name, context.CancellationToken))
+                    ?? throw new CommandException(ExitCode.Failed, $"{name} is a consumer group, not a queue; use wiber groups {verb.Name}");
+                await change(context, client, queue);
+                return ExitCode.Done;
+            });
+        });
+        return verb;
+    }
+
+    private static void Print(CommandContext context, GroupDescription group)
+    {
+        QueueSummary[] queue = QueueSummary.Of(group) is { } summary ? [summary] : [];
+        context.Print(context.IsJson ? queue.Select(each => QueuesText.ToJson(each).ToJsonString()) : QueuesText.ToTable(queue, context.Palette));
+    }
+}
