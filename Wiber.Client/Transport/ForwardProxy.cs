@@ -51,7 +51,8 @@ internal static class ForwardProxy
     }
 
     /// <summary>Whether a proxy has rejected a tunnel. The message of that error quotes the proxy's URL with its password.</summary>
-    public static bool IsRejection(Exception error) => error is HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError };
+    public static bool IsRejection(Exception error) =>
+        error is HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError };
 
     /// <summary>Returns the message of a connection's error without the proxy's password.</summary>
     public static string Describe(Exception error) => IsRejection(error)

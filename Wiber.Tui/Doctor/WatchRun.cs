@@ -49,8 +49,9 @@ internal static class WatchRun
         using var streams = new WorkerStreams(context.Streams);
         var alert = Alert.CreateTest(FindClusterName(context));
         Print(context, alert);
-        if (await ProblemWatcher.TrySendAsync(
-            SelectReceiver(context, webhook, program, streams), alert, timeLimit, TimeProvider.System, context.CancellationToken) is { } failure)
+        DeliveryException? failure = await ProblemWatcher.TrySendAsync(
+            SelectReceiver(context, webhook, program, streams), alert, timeLimit, TimeProvider.System, context.CancellationToken);
+        if (failure is not null)
         {
             throw new CommandException(ExitCode.Failed, $"the test alert was not delivered: {failure.Message}");
         }

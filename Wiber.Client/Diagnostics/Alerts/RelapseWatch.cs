@@ -35,7 +35,8 @@ internal sealed class RelapseWatch
     {
         if (_hasRelapsed)
         {
-            _backoffMs = Math.Clamp(nowMs - _dueMs < ResetMs ? 2 * _backoffMs : 0, ProblemTracker.WarningDelayMs, ProblemTracker.SlowGrowthMs);
+            long doubledMs = nowMs - _dueMs < ResetMs ? 2 * _backoffMs : 0;
+            _backoffMs = Math.Clamp(doubledMs, ProblemTracker.WarningDelayMs, ProblemTracker.SlowGrowthMs);
             _dueMs = nowMs + _backoffMs;
         }
 

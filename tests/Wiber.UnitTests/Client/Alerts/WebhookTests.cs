@@ -44,7 +44,7 @@ public sealed class WebhookTests
         Assert.StartsWith(path, Assert.Single(webhook.Requests).Target, StringComparison.Ordinal);
         Assert.Matches("^Problem in shop: Dead jobs import: job import@2027-01-04: .* → Retry it.$", shown);
         Assert.DoesNotMatch(@"<|@(channel|here|everyone|ana|1)|\]\(", shown);
-        Assert.True(service != "json" || shown!.Contains("&amp;#64;all [fix] (http://127.0.0.1/) &lt;http://127.0.0.1/|fix&gt;", StringComparison.Ordinal));
+        Assert.Matches(service == "json" ? "&lt;at&gt;Ana.* &amp;#64;all" : "‹at>Ana.* &#64;all", shown);
     }
 
     [Theory]
