@@ -58,7 +58,7 @@ internal static class DeclaredQueues
     /// <exception cref="ProblemException">The queue does not read one of the topics.</exception>
     public static void RequireOwnTopic(MessageBroker broker, string queue, IReadOnlyList<string> topics)
     {
-        if (broker.Groups.FindPolicy(queue) is { Topic: var own } && topics.Any(topic => topic != own)
+        if (broker.Jobs.FindPolicy(queue) is { Topic: var own } && topics.Any(topic => topic != own)
             && topics.Except(broker.Groups.DescribeGroup(queue)?.Partitions.Select(each => each.Topic) ?? [])
                 .FirstOrDefault(topic => topic != own) is { } other)
         {
@@ -70,7 +70,7 @@ internal static class DeclaredQueues
     /// <summary>The warning for a worker that has created a queue without a policy, or null if nothing suggests a mistake.</summary>
     public static string? DescribeCreation(MessageBroker broker, Caller caller, string queue, IReadOnlyList<string> topics)
     {
-        var declared = broker.Groups.ListDeclared().Where(each => caller.May(ClientAction.DescribeGroup, each.Queue)).ToArray();
+        var declared = broker.Jobs.ListDeclared().Where(each => caller.May(ClientAction.DescribeGroup, each.Queue)).ToArray();
         string? meant = Spelling.FindNearest(queue, declared.Select(each => each.Queue))
             ?? declared.Where(each => topics.Contains(each.Topic)).Select(each => each.Queue).FirstOrDefault();
 
