@@ -14,7 +14,7 @@ $pages = @{
     delays          = @{ Setup = { Add-Csv } }
     'disk-space'    = @{ Fill = @{ NAME = 'orders'; NODE = 'n1' }; Setup = { New-WiberTopic orders } }
     gateway         = @{ Fill = @{ NAME = 'localhost' } }
-    groups          = @{ Setup = { Add-DeadJob orders audit } }
+    groups          = @{ Setup = { New-WiberTopic orders -Partitions 4; Add-DeadJob orders audit } }
     http            = @{ Blocks = 'DocumentedCurlTests' }
     installation    = @{ Nodes = 3; Fill = @{ ID = 'n1' } }
     'job-recipes'   = @{ Blocks = 'Manual.Tests.ps1 and Queues.Tests.ps1' }
@@ -25,6 +25,7 @@ $pages = @{
     observability   = @{ Setup = { Enable-Token } }
     operations      = @{ Blocks = 'Wiber.GuestTests'; Fill = @{ NAME = 'render' }; Setup = { Add-DeadJob videos render } }
     outbox          = @{ Blocks = 'Manual.Tests.ps1' }
+    payloads        = @{ Setup = { New-Item share -ItemType Directory; [IO.File]::WriteAllBytes("$PWD/scan.pdf", [byte[]]::new(5MB)) } }
     powershell      = @{
         Fill  = @{ NAME = 'Get-WiberNode'; '10.0.0.1' = '127.0.0.1'; PSScriptRoot = 'PWD' }
         Setup = {
