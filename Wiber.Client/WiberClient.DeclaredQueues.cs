@@ -86,8 +86,10 @@ public sealed partial class WiberClient
 
         // The topic's route is faster, and only it has conditions.
         DateTimeOffset now = Time.GetUtcNow();
-        if (jobs.Any(job => job.ExpectedOffset is not null)
-            || (parent is null && !jobs.Any(job => job.Delay > TimeSpan.Zero || job.DeliverAt > now)))
+        bool NeedsQueueRoute(OutgoingMessage job) =>
+            job.Delay > TimeSpan.Zero || job.DeliverAt > now || (queue.HasDelayedMessages && job.Id is not null);
+
+        if (jobs.Any(job => job.ExpectedOffset is not null) || (parent is null && !jobs.Any(NeedsQueueRoute)))
         {
             return parent is null
                 ? PublishAsync(queue.Topic, jobs, Acks.Quorum, cancellationToken: cancellationToken)

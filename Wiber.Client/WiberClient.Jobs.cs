@@ -76,7 +76,7 @@ public sealed partial class WiberClient
 
     /// <summary>
     /// Cancels jobs, and returns their states afterward. A running job is <c>cancelling</c> until its worker has stopped it.
-    /// A dead job becomes cancelled, and its letter stays. Any other job that has ended keeps its state.
+    /// A dead job becomes cancelled, and its letter follows a declared queue's retention. Any other job that has ended keeps its state.
     /// </summary>
     /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
     public Task<IReadOnlyList<QueueJob>> CancelJobsAsync(

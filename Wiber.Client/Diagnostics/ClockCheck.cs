@@ -57,7 +57,7 @@ internal sealed class ClockCheck(ClusterSurvey cluster, IClusterAdvice advice)
                     + "because a clock was ahead earlier, or is behind now",
                 $"Check the date on the nodes. If it is correct, run `{advice.RewindTimestamps}`. "
                     + "Until then, reads by time are off, and backoffs take 11% longer. "
-                    + "Delayed messages that were published while the clock was ahead are late: cancel them, and publish them again.");
+                    + "Delayed messages and jobs from the time when the clock was ahead are late: cancel them, and publish them again.");
         }
 
         if (known.Max(node => node.DelaysLateMs) is { } lateMs)
@@ -65,8 +65,10 @@ internal sealed class ClockCheck(ClusterSurvey cluster, IClusterAdvice advice)
             yield return ClusterFinding.Warning(
                 "Clock",
                 cluster.Name,
-                $"the clocks were set back, so delayed messages that were published while they were ahead are {Quantity.RoughTime(lateMs)} late",
-                $"Check the due times in topic {PlannedDelivery.WaitingTopic}; cancel the late messages, and publish them again.");
+                "the clocks were set back, so delayed messages or jobs that were published while they were ahead are "
+                    + $"{Quantity.RoughTime(lateMs)} late",
+                $"Check the due times of postponed jobs and in topic {PlannedDelivery.WaitingTopic}. Retry a late job to run it now; "
+                    + "cancel a late message, and publish it again.");
         }
 
         foreach (NodeStatus node in known.Where(node => node.Clock!.State == "unsynchronized" && cluster.Status.Leader is not null))

@@ -93,6 +93,12 @@ internal readonly record struct ClusterFeature(int Since, string Name = "")
     /// <summary>A queue has an offset in each partition that is added to its topics, even while it has no worker.</summary>
     public static ClusterFeature AddedPartitions => new(ClusterVersion.JobConditions);
 
+    /// <summary>The retention of a declared queue removes the letter of a cancelled job.</summary>
+    public static ClusterFeature LetterRetention => new(ClusterVersion.JobConditions);
+
+    /// <summary>See <see cref="Commands.ClaimKind.Handover"/>.</summary>
+    public static ClusterFeature Handovers => new(ClusterVersion.JobConditions, "handovers between tokens");
+
     /// <summary>See <see cref="Model.TimeRewinds"/>.</summary>
     public static ClusterFeature TimeRewinds => new(ClusterVersion.JobRows, "timestamp rewinds");
 

@@ -186,7 +186,7 @@ internal sealed class DaemonNode : IAsyncDisposable
         services.AddSingleton(
             new IdentityEndpoint(Cluster, _data.Self, _peers.Addresses, Loop, _network, _data.State.RestoredTo, _runtime.Health.Health.IsDataMissing));
         Metrics.Add(RaftMetrics.Of(Loop, _replica.Applier, _network));
-        Metrics.Add(BrokerMetrics.Of(_data.Broker, _replica.Applier, () => _runtime.Clocks.Timestamps.Now));
+        Metrics.Add(BrokerMetrics.Of(_data.Broker, _runtime.Delivery.Delayed, _replica.Applier, () => _runtime.Clocks.Timestamps.Now));
     }
 
     private void ExportFiles(IServiceCollection services)

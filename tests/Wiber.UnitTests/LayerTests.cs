@@ -125,7 +125,7 @@ public sealed partial class LayerTests
     [InlineData(
         "Legacy",
         "DelaySchedule DelayedDeliveryJob DeliveryRound GroupEdit GroupsEndpoint JobEngine JobQueue JobsEndpoint "
-            + "MessageBroker NodeWebServer QueueApplier RetentionParts SqliteIdReader SqliteIdWriter SteeringApplier")]
+            + "MessageBroker NodeWebServer PublishEndpoint QueueApplier RetentionParts SqliteIdReader SqliteIdWriter SteeringApplier")]
     public void Only_the_listed_types_use_code_that_is_kept_for_compatibility(string folder, string users)
     {
         bool IsInFolder(Type type) => (type.Namespace ?? string.Empty).Split('.').Contains(folder);

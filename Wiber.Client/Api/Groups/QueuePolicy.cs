@@ -59,4 +59,9 @@ public sealed record QueueDescription
     /// <summary>Gets a warning if the request skipped existing messages or kept a different policy, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }
+
+    /// <summary>Whether delayed messages wait for the queue's topic. Only the queue's route compares a job's ID with theirs.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal bool HasDelayedMessages { get; init; }
 }

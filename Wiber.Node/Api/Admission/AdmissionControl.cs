@@ -34,6 +34,7 @@ namespace Wiber.Node.Api.Admission;
 /// <param name="logger">Receives the audit log.</param>
 /// <param name="delayed">Counts the delayed messages for quotas.</param>
 /// <param name="clocks">The clocks of quotas.</param>
+/// <param name="tokens">Lists the tokens, whose rights decide who owns a resource.</param>
 internal sealed class AdmissionControl(
     bool needsTokens,
     LiveSettings settings,
@@ -42,7 +43,8 @@ internal sealed class AdmissionControl(
     DiskBudget disk,
     ILogger logger,
     DelayTally? delayed = null,
-    QuotaClocks? clocks = null)
+    QuotaClocks? clocks = null,
+    Func<IEnumerable<TokenEntry>>? tokens = null)
 {
     private readonly CommandRules _commands = new(settings, broker);
 
@@ -50,7 +52,12 @@ internal sealed class AdmissionControl(
 
     public AuditLog Audit { get; init; } = new(logger);
 
-    public QuotaControl Quotas { get; } = new(broker, new ConnectedClients(), delayed ?? new DelayTally(), clocks ?? QuotaClocks.Stopped);
+    public QuotaControl Quotas { get; } = new(
+        broker,
+        new ConnectedClients(),
+        new DelayedWork(broker, delayed ?? new DelayTally()),
+        new ClaimRules(broker, tokens ?? (() => [])),
+        clocks ?? QuotaClocks.Stopped);
 
     /// <summary>Authorizes an operation and validates the name of its topic or group.</summary>
     /// <returns>The reason to reject it, or null if it is admitted.</returns>

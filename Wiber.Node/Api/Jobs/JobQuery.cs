@@ -53,7 +53,7 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
         };
         return Query.Text(request, "run") is not { } run ? query
             : run.Contains('/', StringComparison.Ordinal) ? query with { Run = runs.Find(run)?.Id ?? run }
-            : query.WithRun(run, schedules, Caller.Of(request));
+            : query.WithRun(run, schedules, Caller.Of(request), runs);
     }
 
     public bool IsInPeriod(FoundJob job, JobMessage? message)
@@ -68,7 +68,7 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
     public bool HasPrefix(JobMessage? message) => $"{message?.Id}/".StartsWith($"{Run}/", StringComparison.Ordinal);
 
     /// <summary>The time of a recent run saves the search through all earlier jobs.</summary>
-    private JobQuery WithRun(string run, ScheduleTable schedules, Caller caller)
+    private JobQuery WithRun(string run, ScheduleTable schedules, Caller caller, RunReader reader)
     {
         string name = run.Split('@')[0];
         RecentRun[]? runs = schedules.Find(name) is { } schedule && caller.May(ClientAction.ReadTopic, schedule.Definition.Topic)
@@ -79,9 +79,14 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
             return this with { Run = recent.Id, SinceUs = Math.Max(SinceUs ?? 0, recent.TimestampUs) };
         }
 
-        return run != name ? this with { Run = run }
-            : runs is null ? throw ScheduleProblems.Unknown(name)
-            : throw new ProblemException(Problem.InvalidArgument(
+        if (run != name)
+        {
+            return this with { Run = run };
+        }
+
+        reader.RequireRights(name);
+        throw runs is null ? ScheduleProblems.Unknown(name)
+            : new ProblemException(Problem.InvalidArgument(
                 $"schedule \"{name}\" has no recorded run yet; for an earlier run, specify its message id, {name}@TIME"));
     }
 

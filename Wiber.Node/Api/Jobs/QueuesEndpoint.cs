@@ -8,6 +8,7 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Background.ClockSync;
+using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.State;
@@ -23,7 +24,7 @@ namespace Wiber.Node.Api.Jobs;
 /// </summary>
 internal sealed class QueuesEndpoint(
     MessageBroker broker, Leadership leadership, QueueStepRunner steps, ReadGate gate, TopicChanges topics,
-    PublishEndpoint publish, ClockSynchronizer clocks)
+    PublishEndpoint publish, ClockSynchronizer clocks, DelayedWork delayed)
 {
     public async Task HandleDescribeAsync(HttpContext context) => await WriteAsync(context, await FindAsync(context));
 
@@ -69,8 +70,10 @@ internal sealed class QueuesEndpoint(
             ? DeclareAsync(caller, queue, wanted, runsExisting: false)
             : throw DeclaredQueues.Unknown(broker, caller, queue));
 
-    private static Task WriteAsync(HttpContext context, QueueDescription queue) =>
-        context.Response.WriteAsJsonAsync(queue, WiberJsonContext.Default.QueueDescription, cancellationToken: context.RequestAborted);
+    private Task WriteAsync(HttpContext context, QueueDescription queue) => context.Response.WriteAsJsonAsync(
+        queue with { HasDelayedMessages = delayed.MayHaveMessages(queue.Topic) },
+        WiberJsonContext.Default.QueueDescription,
+        cancellationToken: context.RequestAborted);
 
     private async Task<QueueDescription> FindAsync(HttpContext context)
     {

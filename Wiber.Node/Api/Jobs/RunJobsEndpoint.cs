@@ -1,6 +1,7 @@
 using System.Globalization;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Limits;
@@ -45,9 +46,15 @@ internal sealed class RunJobsEndpoint(
         }
 
         // The job can have started its first child between the two reads.
-        StoredRun run = found ?? runs.Find(name) ?? throw RunReader.Unknown(
-            $"run \"{name}\" does not exist, or is no longer kept; specify a schedule that has started a job in a queue, "
-            + "SCHEDULE@TIME, or QUEUE/ID of a job");
+        if ((found ?? runs.Find(name)) is not { } run)
+        {
+            runs.RequireRights(name);
+            string cause = caller.Grant?.Rights.AllowsEvery(AccessOperation.Read, ResourceKind.Topic) != false
+                ? "does not exist, or is no longer kept"
+                : "does not exist, is no longer kept, or is outside the rights of this token";
+            throw RunReader.Unknown(
+                $"run \"{name}\" {cause}; specify a schedule that has started a job in a queue, SCHEDULE@TIME, or QUEUE/ID of a job");
+        }
 
         var jobs = new List<QueueJob>();
         var readers = new Dictionary<string, JobReader>();

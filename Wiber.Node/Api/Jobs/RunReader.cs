@@ -38,6 +38,27 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
     }
 
     /// <summary>
+    /// Rejects a caller that may see the queue or schedule in a run's name, but may not read its jobs. The result does not depend on
+    /// whether the run exists, and names only a topic that the caller may describe.
+    /// </summary>
+    /// <exception cref="ProblemException">The caller lacks a right.</exception>
+    public void RequireRights(string name)
+    {
+        string? queue = RemoveLease(name, out _).Split('/', 2) is [[_, ..] first, _] ? first : null;
+        string? topic = queue is null ? broker.Schedules.Find(name.Split('@')[0])?.Definition.Topic
+            : caller.May(ClientAction.DescribeGroup, queue) ? broker.Jobs.FindPolicy(queue)?.Topic
+            : queue;
+        if (topic is not null && caller.May(ClientAction.DescribeTopic, topic))
+        {
+            caller.Require(ClientAction.ReadTopic, topic);
+            if (queue is not null)
+            {
+                caller.Require(ClientAction.DescribeGroup, queue);
+            }
+        }
+    }
+
+    /// <summary>
     /// Resolves <c>QUEUE/ID</c>. A child can keep its parent's run from ending, so the caller needs the rights of a worker.
     /// </summary>
     /// <exception cref="ProblemException">There is no such job, or the caller may not use it.</exception>

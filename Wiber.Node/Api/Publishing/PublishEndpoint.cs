@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Jobs;
+using Wiber.Node.Api.Jobs.Legacy;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -30,7 +31,7 @@ namespace Wiber.Node.Api.Publishing;
 /// unsupported_content_type, 503 no_leader, overloaded, 504 outcome_unknown.
 /// </remarks>
 internal sealed class PublishEndpoint(
-    MessageBroker broker, Leadership leadership, NodeLimits limits, Publisher publisher)
+    MessageBroker broker, Leadership leadership, NodeLimits limits, Publisher publisher, DelayedMessages delayed)
 {
     public Task HandleAsync(HttpContext context)
     {
@@ -64,6 +65,11 @@ internal sealed class PublishEndpoint(
         {
             await PublishAnswer.WriteEmptyAsync(context.Response, shape);
             return;
+        }
+
+        if (batch.DelaysInPlace)
+        {
+            await delayed.AdoptOriginalsAsync(context, topic, batch);
         }
 
         PublishResult result = expectedOffset is { } expected

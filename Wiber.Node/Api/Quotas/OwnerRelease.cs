@@ -44,6 +44,12 @@ internal sealed class OwnerRelease(
             });
         }
 
+        // This is last, because it fails on a full disk, and a job ends with its topic or queue anyway.
+        foreach (string topic in selected.Contains(OwnedResource.DelayedMessages) ? List(OwnedResource.Topics) : [])
+        {
+            await CancelDelayedJobsAsync(topic, aborted);
+        }
+
         if (selected.Select(FindLeftover).FirstOrDefault(problem => problem is not null) is { } leftover)
         {
             throw new ProblemException(leftover);
@@ -84,6 +90,23 @@ internal sealed class OwnerRelease(
                 page.Messages.Where(each => Owns(OwnedResource.Topics, Authorization.FindTarget(each.Open())))
                     .Select(each => new DeleteMessage(waiting.Number, 0, each.Offset)),
                 aborted);
+        }
+    }
+
+    /// <summary>It cancels no more jobs than each queue had at the start, so that it ends while the owner starts more.</summary>
+    private async Task CancelDelayedJobsAsync(string topic, CancellationToken aborted)
+    {
+        foreach ((string queue, long count) in broker.Jobs.CountDelayed(topic))
+        {
+            for (long left = count; left > 0; left -= CommandsInFlightMax)
+            {
+                // The hold keeps a job from becoming due, and running, after it was listed.
+                using IDisposable held = await delays.HoldAsync(aborted);
+                if (broker.Jobs.ListDelayed(queue, topic, CommandsInFlightMax) is [_, ..] jobs)
+                {
+                    await proposer.ProposeAsync(new SteerJobs(queue) { Cancelled = jobs, By = caller.Grant!.Name }, caller);
+                }
+            }
         }
     }
 

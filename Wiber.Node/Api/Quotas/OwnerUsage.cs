@@ -9,7 +9,7 @@ using Wiber.Node.Broker.StateMachine;
 namespace Wiber.Node.Api.Quotas;
 
 /// <summary>Measures what each owner uses, as this node sees it. Thread-safe.</summary>
-internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients, DelayTally delayed, QuotaClocks clocks)
+internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients, DelayedWork delayed, QuotaClocks clocks)
 {
     /// <summary>A sum is reused for 1 ms per this many partitions or blocks of offsets, which keeps its cost near 1 % of a core.</summary>
     private const int PartitionsPerMs = 50;
@@ -17,7 +17,7 @@ internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients,
     private const int ReuseMsMax = 2_000;
 
     private readonly ConcurrentDictionary<string, PublishMeter> _meters = new();
-    private readonly ConcurrentDictionary<string, Stored> _stored = new();
+    private readonly ConcurrentDictionary<(string Owner, OwnedResource Resource), Sum> _sums = new();
 
     /// <summary>The resources that each node counts for itself.</summary>
     public static IReadOnlyList<OwnedResource> LocalResources { get; } = [OwnedResource.Connections, OwnedResource.PublishRate];
@@ -28,8 +28,7 @@ internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients,
     {
         OwnedResource.Connections => clients.Count(owner),
         OwnedResource.PublishRate => _meters.TryGetValue(owner, out PublishMeter? meter) ? meter.Measure() : 0,
-        OwnedResource.StoredBytes => MeasureStored(owner).Bytes,
-        OwnedResource.DelayedMessages => MeasureStored(owner).Delayed,
+        OwnedResource.StoredBytes or OwnedResource.DelayedMessages => SumOverTopics(owner, resource),
         OwnedResource.Schedules => broker.Schedules.CountByOwner().GetValueOrDefault(owner),
         OwnedResource.GroupMembers => MeasureGroups(owner).Members,
         _ => broker.Owners.Count(owner, resource),
@@ -63,27 +62,27 @@ internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients,
         Max = broker.Owners.FindQuota(owner, resource),
     };
 
-    private Stored MeasureStored(string owner)
+    private long SumOverTopics(string owner, OwnedResource resource)
     {
         long nowMs = clocks.ElapsedMs();
-        if (_stored.TryGetValue(owner, out Stored? known) && nowMs < known.ExpiresMs)
+        if (_sums.TryGetValue((owner, resource), out Sum? known) && nowMs < known.ExpiresMs)
         {
-            return known;
+            return known.Value;
         }
 
-        long bytes = 0;
-        long count = 0;
-        long visited = 0;
-        foreach (string topic in broker.Owners.List(owner, OwnedResource.Topics))
+        string[] topics = broker.Owners.List(owner, OwnedResource.Topics);
+        long value = 0;
+        long visited = resource == OwnedResource.StoredBytes ? 0 : topics.Length;
+        foreach (string topic in topics)
         {
-            (long waiting, long waitingBytes) = delayed.Measure(topic);
-            bytes += broker.MeasureTopic(topic, clocks.Timestamp, ref visited) + waitingBytes;
-            count += waiting;
+            value += resource == OwnedResource.StoredBytes
+                ? broker.MeasureTopic(topic, clocks.Timestamp, ref visited) + delayed.MeasureBytes(topic)
+                : delayed.Count(topic);
         }
 
-        long expiresMs = nowMs + Math.Min(visited / PartitionsPerMs, ReuseMsMax);
-        return _stored[owner] = new Stored(bytes, count, expiresMs);
+        _sums[(owner, resource)] = new Sum(value, nowMs + Math.Min(visited / PartitionsPerMs, ReuseMsMax));
+        return value;
     }
 
-    private sealed record Stored(long Bytes, long Delayed, long ExpiresMs);
+    private sealed record Sum(long Value, long ExpiresMs);
 }

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
@@ -19,7 +18,8 @@ using Problem = Wiber.Node.Api.Problems.Problem;
 namespace Wiber.Node.Api.Quotas;
 
 /// <summary>The part of <see cref="AdmissionControl"/> that charges resources to their owners and enforces quotas.</summary>
-internal sealed class QuotaControl(MessageBroker broker, ConnectedClients clients, DelayTally delayed, QuotaClocks clocks)
+internal sealed class QuotaControl(
+    MessageBroker broker, ConnectedClients clients, DelayedWork delayed, ClaimRules claims, QuotaClocks clocks)
 {
     /// <summary>How long a Kafka group that never completes its first rebalance counts against a quota.</summary>
     private const int ReservationMs = 60_000;
@@ -64,7 +64,7 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
     public BatchCharge Admit(in Caller caller, Grant grant, in BatchDestination destination, in EncodedBatch batch)
     {
         string topic = destination.DelayedFor ?? destination.Topic;
-        ClaimResource? claim = FindPublishClaim(grant, topic);
+        ClaimResource? claim = claims.FindForPublish(grant, topic);
         if (caller.MayUseReserve)
         {
             // A consumer that cannot dead-letter a message would stop, and could never work off its backlog.
@@ -86,13 +86,14 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
         bool isExempt = caller.StoresRecords || topic == ReplyAddress.RepliesTopic
             || (destination.RequiresKeys && IsDeletion(owner, messages));
         Require(grant, owner, OwnedResource.StoredBytes, isExempt ? 0 : batch.Proposal.Record.Length);
-        if (destination.Topic == PlannedDelivery.WaitingTopic)
+        long? ownersMax = broker.Owners.FindQuota(owner, OwnedResource.DelayedMessages);
+        if ((ownersMax ?? broker.Owners.FindQuota(grant.Name, OwnedResource.DelayedMessages)) is not null
+            && DelayedWork.CountIn(destination.Topic, batch.Body, clocks.Timestamp()) is > 0 and int count)
         {
             // If no owner's quota covers the target, its messages count as the sender's, which could otherwise evade its quota.
-            bool isCovered = broker.Owners.Find(OwnedResource.Topics, topic)?.Owner == owner
-                && broker.Owners.FindQuota(owner, OwnedResource.DelayedMessages) is not null;
-            long uncovered = isCovered ? 0 : delayed.Measure(topic).Count;
-            Require(grant, isCovered ? owner : grant.Name, OwnedResource.DelayedMessages, uncovered + batch.Count);
+            bool isCovered = broker.Owners.Find(OwnedResource.Topics, topic)?.Owner == owner && ownersMax is not null;
+            long uncovered = isCovered ? 0 : delayed.Count(topic);
+            Require(grant, isCovered ? owner : grant.Name, OwnedResource.DelayedMessages, uncovered + count);
         }
 
         return new BatchCharge(meter, producer, claim);
@@ -100,7 +101,7 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
 
     /// <summary>The stored bytes of the owner that would pay for a token's batch, or null if that owner has no quota.</summary>
     public (long Used, long Max)? FindStoredBytes(Grant grant, string topic) =>
-        PayerOf(grant, topic, FindPublishClaim(grant, topic)) is var owner
+        PayerOf(grant, topic, claims.FindForPublish(grant, topic)) is var owner
         && broker.Owners.FindQuota(owner, OwnedResource.StoredBytes) is { } max
             ? (Usage.Measure(owner, OwnedResource.StoredBytes), max)
             : null;
@@ -118,7 +119,7 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
     /// <exception cref="ProblemException">The quota is exceeded.</exception>
     public void RequireMember(Grant grant, string group, IEnumerable<(string Group, int Count)> unlogged)
     {
-        string owner = FindClaim(grant, OwnedResource.Groups, group)?.Owner ?? FindGroupOwner(group) ?? grant.Name;
+        string owner = claims.Find(grant, OwnedResource.Groups, group)?.Owner ?? FindGroupOwner(group) ?? grant.Name;
         if (broker.Owners.FindQuota(owner, OwnedResource.GroupMembers) is not null)
         {
             int joining = unlogged.Where(each => FindGroupOwner(each.Group) == owner).Sum(each => each.Count);
@@ -141,9 +142,9 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
             case CreateTopic create:
                 return broker.Contains(OwnedResource.Topics, create.Name)
                     ? null
-                    : Reserve(grant, FindClaim(grant, OwnedResource.Topics, create.Name, ClaimKind.Creation), create.Config.Partitions);
+                    : Reserve(grant, claims.Find(grant, OwnedResource.Topics, create.Name, ClaimKind.Creation), create.Config.Partitions);
             case AlterTopic alter when broker.FindConfig(alter.Name) is { } config && alter.Config.Partitions > config.Partitions:
-                ClaimResource? claim = FindClaim(grant, OwnedResource.Topics, alter.Name);
+                ClaimResource? claim = claims.Find(grant, OwnedResource.Topics, alter.Name);
                 Require(grant, PayerOf(grant, alter.Name, claim), OwnedResource.Partitions, alter.Config.Partitions - config.Partitions);
                 return claim;
             case GroupCommand group when AddsMember(group):
@@ -154,9 +155,9 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
             case StageOffsets stage:
                 return ReserveGroup(grant, stage.Commit.Group);
             case InitTransactions init:
-                return Reserve(grant, FindClaim(grant, init.Id, init.Producer), partitions: 0);
+                return Reserve(grant, claims.Find(grant, init.Id, init.Producer), partitions: 0);
             case EndTransaction end when end.Producer != ProducerEpoch.None:
-                return FindClaim(grant, end.Id, end.Producer);
+                return claims.Find(grant, end.Id, end.Producer);
             case PutSchedule { IsNew: true }:
                 Require(grant, grant.Name, OwnedResource.Schedules, 1);
                 return null;
@@ -168,7 +169,7 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
     /// <summary>Reserves a group. For a Kafka client, the coordinator's next command for the group appends the claim.</summary>
     /// <exception cref="ProblemException">The quota is exceeded.</exception>
     public ClaimResource? ReserveGroup(Grant grant, string group) =>
-        Reserve(grant, FindClaim(grant, OwnedResource.Groups, group), partitions: 0);
+        Reserve(grant, claims.Find(grant, OwnedResource.Groups, group), partitions: 0);
 
     public void Release(ClaimResource? claim)
     {
@@ -225,31 +226,6 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
         {
             return _reserved.GetValueOrDefault((OwnedResource.Groups, group))?.Claim;
         }
-    }
-
-    /// <summary>The records of jobs pass to the owner of the jobs' topic, so that a worker's own token does not evade that quota.</summary>
-    private ClaimResource? FindPublishClaim(Grant grant, string topic) =>
-        JobOutput.FindJobTopic(topic) is { } jobs
-        && broker.Owners.Find(OwnedResource.Topics, jobs) is { Value: not (long)ClaimKind.Provisional, Owner: { } owner }
-        && ClaimResource.Replaces(broker.Owners.Find(OwnedResource.Topics, topic), owner, ClaimKind.FirstUse)
-            ? new ClaimResource(owner, OwnedResource.Topics, topic, ClaimKind.FirstUse)
-            : FindClaim(grant, OwnedResource.Topics, topic);
-
-    /// <summary>A transactional id follows its current producer, so that a revocation aborts only the token's own transactions.</summary>
-    private ClaimResource? FindClaim(Grant grant, string id, ProducerEpoch sent) =>
-        FindClaim(grant, OwnedResource.TransactionalIds, id, ClaimKind.Transfer) is { } claim
-        && (sent == ProducerEpoch.None || (broker.Transactions.Describe(id)?.Producer ?? sent) == sent)
-            ? claim
-            : null;
-
-    private ClaimResource? FindClaim(Grant grant, OwnedResource resource, string name, ClaimKind kind = ClaimKind.FirstUse)
-    {
-        kind = kind != ClaimKind.Transfer && Authorization.IsAdmin(grant) ? ClaimKind.Provisional : kind;
-        return ClaimResource.Replaces(broker.Owners.Find(resource, name), grant.Name, kind)
-            && !(resource == OwnedResource.Topics && SharedTopics.Contains(name))
-            && broker.Supports(ClusterFeature.Owners)
-                ? new ClaimResource(grant.Name, resource, name, kind)
-                : null;
     }
 
     /// <summary>A quota never keeps a token from using a resource that exists.</summary>

@@ -74,9 +74,9 @@ internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = nu
             }
 
             _nextOffset = page.NextOffset;
+            tally?.NoteCounted(topic.Number, _nextOffset);
         }
 
-        tally?.NoteCounted(topic.Number, _nextOffset);
         FindOrphans();
         if (_places.Count + _orphans.Count > (2 * partition.MessageCount) + GoneMax)
         {
@@ -128,7 +128,7 @@ internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = nu
         if (broker.FindTarget(stored, planned) is { } target)
         {
             _targets.Add(target);
-            tally?.Add(planned.Topic, stored);
+            tally?.Add(planned, stored);
             Put(new DuePlace(stored.Offset, default(CalendarTime) + (planned.Time - DateTimeOffset.UnixEpoch), target));
         }
         else

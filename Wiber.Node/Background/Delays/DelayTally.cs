@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.InteropServices;
 using Wiber.Client.Api;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
@@ -7,7 +6,8 @@ using Wiber.Node.Broker.StateMachine;
 namespace Wiber.Node.Background.Delays;
 
 /// <summary>
-/// Counts the waiting messages by target topic, for quotas and job lists. The delivery job changes it, and any thread reads it.
+/// Indexes the waiting messages by target topic and id, for <see cref="DelayedWork"/>. The delivery job changes it, and any thread
+/// reads it.
 /// </summary>
 internal sealed class DelayTally
 {
@@ -36,12 +36,21 @@ internal sealed class DelayTally
             : _targets.GetValueOrDefault(topic)?.FindNext(offset) ?? Math.Max(offset, counted.Offset);
     }
 
-    public void Add(string topic, StoredMessage message)
+    /// <summary>The first offset that may not be counted yet.</summary>
+    public long FindUncounted(int waitingTopic) => _counted is var (topic, offset) && topic == waitingTopic ? offset : 0;
+
+    /// <summary>The offsets of the counted messages for a topic that can have one of some ids.</summary>
+    public long[] FindOffsets(string topic, IEnumerable<string> ids) =>
+        _targets.GetValueOrDefault(topic)?.FindOffsets([.. ids.Select(HashOf)]) ?? [];
+
+    public void Add(PlannedDelivery planned, StoredMessage message)
     {
-        Target target = _targets.GetOrAdd(topic, static _ => new Target());
+        Target target = _targets.GetOrAdd(planned.Topic, static _ => new Target());
+        int idHash = HashOf(planned.Id);
         lock (target.Gate)
         {
-            target.Messages.Add(new Waiting(message.Offset, message.Bytes));
+            target.Messages.Add(new Waiting(message.Offset, message.Bytes, idHash));
+            target.IdHashes.Add(idHash);
         }
 
         target.Bytes += message.Bytes;
@@ -78,6 +87,8 @@ internal sealed class DelayTally
             {
                 target.Messages.RemoveAll(each => each.Offset < partition.FirstOffset
                     || each.Offset != (next = each.Offset > next ? broker.FindWaiting(each.Offset) : next));
+                target.IdHashes.Clear();
+                target.Messages.ForEach(each => target.IdHashes.Add(each.IdHash));
             }
 
             target.Bytes = target.Messages.Sum(each => (long)each.Bytes);
@@ -89,8 +100,10 @@ internal sealed class DelayTally
         }
     }
 
-    [StructLayout(LayoutKind.Sequential, Pack = 4)]
-    private readonly record struct Waiting(long Offset, int Bytes);
+    /// <summary>It is 0 only without an id.</summary>
+    private static int HashOf(string? id) => id is null ? 0 : id.GetHashCode(StringComparison.Ordinal) | 1;
+
+    private readonly record struct Waiting(long Offset, int Bytes, int IdHash);
 
     private sealed record Position(int? Topic, long Offset);
 
@@ -102,17 +115,30 @@ internal sealed class DelayTally
 
         public List<Waiting> Messages { get; } = [];
 
+        /// <summary>Spares a new id, which is the usual one, the search through all messages.</summary>
+        public HashSet<int> IdHashes { get; } = [];
+
         public long Bytes { get; set; }
 
         public long RemovedAtPrune { get; set; }
 
         public long NextPruneMs { get; set; } = long.MinValue;
 
+        public long[] FindOffsets(HashSet<int> idHashes)
+        {
+            lock (Gate)
+            {
+                return IdHashes.Overlaps(idHashes)
+                    ? [.. Messages.Where(each => idHashes.Contains(each.IdHash)).Select(each => each.Offset)]
+                    : [];
+            }
+        }
+
         public long? FindNext(long offset)
         {
             lock (Gate)
             {
-                int found = Messages.BinarySearch(new Waiting(offset, 0), ByOffset);
+                int found = Messages.BinarySearch(new Waiting(offset, 0, 0), ByOffset);
                 return found >= 0 ? offset : ~found < Messages.Count ? Messages[~found].Offset : null;
             }
         }

@@ -34,6 +34,7 @@ internal sealed class DelayedDeliveryJob(
     private const long RemovalPauseUs = 1_000_000;
 
     private readonly DelaySchedule _schedule = new(broker, delays.Tally);
+    private readonly DelayedWork _work = new(broker, delays.Tally);
     private readonly WaitingMessages _waiting = new(broker);
     private readonly DelayRenewal _renewal = new(broker);
     private readonly ScheduleRewind _rewind = new(broker, delays, logger);
@@ -80,7 +81,7 @@ internal sealed class DelayedDeliveryJob(
             delays.Tally.Prune(broker, nowMs);
             if (delays.IsTimeAgreed)
             {
-                delays.Late.Update(broker, delays.Now, _elapsed);
+                delays.Late.Update(_work, delays.Now, _elapsed);
             }
         }
         catch

@@ -37,14 +37,20 @@ internal sealed record ClaimResource(string Owner, OwnedResource Resource, strin
         base.IsValid && Enum.IsDefined(Kind) && FieldWriter.TextBytes(Name) <= ushort.MaxValue
         && Resource is OwnedResource.Topics or OwnedResource.Groups or OwnedResource.TransactionalIds;
 
-    public override CommandInfo Info =>
-        new(BrokerCommandType.ClaimResource, ClusterFeature.Owners, ClientAction.ManageCluster, RunsOnFullDisk: true);
+    public override CommandInfo Info => new(
+        BrokerCommandType.ClaimResource,
+        Kind == ClaimKind.Handover ? ClusterFeature.Handovers : ClusterFeature.Owners,
+        ClientAction.ManageCluster,
+        RunsOnFullDisk: true);
 
-    public static bool Replaces(OwnerRow? current, string owner, ClaimKind kind) =>
-        current is null
-        || (current.Value == (long)ClaimKind.Provisional
-            ? kind != ClaimKind.Provisional
-            : kind == ClaimKind.Transfer && (current.Owner != owner || current.Value != (long)kind));
+    public static bool Replaces(OwnerRow? current, string owner, ClaimKind kind) => ((ClaimKind?)current?.Value, kind) switch
+    {
+        (null, _) => true,
+        (ClaimKind.Provisional, _) => kind != ClaimKind.Provisional,
+        (ClaimKind.Transfer, ClaimKind.Transfer) => current!.Owner != owner,
+        (_, ClaimKind.Transfer) or (ClaimKind.Creation or ClaimKind.FirstUse, ClaimKind.Handover) => true,
+        _ => false,
+    };
 
     public bool Replaces(OwnerRow? current) => Replaces(current, Owner, Kind);
 
@@ -70,6 +76,12 @@ internal enum ClaimKind : byte
     Transfer = 2,
 
     Creation = 3,
+
+    /// <summary>
+    /// Like <see cref="FirstUse"/>, but also replaces a creation or a first use. The leader proposes it if that claim is of a team's
+    /// admin, because the state machine does not know the rights of all tokens.
+    /// </summary>
+    Handover = 4,
 }
 
 /// <summary>

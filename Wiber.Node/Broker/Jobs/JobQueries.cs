@@ -55,6 +55,10 @@ internal sealed partial class JobQueries(IGroupState groups)
     /// <summary>Null unless the group is a declared queue.</summary>
     public StoredPolicy? FindPolicy(string group) => Read(() => Table.Find(group)?.Queue?.Policy);
 
+    /// <summary>Whether a topic belongs to a declared queue.</summary>
+    public bool HasDeclaredQueue(string topic) => Read(() =>
+        Topics.FindTopic(topic) is { Topic: var number } && Table.ReadersOf(number).Any(group => group.Queue?.Policy?.Topic == topic));
+
     /// <summary>In no particular order.</summary>
     public (string Queue, string Topic)[] ListDeclared() =>
         Read(() => Table.Queues.Where(each => each.Queue!.Policy is not null).Select(each => (each.Name, each.Queue!.Policy!.Topic)).ToArray());

@@ -35,10 +35,11 @@ internal sealed class DeliveryServices
         Func<ReplicaStatus> status = env.Replica.GetStatus;
         var due = new JobSignal();
         Delays = new DelayedDelivery(env.Clocks.ReadCalendar, due.Set) { Late = new LateDelays(env.Disk) };
+        Delayed = new DelayedWork(_broker, Delays.Tally);
         _broker.Jobs.OnRunAwaited = due.Set;
         Admission = new AdmissionControl(
             env.Tokens is not null, env.Settings, _broker, new ClusterLimits(env.Settings.Cluster.Limits, _broker), budget, env.Logger,
-            Delays.Tally, new QuotaClocks(() => env.Jobs.NowMs, () => clocks.Timestamps.Now))
+            Delays.Tally, new QuotaClocks(() => env.Jobs.NowMs, () => clocks.Timestamps.Now), () => env.Tokens?.Store.Entries ?? [])
         {
             Audit = env.Tokens?.Audit ?? new AuditLog(env.Logger),
         };
@@ -68,13 +69,16 @@ internal sealed class DeliveryServices
 
     public DelayedDelivery Delays { get; }
 
+    public DelayedWork Delayed { get; }
+
     public GroupSessions Sessions { get; }
 
     public FailingWorkers FailingWorkers { get; }
 
     public void Export(IServiceCollection services, MetricRegistry metrics)
     {
-        services.AddSingleton(Admission).AddSingleton(Admission.Quotas.Clients).AddSingleton(Delays).AddSingleton(Sessions);
+        services.AddSingleton(Admission).AddSingleton(Admission.Quotas.Clients).AddSingleton(Sessions);
+        services.AddSingleton(Delays).AddSingleton(Delayed);
         services.AddSingleton(FailingWorkers).AddSingleton(_progress).AddSingleton(_consumers).AddSingleton(_gapRisks).AddSingleton(_skips);
         metrics.Add(TransactionMetrics.Of(_broker, _transactions));
         metrics.Add(ScheduleMetrics.Of(_broker, Delays, _skips));

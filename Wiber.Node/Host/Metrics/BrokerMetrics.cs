@@ -1,3 +1,4 @@
+using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.StateMachine;
@@ -10,7 +11,7 @@ namespace Wiber.Node.Host.Metrics;
 /// <summary>Figures of the messages: what was stored and read, and who waits.</summary>
 internal static class BrokerMetrics
 {
-    public static IEnumerable<Metric> Of(MessageBroker broker, Applier applier, Func<Timestamp> now)
+    public static IEnumerable<Metric> Of(MessageBroker broker, DelayedWork delayed, Applier applier, Func<Timestamp> now)
     {
         ApplyCounters applied = applier.Counters;
         var groups = new GroupLag(broker.Groups);
@@ -73,7 +74,7 @@ internal static class BrokerMetrics
                 MetricUnit.Count,
                 "Jobs of a queue by state: waiting, running, retrying, dead, done, cancelled or expired.",
                 () => broker.Groups.Summarize(broker.Groups.ListQueues())
-                    .SelectMany(group => CountJobs(group.Name, broker.Groups.DescribeGroup(group.Name)?.Jobs))),
+                    .SelectMany(group => CountJobs(group.Name, broker.Groups.DescribeGroup(group.Name)?.Jobs, delayed))),
             Metric.Gauges(
                 "wiber.queue.failing",
                 MetricUnit.Count,
@@ -92,7 +93,7 @@ internal static class BrokerMetrics
         ];
     }
 
-    private static MetricSample[] CountJobs(string group, QueueCounts? jobs)
+    private static MetricSample[] CountJobs(string group, QueueCounts? jobs, DelayedWork delayed)
     {
         MetricSample Sample(string state, long count) =>
             new(count, MetricSample.Label("group", group), MetricSample.Label("state", state));
@@ -101,7 +102,7 @@ internal static class BrokerMetrics
             ? []
             :
             [
-                Sample("waiting", jobs.Waiting), Sample("running", jobs.Running),
+                Sample("waiting", jobs.Waiting + delayed.CountUndelivered(group)), Sample("running", jobs.Running),
                 Sample("retrying", jobs.Retrying), Sample("dead", jobs.Dead),
                 Sample("done", jobs.Totals.Done), Sample("cancelled", jobs.Totals.Cancelled), Sample("expired", jobs.Totals.Expired),
             ];

@@ -42,7 +42,7 @@ internal static class ClockMetrics
         Metric.Gauge(
             "wiber.clock.past_error",
             MetricUnit.Seconds,
-            "How far timestamps are ahead, or delayed messages are late, because a clock was ahead earlier.",
+            "How far timestamps are ahead, or delayed messages and jobs are late, because a clock was ahead earlier.",
             () => Math.Max(clocks.Status.TimestampsAheadUs, delays.Late.LateMs * 1_000) / UsPerSecond),
         Metric.Counter(
             "wiber.clock.syncs",

@@ -80,7 +80,7 @@ public sealed class OwnerDeterminismTests : IDisposable
             1 => new RevokeToken(team, []),
             2 => new SetQuotas(team, [(Claimed[random.Next(Claimed.Length)], max)]),
             < 6 => new InitTransactions(name, ProducerEpoch.None, 60_000),
-            _ => new ClaimResource(team, Claimed[random.Next(Claimed.Length)], name, (ClaimKind)random.Next(4)),
+            _ => new ClaimResource(team, Claimed[random.Next(Claimed.Length)], name, (ClaimKind)random.Next(5)),
         };
     }
 

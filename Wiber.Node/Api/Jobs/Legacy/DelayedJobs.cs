@@ -65,7 +65,7 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
         long? next = first.Partition.Topic == CursorTopic ? first.Offset : 0;
         for (int reads = 0; next is { } offset && reads < ReadsPerPage; reads++)
         {
-            (StoredMessage[] found, next) = messages.Read(_topic, offset);
+            (StoredMessage[] found, next) = messages.Work.ReadMessages(_topic, offset);
             foreach (StoredMessage stored in found)
             {
                 if (jobs.Count == limit)
@@ -146,7 +146,7 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
 
     private (QueueJob Job, JobMessage Message) Describe(StoredMessage pending)
     {
-        PlannedDelivery planned = messages.FindDelivery(pending, Topic) ?? throw new ProblemException(Problem.UnknownTopic(Topic));
+        PlannedDelivery planned = messages.Work.FindDelivery(pending, Topic) ?? throw new ProblemException(Problem.UnknownTopic(Topic));
         JobMessage message = reader.Summarize(Topic, pending, isLetter: false) with { Id = IdOf(pending) };
         return (new QueueJob
         {
@@ -162,7 +162,7 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
         }, message);
     }
 
-    private string IdOf(StoredMessage pending) => messages.FindDelivery(pending, Topic)?.Id
+    private string IdOf(StoredMessage pending) => messages.Work.FindDelivery(pending, Topic)?.Id
         ?? broker.GenerateDelayedId(pending.Open(), pending.Entry.Index, pending.Position, pending.TimestampUs);
 
     private string RequireTopic()
@@ -174,7 +174,7 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
     /// <summary>The time identifies the message, because a position recurs if the topic of delayed messages is recreated.</summary>
     private StoredMessage? FindPending(JobRange range) =>
         Topic is var topic && broker.FindMessage(range.Topic, range.Partition, range.Offset) is { } message
-        && messages.FindDelivery(message, topic) is { } planned
+        && messages.Work.FindDelivery(message, topic) is { } planned
         && (planned.Time - (range.DeliverAt ?? planned.Time)).Duration() < TimeSpan.FromSeconds(1)
             ? message
             : null;

@@ -1,7 +1,9 @@
+using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Api.Reading;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -16,52 +18,53 @@ using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 namespace Wiber.Node.Api.Jobs.Legacy;
 
 /// <summary>
-/// Counts, reads, moves and deletes the messages that wait in <see cref="PlannedDelivery.WaitingTopic"/> for a declared queue's
+/// Counts, moves and deletes the messages that wait in <see cref="PlannedDelivery.WaitingTopic"/> for a declared queue's
 /// topic. They come from earlier releases, and from a publish to the topic instead of the queue.
 /// </summary>
 internal sealed class DelayedMessages(
-    MessageBroker broker, DelayedDelivery delays, LogProposer proposer, Publisher publisher, Leadership leadership)
+    MessageBroker broker, DelayedDelivery delays, DelayedWork work, LogProposer proposer, Publisher publisher, Leadership leadership,
+    ReadGate gate)
 {
-    private const int PageMessagesMax = 1_000;
-    private const int PageBytesMax = 4 << 20;
+    private const int AdoptionsInFlightMax = 100;
+
+    public DelayedWork Work => work;
 
     /// <summary>Whether a message is a delayed job with a time, to the precision that clients keep.</summary>
     public static bool IsDueAt(StoredMessage job, DateTimeOffset time) =>
         Math.Abs((JobArrival.FindDueUs(job.Open()) / 1_000) - time.ToUnixTimeMilliseconds()) < 1_000;
 
-    /// <summary>Adds the messages to the postponed jobs of a queue. The tally follows the log within a second.</summary>
+    /// <summary>Adds the messages to the postponed jobs of a queue.</summary>
     public GroupDescription AddToCounts(GroupDescription queue) =>
         queue.Jobs is { } jobs && broker.Jobs.FindPolicy(queue.Group)?.Topic is { } topic
-        && queue.Partitions.Any(each => each.Topic == topic) && delays.Tally.Measure(topic).Count is > 0 and var count
+        && queue.Partitions.Any(each => each.Topic == topic) && work.CountUndelivered(queue.Group) is > 0 and var count
             ? queue with { Jobs = jobs with { Waiting = jobs.Waiting + count, Postponed = jobs.Postponed + count } }
             : queue;
 
-    /// <summary>Returns a message's delivery if it is for a topic, and not for an earlier topic of that name.</summary>
-    public PlannedDelivery? FindDelivery(StoredMessage message, string topic) =>
-        PlannedDelivery.Find(message.Open().Headers.ToArray(), out _) is { } planned
-            && planned.Topic == topic
-            && !broker.HasLostTarget(message, planned)
-            ? planned
-            : null;
-
-    /// <summary>Reads the next messages for a topic. The offset of the following page is null at the end.</summary>
-    public (StoredMessage[] Messages, long? Next) Read(string topic, long offset)
+    /// <summary>
+    /// Moves the pending messages that have the ids of new jobs into their topic. The new jobs are then duplicates, and replace no job
+    /// that the queue already lists.
+    /// </summary>
+    public async Task AdoptOriginalsAsync(HttpContext context, TopicDescription topic, RoutedBatch jobs)
     {
-        if (broker.FindTopic(PlannedDelivery.WaitingTopic) is not { Partitions: [var partition, ..] } waiting)
+        // A new leader may not have applied the messages yet.
+        await gate.ConfirmTermAsync(context.RequestAborted);
+        foreach ((string Id, long Offset)[] chunk
+            in broker.DelayedCount == 0 ? [] : work.FindMessages(topic.Name, ReadIds(jobs)).Chunk(AdoptionsInFlightMax))
         {
-            return ([], null);
+            // A job keeps its time, so the move needs no right to cancel it.
+            Caller.Of(context.Request).Require(ClientAction.Publish, topic.Name);
+            await DeleteAsync(
+                context,
+                async () => (await Task.WhenAll(chunk.Select(each => AdoptAsync(each.Id, each.Offset)))).OfType<StoredMessage>(),
+                Caller.Cluster);
         }
 
-        offset = Math.Max(partition.FirstOffset, delays.Tally.SkipOthers(topic, waiting.Number, offset));
-        if (offset >= partition.EndOffset)
-        {
-            return ([], null);
-        }
-
-        ReadResult page = broker.Read(waiting.Name, 0, offset, PageMessagesMax, PageBytesMax);
-        return (
-            [.. page.Messages.Where(message => FindDelivery(message, topic) is not null)],
-            page.NextOffset > offset && page.NextOffset < partition.EndOffset ? page.NextOffset : null);
+        async Task<StoredMessage?> AdoptAsync(string id, long offset) =>
+            broker.FindMessage(PlannedDelivery.WaitingTopic, 0, offset) is { } pending
+            && work.FindDelivery(pending, topic.Name)?.Id == id
+            && await TryStoreAsJobAsync(pending, id, topic, context.Request)
+                ? pending
+                : null;
     }
 
     /// <summary>
@@ -86,7 +89,7 @@ internal sealed class DelayedMessages(
     }
 
     /// <summary>Deletes and returns the messages that <paramref name="find"/> returns. No message is delivered in between.</summary>
-    public async Task<JobId[]> DeleteAsync(HttpContext context, Func<Task<IEnumerable<StoredMessage>>> find)
+    public async Task<JobId[]> DeleteAsync(HttpContext context, Func<Task<IEnumerable<StoredMessage>>> find, Caller? deleter = null)
     {
         JobId[] deleted = [];
         using (await delays.HoldAsync(context.RequestAborted))
@@ -94,8 +97,8 @@ internal sealed class DelayedMessages(
             if (broker.FindTopic(PlannedDelivery.WaitingTopic) is { } waiting)
             {
                 deleted = [.. (await find()).Select(message => new JobId(new(waiting.Number, 0), message.Offset)).Distinct()];
-                await Task.WhenAll(
-                    deleted.Select(id => proposer.ProposeAsync(new DeleteMessage(waiting.Number, 0, id.Offset), context.Request)));
+                await Task.WhenAll(deleted.Select(
+                    id => proposer.ProposeAsync(new DeleteMessage(waiting.Number, 0, id.Offset), deleter ?? Caller.Of(context.Request))));
             }
         }
 
@@ -129,9 +132,26 @@ internal sealed class DelayedMessages(
             // A hold for each page lets other topics' messages be delivered in between.
             await DeleteAsync(context, () =>
             {
-                (StoredMessage[] messages, next) = Read(topic, offset);
+                (StoredMessage[] messages, next) = work.ReadMessages(topic, offset);
                 return Task.FromResult(messages.AsEnumerable());
             });
         }
+    }
+
+    private static HashSet<string> ReadIds(RoutedBatch jobs)
+    {
+        HashSet<string> ids = [];
+        foreach (MessageBatchWriter part in jobs.Parts)
+        {
+            for (MessageBatchReader.TryOpen(part.Body.Span, out MessageBatchReader job, out _); job.MoveNext();)
+            {
+                if (!job.Current.Id.IsEmpty)
+                {
+                    ids.Add(Encoding.UTF8.GetString(job.Current.Id));
+                }
+            }
+        }
+
+        return ids;
     }
 }

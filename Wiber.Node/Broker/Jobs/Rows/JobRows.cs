@@ -18,6 +18,9 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
     private readonly long[] _totals = new long[(int)JobList.ByEnd + 1];
     private long _checksum;
 
+    /// <summary>The delayed jobs that wait for a run. No summary has their number, so it is counted when it is first needed.</summary>
+    private long? _heldCount;
+
     public static JobList[] Unfinished { get; } = [JobList.Waiting, JobList.Retrying, JobList.Postponed, JobList.Delayed];
 
     /// <summary>The lists whose rows are of one job each.</summary>
@@ -77,6 +80,9 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
     public long Count(JobList list) => _totals[(int)list];
 
     public long Count(JobList list, long scope) => _numbers.GetValueOrDefault(((int)list, scope));
+
+    /// <summary>Counts the delayed jobs that wait for a time, and not for a run.</summary>
+    public long CountTimed() => Count(JobList.Delayed) - (_heldCount ??= List(JobList.ByDelay, from: JobState.HeldUs).LongCount());
 
     /// <summary>The scopes in which a list has entries, in ascending order.</summary>
     public long[] ListScopes(JobList list) =>
@@ -227,6 +233,7 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
     {
         int partition = row.Id.Partition.Partition;
         byte[] value = row.Encode();
+        _heldCount += row.State.IsHeld ? sign : 0;
         _checksum = unchecked(_checksum + (sign * DigestHash.Of(partition).AddBytes(value).Value));
         Change(KeyOf(ListOf(row.State), partition, row.End - 1), value, sign);
         foreach ((JobList index, long scope, long order) in IndexesOf(row.State))

@@ -49,7 +49,10 @@ internal sealed partial class JobTransitions
         }
     }
 
-    /// <summary>A job that was sent back keeps its message, which has its id, until its copy has ended.</summary>
+    /// <summary>
+    /// A job that was sent back keeps its message, which has its id, until its copy has ended. A job that was cancelled when it was
+    /// dead also frees its letter.
+    /// </summary>
     private void FreeMessage(JobSpan job)
     {
         if (job.State.Phase == JobPhase.SentBack
@@ -57,6 +60,11 @@ internal sealed partial class JobTransitions
         {
             Move(job, job.State with { TimeUs = Step.TimestampUs + RecheckUs });
             return;
+        }
+
+        if (job.State.Phase == JobPhase.Cancelled && Step.Table.Supports(ClusterFeature.LetterRetention))
+        {
+            RemoveLetter(job);
         }
 
         Move(job, job.State with { Note = job.State.Details with { End = job.End } });

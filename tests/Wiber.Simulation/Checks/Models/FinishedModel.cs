@@ -45,6 +45,14 @@ internal sealed class FinishedModel(ModelTopics topics, QueueModel queue)
     /// <summary>Learns which single messages an entry has removed.</summary>
     public void Follow(LogIndex index)
     {
+        foreach ((TopicPartition id, long offset) in queue.ListExpiredLetters())
+        {
+            if (topics.Find(id.Topic) is { } letters && Broker.IsDeleted(letters.Name, id.Topic, id.Partition, offset))
+            {
+                letters.Partitions[id.Partition].Delete(index, offset);
+            }
+        }
+
         _thinned.RemoveAll(each => each.Topic.DeletedAt is not null);
         foreach ((ModelTopic topic, int number) in _thinned)
         {

@@ -19,7 +19,8 @@ internal sealed class OwnerModel(ModelTopics topics, TransactionModel transactio
         {
             var key = new OwnerKey(claim.Resource, IsQuota: false, claim.Name);
             if (RowOf(key).Current is not { } current || claim.Kind == ClaimKind.Transfer
-                || (current.Value == (long)ClaimKind.Provisional && claim.Kind != ClaimKind.Provisional))
+                || (current.Value == (long)ClaimKind.Provisional && claim.Kind != ClaimKind.Provisional)
+                || (current.Value is (long)ClaimKind.Creation or (long)ClaimKind.FirstUse && claim.Kind == ClaimKind.Handover))
             {
                 RowOf(key).Set(index, new OwnerRow(key, claim.Owner, (long)claim.Kind));
             }

@@ -12,6 +12,9 @@ internal sealed partial class QueueModel
     /// <summary>The metadata of the offsets of a reset that is meant to skip jobs, so that the model need not trust the log.</summary>
     public const string SkipMark = "skip";
 
+    /// <summary>The jobs that were cancelled when they were dead, while they have their letters.</summary>
+    private readonly List<ModelJob> _cancelledDead = [];
+
     /// <summary>The latest timestamp that an upkeep has declared older than the retention.</summary>
     private long _expiredUs;
 
@@ -20,11 +23,19 @@ internal sealed partial class QueueModel
 
     public int RevivedCount { get; private set; }
 
+    /// <summary>The letters that retention may remove, because their jobs were cancelled long enough ago.</summary>
+    public JobId[] ListExpiredLetters()
+    {
+        _cancelledDead.RemoveAll(job => job is not { End: JobEnd.Cancelled, Letter: { } letter } || IsRemoved(letter));
+        return [.. _cancelledDead.Where(job => job.CancelledUs <= _expiredUs && Owns(job)).Select(job => job.Letter!.Value).Distinct()];
+    }
+
     private GroupStatus Steer(LogIndex index, SteerJobs command)
     {
         foreach (ModelJob job in FindJobs(command.Cancelled))
         {
             job.WasSelected = true;
+            _cancelledDead.AddRange(job.End == JobEnd.Dead ? [job] : []);
             if (job is { End: JobEnd.Dead } or { End: null, Holder: null })
             {
                 Finish(index, job, JobEnd.Cancelled);

@@ -245,6 +245,20 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
     }
 
     [Fact]
+    public async Task A_monitor_is_told_that_it_may_not_read_a_run_whether_or_not_that_exists()
+    {
+        using var monitor = new RunBench(node.Http.BaseAddress!, node.TokenOf(ApiRole.Monitor));
+        string queue = await _admin.CreateQueueAsync();
+        string run = await StartScheduleAsync(_admin, queue);
+
+        string[] names = [queue, run, $"{queue}/{run}", $"{queue}/nobody"];
+
+        Assert.All(await Task.WhenAll(names.Select(name => monitor.ListAsync(name))), code => Assert.Equal("forbidden", code));
+        Assert.Equal("forbidden", (await monitor.GetAsync($"/v1/groups/{queue}/jobs?run={queue}")).GetProperty("code").GetString());
+        Assert.Equal("unknown_job", await monitor.ListAsync("nowhere/night"));
+    }
+
+    [Fact]
     public async Task A_cancellation_reports_the_jobs_that_its_token_cannot_read()
     {
         using var team = new RunBench(node.Http.BaseAddress!, await AddTeamAsync("staff"));

@@ -1,11 +1,15 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+using Wiber.Simulation.Storage;
 using Wiber.UnitTests.Broker;
 using MissedRuns = Wiber.Client.Api.MissedRuns;
 using PlannedDelivery = Wiber.Client.Api.PlannedDelivery;
@@ -208,6 +212,66 @@ public sealed class DueSchedulesTests
         Assert.Equal(lateMs, _bench.Delays.Late.LateMs);
     }
 
+    [Theory]
+    [InlineData(true, 7_200_000)]
+    [InlineData(false, 0)]
+    public void Only_jobs_from_after_a_wrong_step_are_reported_until_they_are_cancelled(bool starts, long lateMs)
+    {
+        _bench.Apply(new DeclareQueue(Topic, StoredPolicy.CreateDefault(Topic), QueueStart.Earliest));
+        StartDelayedJob();
+        _bench.Run();
+        RunAfter(120);
+        JobId[] late = starts ? [StartDelayedJob()] : [];
+
+        _bench.ReplaceLeader();
+        RunAfter(-120);
+        StartDelayedJob();
+        _bench.ReplaceLeader();
+        _bench.Run();
+        Assert.Equal(lateMs, _bench.Delays.Late.LateMs);
+
+        _bench.Apply(new SteerJobs(Topic) { Cancelled = late });
+        _bench.Run();
+        Assert.Equal(0, _bench.Delays.Late.LateMs);
+    }
+
+    [Fact]
+    public void Late_messages_that_an_earlier_release_has_noted_are_still_reported()
+    {
+        var disk = new SimulatedDisk();
+        long nowUs = DeliveryBench.ToUs(_bench.Now);
+        Assert.True(new NumbersFile(disk, StorageLayout.LateDelays).TryWrite([nowUs, 1, 0, 0, 90_000_000, 0, 1]));
+        _bench.Apply(new CreateTopic(PlannedDelivery.WaitingTopic, TopicConfig.Default));
+        var late = new LateDelays(disk);
+        var work = new DelayedWork(_bench.Broker, new DelayTally());
+
+        // The node has yet to apply the message again.
+        late.Update(work, new(nowUs), default);
+        Delay(Topic, "late");
+        late.Update(work, new(nowUs), default);
+
+        Assert.Equal(90_000, late.LateMs);
+    }
+
+    [Fact]
+    public void A_message_is_found_by_its_id_before_and_after_it_is_counted()
+    {
+        _bench.Apply(new CreateTopic(PlannedDelivery.WaitingTopic, TopicConfig.Default));
+        var work = new DelayedWork(_bench.Broker, _bench.Delays.Tally);
+        HashSet<string> ids = ["counted", "uncounted", "unknown"];
+        Delay(Topic, "", id: "counted");
+        _bench.Run();
+        Delay(Topic, "", count: 1_000);
+        Delay(Topic, "", id: "uncounted");
+
+        Assert.Equal([("counted", 0L), ("uncounted", 1_001L)], work.FindMessages(Topic, ids));
+
+        _bench.Apply(new DeleteMessage(_bench.Broker.FindTopic(PlannedDelivery.WaitingTopic)!.Number, 0, 0));
+        _bench.ElapsedMs += 1_000;
+        _bench.Run();
+        Assert.Equal([("uncounted", 1_001L)], work.FindMessages(Topic, ids));
+    }
+
     [Fact]
     public void A_rejected_delivery_is_retried_after_a_minute_even_if_the_clocks_step_back()
     {
@@ -225,10 +289,19 @@ public sealed class DueSchedulesTests
         Assert.Equal(1, _bench.Broker.FindTopic(Topic)!.Partitions[0].EndOffset);
     }
 
-    private void Delay(string topic, string text, int count = 1, int hours = 1)
+    private void Delay(string topic, string text, int count = 1, int hours = 1, string? id = null)
     {
-        var message = new TestMessage(text) { Headers = [.. new PlannedDelivery { Topic = topic, Time = _bench.Now.AddHours(hours) }.ToHeaders()] };
+        var planned = new PlannedDelivery { Topic = topic, Time = _bench.Now.AddHours(hours), Id = id };
+        var message = new TestMessage(text) { Headers = [.. planned.ToHeaders()] };
         _bench.Broker.Apply(_bench.Log.AppendMessages(PlannedDelivery.WaitingTopic, [.. Enumerable.Repeat(message, count)]));
+    }
+
+    private JobId StartDelayedJob()
+    {
+        string dueUs = DeliveryBench.ToUs(_bench.Now.AddDays(1)).ToString(CultureInfo.InvariantCulture);
+        ApplyOutcome stored = _bench.Broker.Apply(
+            _bench.Log.AppendMessages(Topic, new TestMessage("job") { Headers = [new("wiber-job-due", dueUs)] }));
+        return new JobId(new TopicPartition(_bench.Broker.FindTopic(Topic)!.Number, 0), stored.BaseOffset);
     }
 
     private void RunAfter(int minutes)

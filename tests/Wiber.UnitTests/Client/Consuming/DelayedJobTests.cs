@@ -59,6 +59,28 @@ public sealed class DelayedJobTests(SingleNode node) : IClassFixture<SingleNode>
         Assert.True((await _client.StartJobAsync(_queue, moved)).Published.Cancelled);
     }
 
+    [Theory]
+    [InlineData(null, false)]
+    [InlineData(5, false)]
+    [InlineData(5, true)]
+    public async Task A_second_start_does_not_replace_a_delayed_message(int? days, bool isCounted)
+    {
+        await _client.CreateQueueAsync(_queue);
+        await _client.PublishAsync($"{_queue}-other", Tomorrow with { Id = "new" });
+        IReadOnlyList<PublishAnswer> sent = await _client.PublishAsync(
+            _queue, [OutgoingMessage.Text("later") with { Id = "ana", Delay = TimeSpan.FromDays(2) }, Tomorrow with { Id = "ana" }]);
+        await TestCluster.WaitUntilAsync(
+            async () => !isCounted || (await _client.GetGroupAsync(_queue)).Jobs!.Postponed == 2, "the messages to be counted");
+        OutgoingMessage second = OutgoingMessage.Text("second") with { Delay = days * TimeSpan.FromDays(1) };
+
+        IReadOnlyList<JobHandle> again = await _client.StartJobsAsync(_queue, [second with { Id = "ana" }, second with { Id = "new" }]);
+
+        Assert.Equal([(true, true), (false, false)], again.Select(job => (job.Published.Duplicate, job.Published.PayloadDiffers)));
+        QueueJob job = await again[0].GetAsync();
+        Assert.Equal(("postponed", "call", sent[1].DeliverAt), (job.State, job.Preview, job.NextRetry));
+        Assert.Equal(["call", "later"], (await _client.GetJobsAsync(_queue, id: "ana")).Jobs.Select(each => each.Preview));
+    }
+
     [Fact]
     public async Task Delayed_messages_are_counted_listed_and_cancelled_as_postponed_jobs()
     {

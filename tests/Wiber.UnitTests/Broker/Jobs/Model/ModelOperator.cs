@@ -30,7 +30,7 @@ internal sealed class ModelOperator(ModelWorld world)
     public void Upgrade()
     {
         world.Note("upgrade");
-        world.Node.Apply(new RaiseVersion(ClusterVersion.JobRows, LogIndex.Zero));
+        world.Node.Apply(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero));
         Model.Upgrade();
     }
 

@@ -67,6 +67,15 @@ internal sealed partial class ModelQueue
         }
     }
 
+    /// <summary>Checks that a declared queue may remove the letter of a job, and removes it.</summary>
+    public void FreeLetter(ModelJob job)
+    {
+        Assert.True(
+            Policy.IsDeclared && job.State == JobStatus.Cancelled && HasExpired(job.EndedUs ?? job.StartedUs),
+            $"retention removed the letter of {job} early");
+        DeleteLetter(job);
+    }
+
     /// <summary>Ends the dead jobs whose letters have expired, and notes which jobs have left the policy.</summary>
     public void Maintain()
     {
@@ -90,10 +99,10 @@ internal sealed partial class ModelQueue
         foreach (ModelJob job in HasRows && Policy.IsDeclared ? Current.Where(job => !job.IsOpen && isRead(job.Position)) : [])
         {
             Assert.False(
-                job.Removal is null
+                (job.Removal is null || (job.Letter is not null && !WasUndeclared))
                     && !(job.EndedUs >= heldFromUs)
                     && HasExpired(Math.Max(job.StartedUs, job.EndedUs ?? 0) + RetentionSlackUs),
-                $"retention keeps the message of {job}");
+                $"retention keeps the message or the letter of {job}");
             Assert.False(
                 job.Record is { } record && HasExpired(record.StoredUs + RetentionSlackUs),
                 $"retention keeps the record of {job}");

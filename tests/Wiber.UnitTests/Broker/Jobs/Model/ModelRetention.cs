@@ -76,6 +76,11 @@ internal sealed class ModelRetention(ModelWorld world)
         _seenCounts = counts;
         long firstLetter = world.Broker.FindTopic(ModelWorld.DeadTopic)!.Partitions[0].FirstOffset;
         Array.ForEach([.. Model.Letters.Keys.Where(letter => letter.Offset < firstLetter)], Model.ExpireLetter);
+        foreach (ModelJob job in Model.Current.Where(job => job.Letter is { } letter
+            && world.Broker.IsDeleted(ModelWorld.DeadTopic, letter.Partition.Topic, 0, letter.Offset)))
+        {
+            Model.FreeLetter(job);
+        }
     }
 
     private static long CountRemoved(TopicDescription topic) => topic.Partitions.Sum(each => each.EndOffset - each.MessageCount);
