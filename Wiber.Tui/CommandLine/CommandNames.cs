@@ -81,15 +81,24 @@ internal static class CommandNames
     /// <summary>Returns the error for a command line whose command is unknown, and the command whose help applies; or null.</summary>
     public static (string Error, string? Command)? Correct(ParseResult parsed)
     {
-        CommandResult result = parsed.CommandResult;
-        Command parent = result.Command;
-        if (parent.Subcommands.Count == 0 || parsed.UnmatchedTokens is not [[not '-', ..], ..])
+        // The parser takes "start" for a queue in "jobs start mail", and for a command in "job start mail".
+        Token[] values = [.. ListOptionValues(parsed.RootCommandResult)];
+        string[] words =
+        [
+            .. parsed.Tokens.Where(token => token.Value is [not '-', ..] && !values.Any(value => ReferenceEquals(value, token)))
+                .Select(token => token.Value),
+        ];
+        Command parent = parsed.RootCommandResult.Command;
+        while (words is [var word, ..] && parent.Subcommands.FirstOrDefault(each => each.Name == word || each.Aliases.Contains(word)) is { } inner)
+        {
+            (parent, words) = (inner, words[1..]);
+        }
+
+        if (parent.Subcommands.Count == 0 || words is [] || parsed.UnmatchedTokens is not [[not '-', ..], ..])
         {
             return null;
         }
 
-        // In "jobs start mail", the parser takes "start" for a queue.
-        string[] words = [.. result.Children.OfType<ArgumentResult>().SelectMany(each => each.Tokens).Select(token => token.Value), .. parsed.UnmatchedTokens];
         string[] known = [.. parent.Subcommands.Where(each => !each.Hidden).Select(each => each.Name)];
         string? nearest = Spelling.FindNearest(words[0], known);
         bool isRoot = parent is RootCommand;
@@ -114,6 +123,9 @@ internal static class CommandNames
             : Spelling.Suggest(words[0], known);
         return ($"unknown command \"{words[0]}\"; {hint}", null);
     }
+
+    private static IEnumerable<Token> ListOptionValues(CommandResult command) => command.Children.SelectMany(
+        child => child switch { OptionResult option => option.Tokens, CommandResult inner => ListOptionValues(inner), _ => [] });
 
     private static string? FindMeaning(params string[] words) => Array.Find(Meanings, meaning => meaning.Guesses.Split(", ")
         .Select(guess => guess.Split(' '))

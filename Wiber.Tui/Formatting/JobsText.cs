@@ -16,8 +16,9 @@ internal static class JobsText
     public static IEnumerable<string> ToTable(IEnumerable<QueueJob> jobs, Palette palette, bool needsQueue, DateTimeOffset now)
     {
         bool isTerminal = palette.Width is not null;
+        string time = isTerminal ? "time" : "time (UTC)";
         var table = new TextTable(
-            "queue", "job", "state", ">attempts", "id", "key", "worker", "retry in", "time (UTC)", "payload", "last error or progress")
+            "queue", "job", "state", ">attempts", "id", "key", "worker", "retry in", time, "payload", "last error or progress")
         {
             Optional = ["id", "key", .. needsQueue ? [] : (string[])["queue"], "worker", ">attempts", "retry in", "payload"],
             Filler = "payload",
@@ -34,7 +35,9 @@ internal static class JobsText
                 Cell.Of(job.Key),
                 Cell.Of(job.WorkerLabel),
                 Cell.Of(job.NextRetry - now is { } left ? Quantity.RoughTime(Math.Max(0, (long)left.TotalMilliseconds)) : null),
-                Cell.Of(job.Time?.UtcDateTime.ToString(isTerminal ? "MM-dd HH:mm" : "s", CultureInfo.InvariantCulture)),
+                Cell.Of(job.Time is not { } known ? null
+                    : isTerminal ? palette.Format(known, "MM-dd HH:mm")
+                    : known.UtcDateTime.ToString("s", CultureInfo.InvariantCulture)),
                 new Cell(TextColumns.Truncate(job.Preview?.ReplaceLineEndings(" ") ?? "-", palette.Width ?? PayloadWidthMax)),
                 Cell.Of(job.DescribeLatest()) with { Tone = Tone.Faint });
         }
@@ -50,7 +53,7 @@ internal static class JobsText
         [
             ("job", isTerminal ? JobNames.Of(job) : JobControl.PositionOf(job)),
             .. isTerminal ? [("queue", job.Queue)] : Array.Empty<(string, string?)>(),
-            .. FieldsOf(job, job.WorkerLabel, TimestampConverter.ToText)
+            .. FieldsOf(job, job.WorkerLabel, isTerminal ? time => palette.Format(time, "yyyy-MM-dd HH:mm:ss zzz") : TimestampConverter.ToText)
                 .Where(field => !isTerminal || (field.Value is not null && field.Name != "id")),
             .. (job.LastError?.Split('\n') ?? []).Select(line => ("error", (string?)line.TrimEnd('\r'))),
             .. output.Select(line => ("output", (string?)line)),

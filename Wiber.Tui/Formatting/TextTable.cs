@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
@@ -192,6 +193,13 @@ internal enum Tone
 /// <param name="Width">The terminal's width, or null.</param>
 internal readonly record struct Palette(bool IsEnabled, int? Width = null)
 {
+    /// <summary>The time zone of a job's times in a terminal, or null for the local one.</summary>
+    public TimeZoneInfo? Zone { get; init; }
+
+    /// <summary>Formats a time in <see cref="Zone"/>.</summary>
+    public string Format(DateTimeOffset time, string format) =>
+        TimeZoneInfo.ConvertTime(time, Zone ?? TimeZoneInfo.Local).ToString(format, CultureInfo.InvariantCulture);
+
     /// <summary>Wraps sentences without colors at blanks.</summary>
     public IEnumerable<string> Wrap(IEnumerable<string> lines) =>
         Width is { } width ? lines.SelectMany(line => TextColumns.Wrap(TerminalText.Escape(line), width, indent: 2)) : lines;

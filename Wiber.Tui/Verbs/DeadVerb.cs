@@ -59,8 +59,6 @@ internal static class DeadVerb
             """);
         Argument<string> topic = AddTopic(verb);
         Option<int?> partition = AddPartition(verb);
-        var all = new Option<bool>("--all") { Description = "In a terminal, include the letters of jobs. Other output always has them." };
-        verb.Options.Add(all);
         runner.Bind(verb, async context =>
         {
             using WiberClient client = await context.ConnectToLeaderAsync(await context.LoadClusterAsync());
@@ -74,20 +72,17 @@ internal static class DeadVerb
                 {
                     context.Output.WriteLine(JsonLine.Of(letter.Message));
                 }
-                else if (own.IsJob(letter) && !context.Arguments.GetValue(all))
-                {
-                    queues.Add(letter.Group);
-                }
                 else
                 {
                     table.Add(ToRow(letter));
+                    queues.UnionWith(own.IsJob(letter) ? [letter.Group] : []);
                 }
             }
 
             context.Print(context.IsJson ? [] : table.Lines(context.Palette));
             foreach (string queue in queues)
             {
-                context.Error.WriteLine($"wiber: for the jobs of a queue, add --all, or see: wiber jobs {ShellQuote.Sh(queue)} --state dead");
+                context.Error.WriteLine($"wiber: for the dead jobs of this queue, see: wiber jobs {ShellQuote.Sh(queue)} --state dead");
             }
 
             return ExitCode.Done;

@@ -23,7 +23,7 @@ internal static class JobsVerb
         var verb = new Verb("jobs", "List, show, cancel, retry and wait for jobs.", """
             Without a subcommand, lists the unfinished jobs. With a filter, it also lists jobs that have ended. With --run and no
             queue, it lists the run's jobs in all queues, with the failures first.
-            A terminal shows each job by its ID with the columns that fit, and below it its progress or last error.
+            A terminal shows each job by its ID, with local times and the columns that fit, and below it its progress or last error.
             With --json, prints one line per job: {"queue", "topic", "topicNumber", "partition", "offset", "state", "id", "key",
             "preview", "attempts", "worker", "since", "nextRetry", "lastError"}, plus "client", "failedAt", "progress",
             "lastAttempt", "changedBy", "changedAt", "parent", "waitsFor" and "run" where they apply.

@@ -37,7 +37,7 @@ internal sealed class NamedVerbs<T>(
             context.Print(lines);
             if (omitted > 0)
             {
-                context.Error.WriteLine($"wiber: {omitted} more for queues; see wiber queue list, or add --all");
+                context.Error.WriteLine($"wiber: not listed: {name} of queues ({omitted}); see wiber queue list, or add --all");
             }
 
             return ExitCode.Done;

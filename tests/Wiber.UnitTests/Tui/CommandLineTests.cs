@@ -37,7 +37,7 @@ public sealed class CommandLineTests : IDisposable
         Assert.Equal((ExitCode.Usage, ""), (run.ExitCode, run.Output));
         Assert.Contains("Usage:", run.Error);
         Assert.Contains("wiber demo", run.Error);
-        Assert.Matches(@"--help\s+First steps:\s+demo ", run.Error);
+        Assert.Matches(@"\[options\]\s+Cluster:\s+demo ", run.Error);
     }
 
     [Theory]
@@ -72,10 +72,18 @@ public sealed class CommandLineTests : IDisposable
 
     [Theory]
     [InlineData("frobnicate", "frobnicate")]
-    [InlineData("publish chat hello", "did you mean send?")]
-    [InlineData("consume chat", "did you mean receive?")]
-    [InlineData("queues", "did you mean queue or groups?")]
-    [InlineData("dashboard", "did you mean gateway?")]
+    [InlineData("publish chat hello", "did you mean wiber send?")]
+    [InlineData("consume chat", "did you mean wiber receive?")]
+    [InlineData("queues", "did you mean wiber queue list?")]
+    [InlineData("dashboard", "did you mean wiber gateway?")]
+    [InlineData("ps", "did you mean wiber status?")]
+    [InlineData("tail chat", "did you mean wiber receive TOPIC --follow?\nTry: wiber receive --help")]
+    [InlineData("job start mail hello", "did you mean wiber queue start?")]
+    [InlineData("jobs start mail hello", "did you mean wiber queue start?")]
+    [InlineData("jobs mail intro", "wiber jobs show mail intro")]
+    [InlineData("worker mail", "wiber queue run mail -- PROGRAM")]
+    [InlineData("queue purge mail", "did you mean wiber jobs cancel QUEUE --state waiting?")]
+    [InlineData("cluster start", "did you mean wiber up?")]
     [InlineData("topics remove", "TOPIC is missing")]
     [InlineData("groups remove", "GROUP is missing")]
     [InlineData("schedule delete", "NAME is missing")]

@@ -27,7 +27,7 @@ public sealed class JobViewTests(SingleNode node) : IClassFixture<SingleNode>, I
 
         Assert.Contains("last run dead", schedules.Output, StringComparison.Ordinal);
         Assert.Matches("wiber jobs --run '?nightly@", schedules.Error);
-        Assert.Matches(@"imports\[0\]@0 +dead .*night-1/42 +[-\d]+ [:\d]+ +a.csv x+…\n  exit code 1\n", table);
+        Assert.Matches(@"\nnightly@\S+ +dead .* [-\d]+ [:\d]+ +a.csv x+…\n  exit code 1\n", table);
         Assert.All((schedules.Output + table).Split('\n'), line => Assert.InRange(line.Length, 0, 80));
         Assert.Contains("1 dead job is not listed", (await RunAsync("jobs importer")).Error, StringComparison.Ordinal);
         Assert.Matches(
@@ -44,7 +44,7 @@ public sealed class JobViewTests(SingleNode node) : IClassFixture<SingleNode>, I
 
         ConsoleRun piped = await RunAsync("jobs show reporter reports@0 --output", isTerminal: false);
 
-        Assert.Equal(new ConsoleRun(ExitCode.Failed, "K\u00F6\e", "wiber: job reports[0]@0 is dead: exit code 1\n"), piped);
+        Assert.Equal(new ConsoleRun(ExitCode.Failed, "K\u00F6\e", "wiber: job reports@0 is dead: exit code 1\n"), piped);
         Assert.Equal("S/Yb\n", (await RunAsync("jobs show reporter reports@0 --output")).Output);
     }
 

@@ -53,7 +53,7 @@ public sealed class ManyJobsTests(SingleNode node) : IClassFixture<SingleNode>, 
 
         ConsoleRun sent = await RunAsync($"dead send-back {_queue}.dead --all");
 
-        Assert.Equal($"wiber: job {_queue}[0]@1 of queue {_queue} was cancelled, and runs again\n", sent.Error);
+        Assert.Equal($"wiber: job {_queue}@1 of queue {_queue} was cancelled, and runs again\n", sent.Error);
     }
 
     [Fact]

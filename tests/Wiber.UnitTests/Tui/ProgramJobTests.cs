@@ -38,7 +38,7 @@ public sealed class ProgramJobTests(SingleNode node) : IClassFixture<SingleNode>
 
         string lastError = (await GetJobAsync(0)).LastError!;
         Assert.Equal((expected, summary), (lastError, JobError.Summarize(lastError)));
-        Assert.Matches($@"(?m)^wiber: [-\d]+ [:\d]+Z {_name}\[0\]@0 failed", log);
+        Assert.Matches($@"(?m)^wiber: [-\d]+ [:\d]+Z job {_name}@0 failed", log);
     }
 
     [Fact]

@@ -385,12 +385,12 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
             Assert.Contains($"queue \"clips\" does not exist; {hint} (unknown_group)", run.Error, StringComparison.Ordinal);
         }
 
-        await FailsAsync("`wiber groups` lists the queues", "clips");
+        await FailsAsync("`wiber queue list` lists the queues", "clips");
 
         await _client.PublishAsync("clips", OutgoingMessage.Text("intro"));
         await _client.PublishAsync("stills", OutgoingMessage.Text("poster"));
         await SucceedAsync("receive", "stills", "--queue", "resize", "--max", "1");
-        await FailsAsync("clips is a topic, and its first worker creates a queue", "clips");
+        await FailsAsync("clips is a topic; to run its messages as jobs, declare the queue with wiber queue create", "clips");
 
         await SucceedAsync("receive", "clips", "--queue", "encode", "--max", "1");
         await FailsAsync("clips is a topic, so specify one of its queues: encode", "clips");

@@ -39,6 +39,20 @@ public sealed class StoppedClusterTests : IDisposable
     }
 
     [Theory]
+    [InlineData("jobs")]
+    [InlineData("queue list")]
+    [InlineData("dead list orders.dead")]
+    public async Task A_person_is_told_before_any_retry(string command)
+    {
+        string path = WriteConfig("127.0.0.1");
+
+        ConsoleRun run = await ConsoleRun.InTerminalAsync([.. command.Split(' '), "--config", path]);
+
+        Assert.Equal(3, run.ExitCode);
+        Assert.StartsWith($"wiber: cannot connect - no node of {path} is running", run.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("request prices")]
     [InlineData("schedule create nightly @daily imports")]
     public async Task An_invalid_payload_is_reported_first(string command)

@@ -118,7 +118,25 @@ public sealed class WorkerServiceTests
 
         Assert.Equal("run --group g --pause 2s --json -- videos render --user", string.Join(' ', run));
         Assert.Empty(root.Parse(run).Errors);
-        Assert.NotEmpty(root.Parse("worker install w videos -- render").Errors);
+        Assert.Throws<CommandException>(() => WorkerInstallVerb.ListRunArguments(root.Parse("worker install w videos -- render")));
+    }
+
+    [Theory]
+    [InlineData("render -- ./render", "queue run -- render ./render")]
+    [InlineData("render --parallel 4 --stdin -- python3 render.py", "queue run --parallel 4 --stdin -- render python3 render.py")]
+    [InlineData("w --queue render -- ./render -v", "queue run -- render ./render -v")]
+    [InlineData("w --queue render -- dotnet render.dll", "queue run -- render dotnet render.dll")]
+    [InlineData("w dotnet --queue render -- dotnet", "run --queue render -- dotnet dotnet")]
+    [InlineData("w --queue render -- videos ./render", "run --queue render -- videos ./render")]
+    public void Without_a_topic_the_service_is_the_worker_of_queue_run(string given, string expected)
+    {
+        RootCommand root = WiberCommandLine.Create(new CommandStreams { Input = Stream.Null, Output = TextWriter.Null, Error = TextWriter.Null });
+        ParseResult parsed = root.Parse($"worker install {given}");
+
+        string[] run = WorkerInstallVerb.ListRunArguments(parsed);
+
+        Assert.Equal(expected, string.Join(' ', run));
+        Assert.Empty(parsed.Errors.Concat(root.Parse(run).Errors));
     }
 
     /// <summary>Bash runs the script, because a file that was just written cannot be executed while another test forks.</summary>

@@ -4,7 +4,6 @@ using Wiber.Client.Api;
 using Wiber.Client.Diagnostics;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
-using Wiber.UnitTests.Raft.Transcripts.Runner;
 
 namespace Wiber.UnitTests.Tui.Monitor;
 
@@ -16,9 +15,6 @@ namespace Wiber.UnitTests.Tui.Monitor;
 [Collection(MonitorScreen.Collection)]
 public sealed class ScreenTests
 {
-    private const string Switch = "WIBER_SCREENS";
-    private const string Rewrite = "rewrite";
-
     private static readonly Dictionary<string, Action<SampleCluster>> Scenes = new()
     {
         ["logs"] = _ => { },
@@ -88,13 +84,12 @@ public sealed class ScreenTests
     [InlineData(200, 60)]
     public void Every_scene_looks_as_in_its_file(int width, int height)
     {
-        string? mode = Environment.GetEnvironmentVariable(Switch);
-        Assert.True(mode is null or "" or Rewrite, $"{Switch} is '{mode}', but can only be '{Rewrite}'");
         using var screen = new MonitorScreen(width, height);
 
         Assert.All(
             width == 80 ? [.. Scenes.Keys] : LargeScenes,
-            scene => AssertAsInFile($"{scene}-{width}x{height}.txt", screen.Play(Scenes[scene]).Text, mode));
+            scene => ScreenFile.Verify(
+                Path.Combine(Folder(), $"{scene}-{width}x{height}.txt"), screen.Play(Scenes[scene]).Text, nameof(ScreenTests)));
     }
 
     [Fact]
@@ -123,22 +118,6 @@ public sealed class ScreenTests
 
         Assert.Contains("9 n9", screen.Draw().Text, StringComparison.Ordinal);
         Assert.Contains("the last one", screen.Text, StringComparison.Ordinal);
-    }
-
-    private static void AssertAsInFile(string file, string actual, string? mode)
-    {
-        string path = Path.Combine(Folder(), file);
-        if (mode == Rewrite)
-        {
-            File.WriteAllText(path, actual);
-            return;
-        }
-
-        string expected = File.Exists(path) ? File.ReadAllText(path).ReplaceLineEndings("\n") : "";
-        Assert.True(
-            actual == expected,
-            $"{Path.GetFileName(path)} looks otherwise (- expected, + drawn). If that is right: {Switch}={Rewrite} dotnet test "
-                + $"tests/Wiber.UnitTests -c Release --filter {nameof(ScreenTests)}\n{LineDiff.Between(expected, actual)}");
     }
 
     private static SampleCluster Problems(SampleCluster cluster) => cluster.Happen(new MonitorEvent.ProblemsFound(

@@ -1,0 +1,131 @@
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
+using Wiber.Testing.Jobs;
+using Wiber.Tui.CommandLine;
+using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Consuming;
+
+namespace Wiber.UnitTests.Tui;
+
+/// <summary>Goal: a terminal shows queues and jobs by the user's names, and scripts get what was released. Method: the CLI and one node.</summary>
+public sealed class QueueViewTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
+{
+    private readonly WiberClient _client = new([node.Http.BaseAddress!], LongTimeouts.Client);
+
+    public void Dispose() => _client.Dispose();
+
+    [Fact]
+    public async Task A_job_is_found_by_every_name_that_a_front_end_shows()
+    {
+        const string Id = "nightly@2026-03-10T02:00:00Z/row-17";
+        await _client.CreateQueueAsync("named");
+        await _client.StartJobsAsync("named", [OutgoingMessage.Text("a") with { Id = "ana@1" }, OutgoingMessage.Text("b") with { Id = Id }]);
+
+        foreach (string name in (string[])[Id, $"named/{Id}", "…/row-17", "named@1", "named[0]@1", "named/0 @ 1"])
+        {
+            Assert.StartsWith($"job       {Id}\n", (await ShowAsync("jobs", "show", "named", name)).Output, StringComparison.Ordinal);
+            Assert.StartsWith($"job       {Id}\n", (await ShowAsync("jobs", "show", name)).Output, StringComparison.Ordinal);
+        }
+
+        Assert.Matches("\nana@1 +cancelled", (await ShowAsync("jobs", "cancel", "named", "ana@1")).Output);
+        Assert.StartsWith("1 cancelled\n", (await ShowAsync("jobs", "wait", "named/ana@1")).Output, StringComparison.Ordinal);
+        Assert.Matches(@"\nnamed +named\[0\]@1 +waiting", (await PipeAsync("jobs", "named")).Output);
+        Assert.Equal("named@2\n", (await PipeAsync("queue", "start", "named", "c", "--id", "child", "--parent", "named@1")).Output);
+        Assert.Equal($"named/{Id}", (await _client.GetJobsAsync("named")).Jobs[^1].Parent);
+    }
+
+    [Fact]
+    public async Task A_name_that_is_ambiguous_or_unknown_cancels_nothing()
+    {
+        foreach (string queue in (string[])["east", "west"])
+        {
+            await _client.CreateQueueAsync(queue);
+            await _client.StartJobsAsync(queue, [.. ((string[])["s@1/x", "s@2/x", "east"]).Select(id => OutgoingMessage.Text("") with { Id = id })]);
+        }
+
+        Assert.Contains("s@1/x or s@2/x", (await ShowAsync("jobs", "cancel", "east", "…/x")).Error, StringComparison.Ordinal);
+        Assert.Contains("east, west", (await ShowAsync("jobs", "cancel", "s@1/x")).Error, StringComparison.Ordinal);
+        Assert.Contains("no job \"y\"", (await ShowAsync("jobs", "cancel", "east", "s@1/x", "y")).Error, StringComparison.Ordinal);
+        Assert.Equal(ExitCode.Usage, (await ShowAsync("jobs", "cancel", "east")).ExitCode);
+        Assert.Equal(3, (await _client.GetGroupAsync("east")).Jobs!.Waiting);
+    }
+
+    [Fact]
+    public async Task A_queue_is_listed_paused_resumed_and_deleted_without_the_words_of_groups()
+    {
+        await _client.CreateQueueAsync("steered");
+        await _client.StartJobAsync("steered", "a");
+
+        ConsoleRun[] runs =
+        [
+            await ShowAsync("queue", "pause", "steered"), await ShowAsync("queue", "resume", "steered"),
+            await ShowAsync("queue", "list"), await ShowAsync("queue", "show", "steered"), await ShowAsync("jobs", "steered"),
+        ];
+
+        Assert.Matches("\nsteered +paused +1 ", runs[0].Output);
+        Assert.All(runs[1..3], run => Assert.Matches("\nsteered +unattended +1 ", run.Output));
+        Assert.All(runs, run => Assert.DoesNotMatch("(?i)group|member|lag|partition|offset", run.Output + run.Error));
+        Assert.Contains(
+            """{"queue":"steered","status":"unattended","waiting":1,"postponed":0,"running":0,"retrying":0,"dead":0,"done":0,"workers":0}""",
+            (await PipeAsync("queue", "--json")).Output,
+            StringComparison.Ordinal);
+        Assert.Contains("did you mean \"steered\"?", (await ShowAsync("queue", "pause", "steerd")).Error, StringComparison.Ordinal);
+        Assert.Equal(ExitCode.Usage, (await PipeAsync("queue", "delete", "steered")).ExitCode);
+        Assert.Equal(ExitCode.Done, (await PipeAsync("queue", "delete", "steered", "--yes")).ExitCode);
+        Assert.DoesNotContain("steered", (await ShowAsync("queue")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Only_a_terminal_folds_the_topics_and_the_group_of_a_queue()
+    {
+        await _client.CreateQueueAsync("folded");
+        await _client.StartJobAsync("folded", "a");
+        await FailingWorker.RunAsync(_client, "folded", "folded");
+        await _client.PublishAsync("visible", "a");
+
+        foreach (string[] command in (string[][])[["topics"], ["groups"]])
+        {
+            ConsoleRun folded = await ShowAsync(command);
+            Assert.DoesNotContain("folded", folded.Output, StringComparison.Ordinal);
+            Assert.Contains("--all", folded.Error, StringComparison.Ordinal);
+            Assert.Contains("folded", (await ShowAsync([.. command, "--all"])).Output, StringComparison.Ordinal);
+            Assert.Contains("folded", (await ShowAsync([.. command, "--json"])).Output, StringComparison.Ordinal);
+            Assert.Contains("folded", (await PipeAsync(command)).Output, StringComparison.Ordinal);
+        }
+
+        Assert.Contains("wiber jobs folded --state dead", (await ShowAsync("dead", "list", "folded.dead")).Error, StringComparison.Ordinal);
+        Assert.Contains("visible", (await ShowAsync("topics")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_worker_for_another_topic_is_rejected_and_a_mistyped_queue_is_reported()
+    {
+        await _client.CreateQueueAsync("rendering");
+
+        WiberApiException rejected = await Assert.ThrowsAsync<WiberApiException>(
+            () => GroupConsumer.JoinAsync(_client, "rendering", new() { Topics = ["videos"], Queue = true }));
+        await using GroupConsumer mistyped = await GroupConsumer.JoinAsync(_client, "rendrng", new() { Topics = ["videos"], Queue = true });
+
+        Assert.Contains("not in \"videos\"; join it with JoinQueueAsync", rejected.Detail, StringComparison.Ordinal);
+        Assert.Empty((await _client.GetGroupAsync("rendering")).Members);
+        Assert.Contains("without a policy (did you mean \"rendering\"?)", mistyped.Warning, StringComparison.Ordinal);
+        Assert.Contains("(did you mean \"rendering\"?)", (await PipeAsync("groups", "limit", "renderinq", "4")).Error, StringComparison.Ordinal);
+        Assert.Empty((await PipeAsync("groups", "limit", "rendering", "4")).Error);
+    }
+
+    [Fact]
+    public async Task A_schedule_has_its_own_time_zone_in_a_terminal_and_UTC_in_a_pipe()
+    {
+        string zone = OperatingSystem.IsWindows() ? "Tokyo Standard Time" : "Asia/Tokyo";
+        await _client.CreateScheduleAsync("tokyo", "0 11 29 2 *", "zoned", "a", new ScheduleOptions { TimeZone = zone });
+
+        Assert.Matches(@"-02-29 11:00\s", (await ShowAsync("schedule")).Output);
+        Assert.Contains("-02-29 02:00:00Z", (await PipeAsync("schedule")).Output, StringComparison.Ordinal);
+    }
+
+    private Task<ConsoleRun> ShowAsync(params string[] args) => ConsoleRun.InTerminalAsync([.. args, "--config", $"{node.Http.BaseAddress}"]);
+
+    private Task<ConsoleRun> PipeAsync(params string[] args) => ConsoleRun.OfAsync([.. args, "--config", $"{node.Http.BaseAddress}"]);
+}
