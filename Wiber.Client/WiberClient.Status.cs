@@ -102,7 +102,7 @@ public sealed partial class WiberClient
             cancellationToken).ConfigureAwait(false);
         (ClusterMember Member, NodeStatus? Answer)[] elsewhere = [.. others.Zip(otherAnswers)];
         NodeStatus[] all = answers.Concat(otherAnswers).OfType<NodeStatus>().ToArray();
-        NodeStatus? leader = all.Where(answer => answer.Role == "leader").MaxBy(answer => answer.Term);
+        NodeStatus? leader = all.Where(answer => answer.Role == "leader" && !HealthFindings.IsInSecondCluster(answer)).MaxBy(answer => answer.Term);
         var status = new ClusterStatus
         {
             Cluster = _config?.Name ?? all.FirstOrDefault()?.Cluster,
@@ -205,7 +205,8 @@ public sealed partial class WiberClient
 
     /// <summary>The members, as the node has them that knows most of the log.</summary>
     private static IReadOnlyList<ClusterMember>? FindMembers(NodeStatus?[] answers) =>
-        answers.Where(answer => answer?.Members is { Count: > 0 }).MaxBy(answer => answer!.CommitIndex)?.Members;
+        answers.Where(answer => answer?.Members is { Count: > 0 })
+            .MaxBy(answer => (!HealthFindings.IsInSecondCluster(answer!), answer!.CommitIndex))?.Members;
 
     /// <summary>True for a member whose address this client was not given.</summary>
     private bool IsUnheardOf(ClusterMember member, NodeStatus?[] answers) =>

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using Wiber.Client.Configuration;
+using Wiber.Client.Diagnostics;
 using Wiber.Client.Files;
 using Wiber.Client.Processes;
 using Wiber.Client.Services;
@@ -108,7 +109,8 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         {
             throw new BackupException(
                 $"cannot restore: {used.Id} has data in {used.DataDirectory}, and a restore requires empty data directories; "
-                    + "stop all nodes and move their directories away first");
+                    + "stop all nodes and move their directories away first. That data can be newer than the backup; to keep it, "
+                    + $"follow {RecoveryGuide.LostMajority}");
         }
 
         NodeConfig first = config.Nodes[0];

@@ -29,19 +29,12 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
     }
 
     /// <summary>Runs all checks.</summary>
-    public IEnumerable<ClusterFinding> Run()
+    public IEnumerable<ClusterFinding> Run() => ClusterSplit.Find(Status, answers) switch
     {
-        var quorum = new QuorumCheck(_survey, advice);
-        var nodes = new NodeCheck(_survey, advice);
-        var storage = new StorageCheck(_survey, advice);
-        return
-        [
-            .. CheckIdentity(), .. quorum.CheckLeader(), .. nodes.CheckNodes(), .. quorum.CheckMargin(), .. nodes.CheckMembership(),
-            .. new WorkCheck(_survey, advice).Run(),
-            .. new LagCheck(_survey, advice).Run(), .. CheckAgreement(), .. new ClockCheck(_survey, advice).Run(), .. CheckVersions(),
-            .. storage.CheckSpeed(), .. storage.CheckReserve(), .. storage.CheckArchives(), .. CheckCertificates(), .. LimitCheck.Run(answers),
-        ];
-    }
+        null => CheckCluster(),
+        { Serving: { } serving } split => [split.Finding, .. new ClusterCheck(serving.Status, serving.Responses, advice).CheckCluster()],
+        var split => [split.Finding],
+    };
 
     /// <summary>Queries the nodes. The cost does not depend on the number of topics, groups or schedules, so a view can poll this.</summary>
     internal static async Task<ClusterCheck> ReadAsync(WiberClient client, IClusterAdvice advice, CancellationToken cancellationToken)
@@ -56,6 +49,20 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         .. Run().Where(finding => finding.Severity != FindingSeverity.Ok).OrderByDescending(finding => finding.Severity)
             .Select(finding => new ClusterProblem(finding, SubjectOf(finding))),
     ];
+
+    private ClusterFinding[] CheckCluster()
+    {
+        var quorum = new QuorumCheck(_survey, advice);
+        var nodes = new NodeCheck(_survey, advice);
+        var storage = new StorageCheck(_survey, advice);
+        return
+        [
+            .. CheckIdentity(), .. quorum.CheckLeader(), .. nodes.CheckNodes(), .. quorum.CheckMargin(), .. nodes.CheckMembership(),
+            .. new WorkCheck(_survey, advice).Run(),
+            .. new LagCheck(_survey, advice).Run(), .. CheckAgreement(), .. new ClockCheck(_survey, advice).Run(), .. CheckVersions(),
+            .. storage.CheckSpeed(), .. storage.CheckReserve(), .. storage.CheckArchives(), .. CheckCertificates(), .. LimitCheck.Run(answers),
+        ];
+    }
 
     private ProblemSubject SubjectOf(ClusterFinding finding) => finding.Check switch
     {

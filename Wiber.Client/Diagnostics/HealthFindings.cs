@@ -10,6 +10,8 @@ internal static class HealthFindings
 
     public static bool IsRetired(NodeStatus node) => node.Health == "retired";
 
+    public static bool IsInSecondCluster(NodeStatus node) => node.Health == "second_cluster";
+
     public static bool IsHealthy(NodeStatus node) => VerdictOf(node) == "ok";
 
     /// <summary>Whether the node can acknowledge writes, at least after it has caught up.</summary>
@@ -46,8 +48,8 @@ internal static class HealthFindings
                 "Node",
                 node.Node,
                 "the node has been a member, but its data folder is empty, so it bootstraps no new cluster",
-                "Mount its disk and restart it. If the data is gone, the node rejoins when the others have a leader. To start an empty "
-                    + $"cluster instead, run {advice.StartCluster} on each host; see docs/reference/system-services.md#empty-data-folders.");
+                "Mount its disk and restart it. If the data is gone, the node rejoins when the others have a leader. If most disks are "
+                    + $"lost, follow {RecoveryGuide.LostMajority}. For an empty cluster, run wiber up --new-cluster on each host.");
         }
         else if (verdict == "disk_unreliable")
         {

@@ -5,6 +5,8 @@ namespace Wiber.Client.Diagnostics;
 /// <summary>Checks that the cluster has a leader, and how many more voters may fail.</summary>
 internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
 {
+    private const string IfDisksAreLost = $"If most disks are lost, back up the surviving nodes before you restore: {RecoveryGuide.LostMajority}";
+
     public IEnumerable<ClusterFinding> CheckLeader()
     {
         string[] leaders =
@@ -16,12 +18,12 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 "Leader",
                 cluster.Name,
                 "the cluster has no leader, so it cannot accept writes",
-                HasLostMajority() ? "Restore the cluster; see the finding Margin."
+                HasLostMajority() ? $"Recover the cluster from the surviving nodes: {RecoveryGuide.LostMajority}"
                 : cluster.Responses.Any(node => node.Health == "data_missing") ? "Check the nodes whose data folder is empty."
                 : cluster.MayBeRecovering ? "Fix the problems reported for the nodes."
                 : cluster.Status.Nodes.Count - cluster.Down.Length > cluster.Status.Nodes.Count / 2
                     ? "A majority is running. Check again shortly; if this persists, check the network between the nodes."
-                    : "Start nodes until a majority is up.")
+                    : $"Start nodes until a majority is up. {IfDisksAreLost}")
             : leaders.Length > 1
                 ? ClusterFinding.Warning(
                     "Leader",
@@ -49,8 +51,7 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 "Margin",
                 cluster.Name,
                 $"{string.Join(", ", lost)} lost their data, so the other voters cannot form a majority and readmit them",
-                $"Put their data directories back, or back up {survivor} offline and restore the cluster from that backup; "
-                    + "see docs/guides/backup.md.");
+                $"Put their data directories back, or back up {survivor} and restore the cluster from that backup: {RecoveryGuide.LostMajority}");
             yield break;
         }
 

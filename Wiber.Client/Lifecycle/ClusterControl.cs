@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Client.Services;
 
 namespace Wiber.Client.Lifecycle;
 
@@ -12,9 +13,13 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(25);
 
+    /// <summary>Whether a start lets former members with empty data folders bootstrap a new cluster.</summary>
+    internal bool AllowsNewCluster { get; init; }
+
     /// <summary>Starts the stopped nodes of this machine concurrently, and completes when each is running or has failed.</summary>
     /// <remarks>
-    /// Unlike a start by the service manager, this lets services whose data folders were emptied bootstrap a new cluster.
+    /// Unlike a start by the service manager, this lets services whose data folders were emptied bootstrap a new cluster,
+    /// provided that the configuration lists all members of their last cluster.
     /// </remarks>
     /// <returns>The local nodes. See <see cref="LocalCluster.IsLocal"/>.</returns>
     /// <exception cref="FileNotFoundException">The node executable was not found.</exception>
@@ -67,9 +72,11 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
         }
     }
 
-    /// <summary>Whether this machine runs services of a cluster that requires tokens, and the client has none.</summary>
+    /// <summary>Whether this machine is a host of a cluster that requires tokens, and the client has none.</summary>
     internal bool IsHostWithoutToken(WiberClient client) => config.Security.Tokens is not null && !client.HasToken
-        && config.Nodes.Any(node => new NodeProcess(config, node, options).FindServices() is not null);
+        && config.Nodes.Any(node =>
+            new NodeProcess(config, node, options).FindServices() is not null
+            || (MemberMarker.FindFolder(config, node) is not null && StaleConfig.HasData(node)));
 
     /// <summary>Rechecks started nodes, and sets the error of any that has since exited.</summary>
     /// <param name="nodes">The result of <see cref="StartAsync(CancellationToken)"/>.</param>
@@ -229,12 +236,28 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
         try
         {
             await process.StartAsync(cancellationToken).ConfigureAwait(false);
-            process.FindServices()?.AllowBootstrap(node);
+            AllowBootstrap(node, process.FindServices());
             return new StartedNode(node, before, null);
         }
         catch (NodeStartException error)
         {
             return new StartedNode(node, before, error);
+        }
+    }
+
+    /// <summary>
+    /// For a service, the start is the operator's request. It is honored only if the bootstrap asks every former member, because the
+    /// others may still form the cluster. A node that has its data stays protected.
+    /// </summary>
+    private void AllowBootstrap(NodeConfig node, ServiceManager? services)
+    {
+        MemberMarker? marker = services?.MarkerOf(node)
+            ?? (MemberMarker.FindFolder(config, node) is { } folder ? new MemberMarker(folder, node.DataDirectory) : null);
+        bool isRequested = AllowsNewCluster
+            || (services is { MissingPrivileges: null } && marker!.ReadMembers().Keys.All(name => config.FindNode(name) is not null));
+        if (isRequested && marker is { MatchesData: false })
+        {
+            marker.Delete();
         }
     }
 

@@ -18,6 +18,9 @@ public static class NodeFiles
     /// <summary>Followed by a log index, it names the file that lists a node's offsets which conflict with the leader's log.</summary>
     internal const string ConflictPrefix = "conflict-";
 
+    /// <summary>The file that describes another cluster which lists the node. The node serves no clients until it is deleted.</summary>
+    internal const string SecondCluster = "second-cluster";
+
     /// <summary>Returns the path of the pid file. See <see cref="NodePidFile"/>.</summary>
     public static string PidFile(string dataDirectory) => Path.Combine(dataDirectory, "node.pid");
 

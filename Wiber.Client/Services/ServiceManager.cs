@@ -137,15 +137,6 @@ public abstract class ServiceManager
         await WaitForStartAsync(node, token => LaunchAsync(node, token), timeout, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Lets a service that has lost its data take part in a new cluster. One that has its data stays protected.</summary>
-    internal void AllowBootstrap(NodeConfig node)
-    {
-        if (MissingPrivileges is null && MarkerOf(node) is { MatchesData: false } marker)
-        {
-            marker.Delete();
-        }
-    }
-
     internal MemberMarker MarkerOf(NodeConfig node) =>
         new(MarkerFolder, Path.GetFullPath(FindRecord(node)?.DataDirectoryOf(node) ?? node.DataDirectory));
 

@@ -33,6 +33,8 @@ internal sealed class HttpPeers(
 
     public bool TakeFenced() => network.TakeFenced();
 
+    public IReadOnlyList<(NodeId Id, Uri Address)> TakeCallers() => network.TakeCallers();
+
     public void Identify(Uri peer, Action<PeerIdentity?> onEnd) => Send(client.GetIdentityAsync(peer, stopping), onEnd);
 
     public void Join(Uri leader, JoinRequest request, Action<JoinResult> onEnd) =>

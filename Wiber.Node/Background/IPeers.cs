@@ -27,6 +27,9 @@ internal interface IPeers
     /// <inheritdoc cref="PeerNetwork.TakeFenced"/>
     public bool TakeFenced();
 
+    /// <inheritdoc cref="PeerNetwork.TakeCallers"/>
+    public IReadOnlyList<(NodeId Id, Uri Address)> TakeCallers();
+
     public void Identify(Uri peer, Action<PeerIdentity?> onEnd);
 
     public void Join(Uri leader, JoinRequest request, Action<JoinResult> onEnd);

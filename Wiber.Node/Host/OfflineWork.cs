@@ -138,6 +138,11 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
         };
         BackupManifest manifest = await restoration.RunAsync(cancellationToken);
         tokens?.Review(warn);
+        if (await new ReplacedData(cluster, node, loggers.CreateLogger(node.Id)).CompareAsync(manifest, cancellationToken) is { } newer)
+        {
+            warn(newer);
+        }
+
         if (schedules.Warning is { } warning)
         {
             warn(warning);

@@ -34,6 +34,11 @@ internal sealed class PeerEndpoint(
     {
         if (!PeerHello.TryRead(context.Request.Headers, network.Scheme, out PeerHello? hello) || Refusal(hello) is not null)
         {
+            if (hello is not null && (hello.Cluster, hello.Group, hello.To.Value) == (cluster, group, self.Value))
+            {
+                network.NoteCaller(hello);
+            }
+
             return RefuseAsync(
                 context,
                 StatusCodes.Status403Forbidden,

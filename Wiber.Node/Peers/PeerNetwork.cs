@@ -17,6 +17,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
     private readonly Lock _sync = new();
     private readonly Dictionary<NodeId, PeerHello> _senders = [];
     private readonly HashSet<Task> _ending = [];
+    private readonly Dictionary<NodeId, Uri> _callers = [];
     private readonly string _cluster;
     private readonly uint _group;
     private readonly Member _self;
@@ -202,6 +203,29 @@ internal sealed class PeerNetwork : IAsyncDisposable
 
     /// <summary>Returns whether any peer has rejected this node as removed or replaced since the last call.</summary>
     public bool TakeFenced() => _links.Values.Aggregate(false, (any, link) => link.TakeFenced() || any);
+
+    /// <summary>Records a stream that was meant for this node's name, but for another disk.</summary>
+    public void NoteCaller(PeerHello hello)
+    {
+        lock (_sync)
+        {
+            if (_callers.Count < StrangersMax)
+            {
+                _callers[hello.From] = hello.FromAddress.Peers;
+            }
+        }
+    }
+
+    /// <summary>Returns the nodes that have expected another disk at this node's address since the last call.</summary>
+    public IReadOnlyList<(NodeId Id, Uri Address)> TakeCallers()
+    {
+        lock (_sync)
+        {
+            (NodeId, Uri)[] callers = [.. _callers.Select(each => (each.Key, each.Value))];
+            _callers.Clear();
+            return callers;
+        }
+    }
 
     /// <summary>Whether data currently flows to a peer and back.</summary>
     public bool IsConnected(NodeId peer) => FindLink(peer) is { IsDelivering: true } && !Isolation.IsFrom(peer);

@@ -5,6 +5,9 @@ internal enum HealthVerdict
 {
     Ok,
 
+    /// <summary>Another running cluster of the same name lists this node as a member.</summary>
+    SecondCluster,
+
     /// <summary>The node was removed from the cluster, or another node has replaced it.</summary>
     Retired,
 
@@ -29,7 +32,7 @@ internal enum HealthVerdict
     /// <summary>The node has not applied the <see cref="CatchUpTarget"/>.</summary>
     CatchingUp,
 
-    /// <summary>A service that has been a member has an empty data folder, and no leader has contacted it.</summary>
+    /// <summary>A node that has been a member has an empty data folder, and no leader has contacted it.</summary>
     DataMissing,
 
     /// <summary>The node is new, has lost its disk or was reverted, and the leader has yet to admit or promote it.</summary>
@@ -52,7 +55,7 @@ internal static class HealthRules
 
     /// <summary>A node that cannot write would depose the leader without replacing it.</summary>
     public static bool AcceptsLeadership(this HealthVerdict verdict) =>
-        verdict is not (HealthVerdict.Diverged or HealthVerdict.DiskFull or HealthVerdict.DiskStalled);
+        verdict is not (HealthVerdict.SecondCluster or HealthVerdict.Diverged or HealthVerdict.DiskFull or HealthVerdict.DiskStalled);
 
     /// <summary>Whether the node serves snapshots and backups. On a full disk it does, so that the data can move to a larger one.</summary>
     public static bool ServesCopies(this HealthVerdict verdict) =>
@@ -61,6 +64,7 @@ internal static class HealthRules
     private static (string Code, string Text) Find(HealthVerdict verdict) => verdict switch
     {
         HealthVerdict.Ok => ("ok", "is healthy"),
+        HealthVerdict.SecondCluster => ("second_cluster", "belongs to a second cluster of the same name, and serves no clients"),
         HealthVerdict.Retired => ("retired", "was removed from the cluster or replaced"),
         HealthVerdict.Diverged => ("diverged", "has a state that differs from that of the majority"),
         HealthVerdict.Repairing => ("repairing", "is waiting to repair its data"),
@@ -69,7 +73,8 @@ internal static class HealthRules
         HealthVerdict.AwaitsSnapshot => ("rebuilding", "is installing a snapshot from the leader"),
         HealthVerdict.LacksArchive => ("rebuilding", "lacks archived messages and is fetching them from other nodes"),
         HealthVerdict.CatchingUp => ("catching_up", "is catching up"),
-        HealthVerdict.DataMissing => ("data_missing", "has been a member, but its data folder is empty; check that its disk is mounted"),
+        HealthVerdict.DataMissing => ("data_missing", "has been a member, but its data folder is empty; check that its disk is mounted, "
+            + "or allow a new, empty cluster with `wiber up --new-cluster`"),
         HealthVerdict.Joining => ("joining", "has not finished joining the cluster"),
         HealthVerdict.DiskUnreliable => ("disk_unreliable", "has a disk that keeps needing repairs"),
         _ => throw new ArgumentOutOfRangeException(nameof(verdict)),

@@ -51,11 +51,14 @@ internal sealed record NodeIdentity(string ClusterName, string NodeName, uint Gr
     }
 
     /// <summary>The disk number of any node's folder; null if its identity cannot be read.</summary>
-    public static ulong? ReadDiskNumber(IDisk disk)
+    public static ulong? ReadDiskNumber(IDisk disk) => ReadAny(disk)?.Disk;
+
+    /// <summary>The identity of any node's folder; null if it cannot be read.</summary>
+    public static NodeIdentity? ReadAny(IDisk disk)
     {
         try
         {
-            return disk.Exists(StorageLayout.Identity) ? Parse(StorageLayout.Identity, SmallFile.Read(disk, StorageLayout.Identity)).Disk : null;
+            return disk.Exists(StorageLayout.Identity) ? Parse(StorageLayout.Identity, SmallFile.Read(disk, StorageLayout.Identity)) : null;
         }
         catch (StorageException)
         {

@@ -78,6 +78,10 @@ public sealed class StartWiberClusterCommand : ClusterCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public new object Timeout { get; set; } = TimeSpan.FromSeconds(15);
 
+    /// <summary>Lets former members whose data folders are empty start a new, empty cluster. It deletes no data.</summary>
+    [Parameter]
+    public SwitchParameter NewCluster { get; set; }
+
     /// <summary>Returns the cluster.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
@@ -201,8 +205,8 @@ public sealed class StartWiberClusterCommand : ClusterCommand
     private IReadOnlyList<StartedNode> StartNodes(ClusterConfig config)
     {
         Progress($"Starting cluster {config.Name}", $"starting {string.Join(", ", config.Nodes.Select(node => node.Id))}");
-        IReadOnlyList<StartedNode> nodes = Await(
-            new ClusterControl(config, new NodeProcessOptions { StartTimeout = (TimeSpan)Timeout }).StartAsync);
+        var options = new NodeProcessOptions { StartTimeout = (TimeSpan)Timeout };
+        IReadOnlyList<StartedNode> nodes = Await(new ClusterControl(config, options) { AllowsNewCluster = NewCluster }.StartAsync);
         ClusterControl.ThrowIfOtherCluster(nodes);
         foreach (StartedNode node in nodes)
         {

@@ -69,7 +69,7 @@ public sealed class WiberNode
 
     /// <summary>
     /// The health verdict: ok, retired, diverged, repairing, disk_full, disk_stalled, rebuilding, catching_up, data_missing,
-    /// joining or disk_unreliable; null if unknown.
+    /// second_cluster, joining or disk_unreliable; null if unknown.
     /// </summary>
     public string? Health { get; init; }
 

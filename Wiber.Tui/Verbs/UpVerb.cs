@@ -12,6 +12,8 @@ namespace Wiber.Tui.Verbs;
 /// <summary><c>wiber up</c>: starts what does not run and waits for a leader.</summary>
 internal static class UpVerb
 {
+    private const string NewClusterOption = "--new-cluster";
+
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(15);
 
     public static Verb Create(CommandRunner runner)
@@ -34,8 +36,13 @@ internal static class UpVerb
             """);
         var monitor = new Option<bool>("--monitor") { Description = "Open the full-screen monitor after starting the nodes." };
         var web = new Option<bool>("--web") { Description = "Serve the web dashboard after starting the nodes, until Ctrl+C." };
+        var newCluster = new Option<bool>(NewClusterOption)
+        {
+            Description = "Let former members whose data folders are empty start a new, empty cluster. It deletes no data.",
+        };
         verb.Options.Add(monitor);
         verb.Options.Add(web);
+        verb.Options.Add(newCluster);
         GatewayPlace place = GatewayPlace.AddTo(verb);
         runner.Bind(verb, async context =>
         {
@@ -75,7 +82,7 @@ internal static class UpVerb
     private static async Task<int> RunAsync(CommandContext context, bool requiresReadiness = false)
     {
         ClusterConfig config = context.LoadConfig();
-        var control = new ClusterControl(config);
+        var control = new ClusterControl(config) { AllowsNewCluster = context.Arguments.GetValue<bool>(NewClusterOption) };
         IReadOnlyList<StartedNode> nodes = await control.StartAsync(context.CancellationToken);
         ClusterControl.ThrowIfOtherCluster(nodes);
         ReportBefore(context, nodes);

@@ -15,6 +15,7 @@ $pages = @{
     'disk-space'    = @{ Fill = @{ NAME = 'orders'; NODE = 'n1' }; Setup = { New-WiberTopic orders } }
     gateway         = @{ Fill = @{ NAME = 'localhost' } }
     groups          = @{ Setup = { New-WiberTopic orders -Partitions 4; Add-DeadJob orders audit } }
+    growing         = @{ Blocks = 'RecoveryGuideTests' }
     http            = @{ Blocks = 'DocumentedCurlTests' }
     installation    = @{ Nodes = 3; Fill = @{ ID = 'n1' } }
     'job-recipes'   = @{ Blocks = 'Manual.Tests.ps1 and Queues.Tests.ps1' }
@@ -36,7 +37,7 @@ $pages = @{
     }
     production      = @{ Blocks = 'ProductionGuideTests'; Nodes = 3 }
     queues          = @{ Setup = { Add-Csv; New-WiberQueue render; Add-DeadJob render render intro }; Fill = @{ '@41' = '@0' } }
-    recovery        = @{ Fill = @{ FILE = './'; ID = 'n1'; PATH = '.wiber/n1' } }
+    recovery        = @{ Blocks = 'RecoveryGuideTests'; Fill = @{ FILE = './'; ID = 'n1'; PATH = '.wiber/n1' } }
     scaling         = @{ Fill = @{ 'broker1:9092' = '127.0.0.1:9093' }; Setup = { Start-Target; Send-WiberMessage moved tea } }
     schedules       = @{ Fill = @{ 'target.toml' = 'other/cluster.toml' }; Setup = { Start-Target } }
     schemas         = @{ Blocks = 'Manual.Tests.ps1' }
@@ -64,6 +65,7 @@ $rules = [ordered]@{
     '^powershell: .*-Secret'                                  = 'needs a vault; Tokens.Tests.ps1 has a stub'
     '^services: curl '                                        = 'needs the running sample'
     '^observability: .*(WIBER_WEBHOOK|doctor --(watch|test))' = 'needs a chat or mail server; DoctorWatchTests has local receivers'
+    '^recovery: wiber (bundle|restore$)'                      = 'belongs to a procedure of RecoveryGuideTests'
     ': wiber node accept-loss ID'                             = 'needs a node that has lost data'
     ': wiber transactions abort '                             = 'needs a Kafka producer with an open transaction'
     ': pwsh -File( workers.ps1)?$'                            = "belongs to the reader's worker"

@@ -22,6 +22,7 @@ static int RunOne(SimulationCommandLine commandLine, int seed)
     var options = new SimulationOptions(seed, commandLine.Ticks, commandLine.Nodes, commandLine.Mutant)
     {
         IsClockDrill = commandLine.IsClockDrill,
+        IsBootstrapDrill = commandLine.IsBootstrapDrill,
         IsQuotaDrill = commandLine.IsQuotaDrill,
     };
     SimulationResult result = SimulationRun.Run(options, commandLine.IsTraced ? output : null);
@@ -38,6 +39,7 @@ static int RunMany(SimulationCommandLine commandLine)
     {
         KeepsGoing = commandLine.KeepsGoing,
         IsClockDrill = commandLine.IsClockDrill,
+        IsBootstrapDrill = commandLine.IsBootstrapDrill,
         IsQuotaDrill = commandLine.IsQuotaDrill,
     };
     runner.Run(Console.Out);
@@ -52,7 +54,7 @@ static int RunMany(SimulationCommandLine commandLine)
     }
 
     string nodes = commandLine.Nodes > 0 ? $" --nodes {commandLine.Nodes}" : "";
-    string drill = commandLine.IsQuotaDrill ? " --quotas" : commandLine.IsClockDrill ? " --clocks" : "";
+    string drill = commandLine.IsQuotaDrill ? " --quotas" : commandLine.IsClockDrill ? " --clocks" : commandLine.IsBootstrapDrill ? " --bootstrap" : "";
     string mutant = commandLine.Mutant != Mutant.None ? $" --mutant {commandLine.Mutant}" : "";
     Console.WriteLine($"seed {failed.Seed}: {failed.Failure}");
     Console.WriteLine(

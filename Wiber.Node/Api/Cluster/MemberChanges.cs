@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using Wiber.Client.Configuration;
+using Wiber.Client.Diagnostics;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
@@ -37,7 +38,14 @@ internal sealed class MemberChanges(
     {
         leadership.Require(request);
         NodeAddress found = nodeAddresses.At(address.Host, address.Port, address.PeerPort);
-        (ulong disk, _) = await IdentifyAsync(address.Id, found.Peers, aborted);
+        (ulong disk, PeerIdentity identity) = await IdentifyAsync(address.Id, found.Peers, aborted);
+        if (MembershipClaim.ShowsAdmission(identity) && identity.FollowsOtherCluster(loop.Status.Membership))
+        {
+            throw new ProblemException(MemberProblems.WrongNode(
+                $"{address.Id} is a member of another running cluster of the same name, and clusters cannot be merged; "
+                + $"see {RecoveryGuide.TwoClusters}"));
+        }
+
         var member = new Member(
             new NodeId(address.Id, disk),
             isLearner ? MemberRole.Learner : MemberRole.Joiner,

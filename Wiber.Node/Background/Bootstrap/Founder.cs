@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using Wiber.Client.Configuration;
+using Wiber.Client.Diagnostics;
+using Wiber.Client.Services;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -9,6 +11,7 @@ namespace Wiber.Node.Background.Bootstrap;
 /// <summary>
 /// Polls the other nodes while this one is not a member, and then bootstraps, rejoins, retires or waits, as
 /// <see cref="FoundingRule"/> decides. A member without a leader polls too, because it may have been removed while it was down.
+/// A member with a leader polls only the nodes that expect another disk at its address, which may be a second cluster.
 /// </summary>
 internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger logger) : IBackgroundTask
 {
@@ -19,9 +22,16 @@ internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger log
     private const int ConnectTimeoutMs = 1_000;
     private const int ConnectPollMs = 5;
 
+    /// <summary>A member calls each unreachable peer at least twice a second.</summary>
+    private const int CallIntervalMsMax = 2_000;
+    private const int ListenPollMs = 100;
+
     private readonly NodeId _self = parts.Self;
     private readonly ConcurrentQueue<(string Name, PeerIdentity? Identity)> _identities = new();
     private readonly ConcurrentQueue<JoinResult> _joinResults = new();
+
+    // The nodes whose membership lists this node with another disk, and when they last called.
+    private readonly SortedDictionary<string, (Uri Address, long AtMs)> _callers = new(StringComparer.Ordinal);
 
     // Continues the current attempt, given the time. Null between attempts.
     private Action<long>? _step;
@@ -30,6 +40,7 @@ internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger log
     private string? _lastLine;
     private volatile bool _isNameTaken;
     private long? _leaderSeenMs;
+    private long? _startedMs;
 
     public string Name => "bootstrap";
 
@@ -51,9 +62,19 @@ internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger log
     /// <summary>A leader stays connected only to members, so this outweighs the word of any other node.</summary>
     private bool HasLeader => parts.Status().Leader is { } leader && (leader == _self || parts.IsConnected(leader));
 
+    /// <summary>
+    /// A host that was rebuilt with the cluster.toml of a single node knows of no other. If its cluster has grown, the members call it.
+    /// </summary>
+    private bool MustListen =>
+        parts is { Marker: not null, Cluster.Nodes.Count: 1 } && !rule.IsRestored && _attemptedMs - _startedMs < CallIntervalMsMax;
+
+    private IEnumerable<(string Name, Uri Address)> Callers => _callers.Select(each => (each.Key, each.Value.Address));
+
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
+        _startedMs ??= nowMs;
         UpdateRetirement();
+        UpdateCallers(nowMs);
         if (_step is null && nowMs >= _attemptedMs + _backoffMs)
         {
             StartAttempt(nowMs);
@@ -86,6 +107,23 @@ internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger log
         }
     }
 
+    private void UpdateCallers(long nowMs)
+    {
+        Membership members = parts.Status().Membership;
+        foreach ((NodeId id, Uri address) in parts.TakeCallers().Where(each => members.Find(each.Id) is null))
+        {
+            if (_callers.Count < Membership.MembersMax || _callers.ContainsKey(id.Value))
+            {
+                _callers[id.Value] = (address, nowMs);
+            }
+        }
+
+        foreach (string name in _callers.Where(each => nowMs - each.Value.AtMs > CallIntervalMsMax).Select(each => each.Key).ToArray())
+        {
+            _callers.Remove(name);
+        }
+    }
+
     private void Retire()
     {
         if (!HasLeader && !parts.Retirement.IsRetired)
@@ -100,40 +138,71 @@ internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger log
         _attemptedMs = nowMs;
         _leaderSeenMs = HasLeader ? nowMs : _leaderSeenMs ?? nowMs;
         Membership membership = parts.Status().Membership;
-        if (!parts.Retirement.IsRetired && membership.Find(_self) is not null && nowMs - _leaderSeenMs < LeaderlessMsMax)
+        if (parts.Retirement.SecondCluster is not null
+            || (!parts.Retirement.IsRetired && membership.Find(_self) is not null && nowMs - _leaderSeenMs < LeaderlessMsMax))
         {
             _backoffMs = SettledPollMs;
+            if (_callers.Count > 0 && !parts.Retirement.IsRetired)
+            {
+                Poll([.. Callers], (identities, _) => CheckForSecondCluster(identities));
+            }
+
             return;
         }
 
-        // The nodes of cluster.toml may all have been removed since this node started.
-        (string Name, Uri Address)[] peers =
-        [
-            .. membership.Members.Select(member => (Name: member.Id.Value, Address: parts.Addresses.PeerUri(member)))
-                .UnionBy(parts.Cluster.Nodes.Select(node => (Name: node.Id, Address: node.PeerUri)), peer => peer.Name)
-                .Where(peer => peer.Name != _self.Value),
-        ];
+        // The nodes of cluster.toml may all have been removed since this node started, and it may lack those that were added.
+        IEnumerable<(string Name, Uri Address)> peers = membership.Members
+            .Select(member => (member.Id.Value, parts.Addresses.PeerUri(member)))
+            .Concat(parts.Cluster.Nodes.Select(node => (node.Id, node.PeerUri)));
+        if (membership.IsUnknown && !rule.IsRestored)
+        {
+            peers = [.. peers, .. Callers, .. ReadFormerMembers()];
+        }
+
         _backoffMs = Math.Clamp(_backoffMs * 3 / 2, PollMsMin, PollMsMax);
-        _step = atMs => AwaitIdentities(peers.Length, atMs);
+        Poll([.. peers.DistinctBy(peer => peer.Name).Where(peer => peer.Name != _self.Value)], Decide);
+    }
+
+    /// <summary>On a cloned host, the node has another address, and the marker leads to the original cluster.</summary>
+    private IEnumerable<(string Name, Uri Address)> ReadFormerMembers() =>
+        parts.Marker?.ReadMembers() is { } members && members.GetValueOrDefault(_self.Value) == parts.Cluster.FindNode(_self.Value)?.PeerUri
+            ? members.Select(member => (member.Key, member.Value))
+            : [];
+
+    private void Poll((string Name, Uri Address)[] peers, Action<Dictionary<string, PeerIdentity>, long> onEnd)
+    {
+        _step = nowMs =>
+        {
+            if (_identities.Count < peers.Length)
+            {
+                return;
+            }
+
+            // Sorted, so that the decision does not depend on the order of the responses.
+            Dictionary<string, PeerIdentity> identities = _identities.Where(each => each.Identity is not null)
+                .OrderBy(each => each.Name, StringComparer.Ordinal)
+                .ToDictionary(each => each.Name, each => each.Identity!);
+            _identities.Clear();
+            _step = null;
+            onEnd(identities, nowMs);
+        };
         foreach ((string name, Uri address) in peers)
         {
             parts.Identify(address, identity => _identities.Enqueue((name, identity)));
         }
     }
 
-    private void AwaitIdentities(int count, long nowMs)
+    private void CheckForSecondCluster(Dictionary<string, PeerIdentity> identities)
     {
-        if (_identities.Count < count)
+        if (rule.FindSecondCluster(parts.Status().Membership, identities) is { } description)
         {
-            return;
+            parts.Retirement.BeginSecondCluster(description);
+            logger.LogError("[{Node}] SECOND CLUSTER: {Description}; see {Guide}", _self, description, RecoveryGuide.TwoClusters);
         }
+    }
 
-        // Sorted, so that the decision does not depend on the order of the responses.
-        Dictionary<string, PeerIdentity> identities = _identities.Where(each => each.Identity is not null)
-            .OrderBy(each => each.Name, StringComparer.Ordinal)
-            .ToDictionary(each => each.Name, each => each.Identity!);
-        _identities.Clear();
-        _step = null;
+    private void Decide(Dictionary<string, PeerIdentity> identities, long nowMs)
+    {
         ReplicaStatus status = parts.Status();
         switch (rule.Decide(new PlacedMembership(status.MembershipIndex, status.Membership), identities, status.IsMembershipCommitted))
         {
@@ -143,6 +212,12 @@ internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger log
             case FoundingStep.Retire retire:
                 Retire();
                 Log(retire.Reason);
+                break;
+            case FoundingStep.Found when !rule.IsRestored && _callers.Count > 0:
+                Log($"waiting for {string.Join(", ", _callers.Keys)}, whose cluster lists {_self} as a member");
+                break;
+            case FoundingStep.Found when MustListen:
+                _backoffMs = ListenPollMs;
                 break;
             case FoundingStep.Found found:
                 Log($"{_self} bootstraps cluster {parts.Cluster.Name} with {found.Membership}");
@@ -205,6 +280,9 @@ internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger log
 /// <summary>The dependencies of <see cref="Founder"/>. Each request's callback runs once, on any thread, and a round must follow.</summary>
 internal sealed record FounderParts(ClusterConfig Cluster, NodeId Self, NodeAddresses Addresses, Retirement Retirement)
 {
+    /// <summary>Null if the host keeps no marker.</summary>
+    public IMemberMarker? Marker { get; init; }
+
     public required Func<ReplicaStatus> Status { get; init; }
 
     /// <inheritdoc cref="ReplicaLoop.TryBring"/>
@@ -217,6 +295,9 @@ internal sealed record FounderParts(ClusterConfig Cluster, NodeId Self, NodeAddr
 
     /// <inheritdoc cref="PeerNetwork.TakeFenced"/>
     public required Func<bool> TakeFenced { get; init; }
+
+    /// <inheritdoc cref="PeerNetwork.TakeCallers"/>
+    public required Func<IReadOnlyList<(NodeId Id, Uri Address)>> TakeCallers { get; init; }
 
     /// <summary>Requests the identity of the node at an address. The result is null if the request fails.</summary>
     public required Action<Uri, Action<PeerIdentity?>> Identify { get; init; }

@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Diagnostics;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 
@@ -19,8 +20,11 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
     /// <inheritdoc cref="MarkerJob.IsDataMissing"/>
     public Func<bool> IsDataMissing { private get; init; } = () => false;
 
+    /// <summary>Whether a backup was restored into the node's folder.</summary>
+    public bool IsRestored => isRestored;
+
     /// <param name="own">The membership that this node has in its log, and where.</param>
-    /// <param name="answers">Who answered where cluster.toml names another node, by that node's name.</param>
+    /// <param name="answers">The response from the address of each other node, by that node's name.</param>
     /// <param name="isOwnCommitted">Whether this node knows that its membership is committed.</param>
     public FoundingStep Decide(PlacedMembership own, IReadOnlyDictionary<string, PeerIdentity> answers, bool isOwnCommitted = false)
     {
@@ -28,7 +32,8 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
         {
             return answers.FirstOrDefault(pair => pair.Value.Members.Count > 0) is { Key: { } other }
                 ? new FoundingStep.Wait(
-                    $"{self} was restored from a backup, but {other} already belongs to a cluster: stop {other} and empty its data folder")
+                    $"{self} was restored from a backup, but {other} already belongs to a cluster, and may have newer data: "
+                    + $"back it up, stop it, and move its data folder away; see {RecoveryGuide.LostMajority}")
                 : DecideFounding(answers);
         }
 
@@ -51,6 +56,33 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
         return own.Membership.Find(self) is not null ? FoundingStep.Settled.Instance
             : own.Membership.IsUnknown ? WaitForMissingData(known) ?? DecideFounding(answers)
             : NotMember();
+    }
+
+    /// <summary>
+    /// Describes both clusters if this node is also listed by one that shares no disk with its own; otherwise returns null. That cluster
+    /// must be able to accept writes: its leader and a majority of several voters confirm it. A stale or copied node, or a leader that
+    /// was suspended, cannot prove that alone.
+    /// </summary>
+    public string? FindSecondCluster(Membership own, IReadOnlyDictionary<string, PeerIdentity> responses)
+    {
+        PeerIdentity[] others =
+        [
+            .. responses.Where(pair => IsOfThisCluster(pair.Key, pair.Value)).Select(pair => pair.Value)
+                .Where(each => each.FollowsOtherCluster(own)),
+        ];
+        foreach (PeerIdentity leader in others.Where(each => each.IsLeader && each.Members.Any(member => member.Id == self.Value)))
+        {
+            ClusterMember[] voters = [.. leader.Members.Where(member => member.Role == RoleText.Of(MemberRole.Voter))];
+            int confirmations = voters.Count(voter => others.Any(each => (each.Node, each.Disk) == (voter.Id, voter.Disk)));
+            if (voters.Length > 1 && confirmations >= Quorum.Size(voters.Length))
+            {
+                return $"two clusters are named {cluster.Name}: that of this node (members {string.Join(", ", own.Members.Select(each => each.Id.Value))}), "
+                    + $"and one led by {leader.Node} (members {string.Join(", ", leader.Members.Select(each => each.Id))}); "
+                    + $"{self} keeps its data, and serves no clients";
+            }
+        }
+
+        return null;
     }
 
     private FoundingStep DecideByOthers(PeerIdentity newest, PeerIdentity[] known, MembershipClaim? claim)
@@ -90,7 +122,7 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
         && (IsDataMissing() ? self.Value : Array.Find(known, each => each.IsDataMissing)?.Node) is { } id
             ? new FoundingStep.Wait(
                 $"{id} has been a member, but its data folder is empty, so it can only rejoin a running cluster; mount its disk and "
-                + "restart it, or run `wiber up` on its host to allow a new, empty cluster")
+                + "restart it, or run `wiber up --new-cluster` on its host to allow a new, empty cluster")
             : null;
 
     private FoundingStep DecideFounding(IReadOnlyDictionary<string, PeerIdentity> answers)
@@ -109,7 +141,7 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
         }
 
         string[] names = [.. cluster.Nodes.Select(each => each.Id)];
-        foreach ((string name, PeerIdentity answer) in answers)
+        foreach ((string name, PeerIdentity answer) in answers.Where(pair => names.Contains(pair.Key)))
         {
             if (!IsOfThisCluster(name, answer))
             {

@@ -1,16 +1,21 @@
 using Wiber.Client.Services;
+using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
 namespace Wiber.Node.Background.Bootstrap;
 
-/// <summary>Saves the <see cref="MemberMarker"/> of a service when the node is a member. Other nodes have no marker.</summary>
-internal sealed class MarkerJob(MemberMarker? marker, NodeId self, Func<ReplicaStatus> status, ILogger logger) : IBackgroundTask
+/// <summary>Saves the host's <see cref="IMemberMarker"/> while the node is a member. A developer's cluster has no markers.</summary>
+internal sealed class MarkerJob(IMemberMarker? marker, NodeId self, NodeAddresses addresses, Func<ReplicaStatus> status, ILogger logger)
+    : IBackgroundTask
 {
     private readonly RetryLog _saves = new("saving the member marker", logger);
-    private bool _isSaved;
+    private Dictionary<string, Uri> _saved = [];
 
     public string Name => "marker";
+
+    /// <summary>Until the first save, nothing protects the host.</summary>
+    public int IntervalMs => marker is not null && _saved.Count == 0 && !KeepsFailing ? 100 : 1_000;
 
     public bool KeepsFailing => _saves.KeepsFailing;
 
@@ -20,20 +25,21 @@ internal sealed class MarkerJob(MemberMarker? marker, NodeId self, Func<ReplicaS
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         // Before the commit, a crash can leave every log empty, and the bootstrap must be repeated.
-        if (marker is null || (_isSaved && marker.Exists)
-            || status() is not { IsMembershipCommitted: true } current || current.Membership.Find(self) is null)
+        if (marker is null || status() is not { IsMembershipCommitted: true } current || current.Membership.Find(self) is null)
+        {
+            return [];
+        }
+
+        Dictionary<string, Uri> members = current.Membership.Members.ToDictionary(member => member.Id.Value, addresses.PeerUri);
+        if (members.SequenceEqual(_saved) && marker.Exists)
         {
             return [];
         }
 
         try
         {
-            if (!marker.MatchesData)
-            {
-                marker.Save();
-            }
-
-            _isSaved = true;
+            marker.Save(members);
+            _saved = members;
             _saves.Record(null, nowMs);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)

@@ -30,12 +30,13 @@ internal sealed class HealthServices
         storage.Archiving.StartSearch = Recovery.StartSearch;
         var suspected = new JobSignal();
         data.Log.OnSuspect = suspected.Set;
-        var marker = new MarkerJob(env.Marker, data.Self, env.Replica.GetStatus, env.Logger);
+        Retirement = new Retirement(env.Disk);
+        var marker = new MarkerJob(env.Marker, data.Self, env.Peers.Addresses, env.Replica.GetStatus, env.Logger);
         Health = new NodeHealth(data.Self, data.Broker, storage.Archiver, storage.Disk, Digests, storage.RepairParts.Repairs)
         {
             Status = env.Replica.GetStatus,
             IsDataMissing = marker.IsDataMissing,
-            RecoveryWait = () => Recovery.Wait?.Reason,
+            RecoveryWait = () => Retirement.SecondCluster ?? Recovery.Wait?.Reason,
         };
 
         env.Jobs.Add([Digests], responded);
@@ -49,6 +50,8 @@ internal sealed class HealthServices
     public VoteGuard Votes { get; }
 
     public RecoveryJob Recovery { get; }
+
+    public Retirement Retirement { get; }
 
     public NodeHealth Health { get; }
 

@@ -18,8 +18,8 @@ internal sealed record NodeEnvironment(
     /// <summary>Null if the cluster has no tokens.</summary>
     public Authenticator? Tokens { get; init; }
 
-    /// <summary>Null unless the node runs as a service.</summary>
-    public MemberMarker? Marker { get; init; }
+    /// <summary>Null if the host keeps no marker.</summary>
+    public IMemberMarker? Marker { get; init; }
 
     /// <inheritdoc cref="DigestParts.RebuildAllowedAtMs"/>
     public long RebuildAllowedAtMs { get; init; }

@@ -19,7 +19,7 @@ internal sealed class ReplicationServices
 
     public ReplicationServices(NodeEnvironment env, ClockServices clocks, StorageServices storage, HealthServices health, DelayedDelivery delays)
     {
-        Retirement = new Retirement(env.Disk);
+        Retirement = health.Retirement;
         Core = new RaftCore(env.Decorate(CreateRaftOptions(env, clocks, storage, health)), env.Decorate(env.Data.State));
         ReplicaOptions options = env.Decorate(CreateReplicaOptions(env, health.Digests, health.Health.Disk));
         env.Replica.Attach(new Replica.Replica(Core, env.Replica, clocks.Timestamps, options, change =>
@@ -62,7 +62,7 @@ internal sealed class ReplicationServices
         ClusterVersion = () => env.Data.Broker.StateVersion,
         IsDiskFull = () => env.Replica.IsDiskFull,
         IsStoreSlow = () => disk.IsStoreSlow,
-        IsRetired = () => Retirement.IsRetired,
+        Retirement = () => Retirement.IsRetired ? Retirement.Reason : null,
         IsDiverged = () => digests.IsDiverged,
         IsDisputed = () => digests.IsDisputed,
         OnHandover = env.Replica.OnHandover,
@@ -73,11 +73,13 @@ internal sealed class ReplicationServices
         (IPeers peers, JobSignal responded) = (env.Peers, new());
         var parts = new FounderParts(env.Settings.Cluster, env.Data.Self, peers.Addresses, Retirement)
         {
+            Marker = env.Marker,
             Status = env.Replica.GetStatus,
             TryBring = env.Replica.TryBring,
             Connect = members => peers.Members = members,
             IsConnected = peers.IsConnected,
             TakeFenced = peers.TakeFenced,
+            TakeCallers = peers.TakeCallers,
             Identify = (peer, onEnd) => peers.Identify(peer, responded.SetAfter(onEnd)),
             Join = (leader, request, onEnd) => peers.Join(leader, request, responded.SetAfter(onEnd)),
         };

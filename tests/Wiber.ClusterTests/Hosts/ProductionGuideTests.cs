@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Json;
-using System.Text.RegularExpressions;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
@@ -17,7 +16,7 @@ namespace Wiber.ClusterTests.Hosts;
 /// because a test must not install services on this machine.
 /// </summary>
 [Collection(Alone.Name)]
-public sealed partial class ProductionGuideTests(ITestOutputHelper output)
+public sealed class ProductionGuideTests(ITestOutputHelper output)
 {
     private const string Topic = "shop.orders";
 
@@ -27,25 +26,7 @@ public sealed partial class ProductionGuideTests(ITestOutputHelper output)
     [NetworkFact]
     public Task The_guide_works_with_the_cmdlets() => FollowAsync("powershell");
 
-    private static Queue<(string Heading, string Code)> ReadBlocks(string language)
-    {
-        var blocks = new Queue<(string, string)>();
-        string heading = "";
-        foreach (Match match in HeadingOrBlock().Matches(File.ReadAllText(GuideHosts.PlaceOf("ProductionGuide"))))
-        {
-            heading = match.Groups["heading"].Success ? match.Groups["heading"].Value : heading;
-            if (match.Groups["language"].Value == language)
-            {
-                string code = ServiceOptions().Replace(match.Groups["code"].Value, "");
-                Assert.DoesNotMatch("(?i)service|sudo|-user", code);
-                blocks.Enqueue((heading, code));
-            }
-        }
-
-        return blocks;
-    }
-
-    private static async Task<NodeStatus[]> WaitUntilHealthyAsync(GuideHosts hosts)
+    internal static async Task<NodeStatus[]> WaitUntilHealthyAsync(GuideHosts hosts)
     {
         IReadOnlyList<NodeConfig> nodes = hosts.Config.Nodes;
         NodeStatus?[] statuses = [];
@@ -91,15 +72,9 @@ public sealed partial class ProductionGuideTests(ITestOutputHelper output)
             .Count(line => line.Contains("log recovered", StringComparison.Ordinal))),
     ];
 
-    [GeneratedRegex(@"^## (?<heading>[^\n]+)$|^```(?<language>\w+)\n(?<code>.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]
-    private static partial Regex HeadingOrBlock();
-
-    [GeneratedRegex(" (sudo|--service|-Service)")]
-    private static partial Regex ServiceOptions();
-
     private async Task FollowAsync(string language)
     {
-        Queue<(string Heading, string Code)> blocks = ReadBlocks(language);
+        Queue<(string Heading, string Code)> blocks = GuidePage.ReadBlocks("production.md", language);
         await using var hosts = new GuideHosts();
         using var shell = new GuideShell(hosts, language);
         long start = Stopwatch.GetTimestamp();

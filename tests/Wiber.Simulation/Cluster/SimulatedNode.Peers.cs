@@ -36,6 +36,9 @@ internal sealed partial class SimulatedNode : IPeers
     /// <summary>Whether a connection is open, even if it loses messages.</summary>
     bool IPeers.IsConnected(NodeId peer) => IsUp && Calls.IsConnected(this, peer) && !(_world.Mutant == Mutant.RetirementNeverEnds && IsRetired);
 
+    IReadOnlyList<(NodeId Id, Uri Address)> IPeers.TakeCallers() =>
+        [.. Calls.FindCallers(this).Select(caller => (caller.Id, ClusterFile.EntryOf(caller.Name).PeerUri))];
+
     void IPeers.Identify(Uri peer, Action<PeerIdentity?> onEnd) =>
         Calls.Ask(this, ClusterFile.NumberOf(peer), asked => asked.DescribeIdentity(), ExpectResponse(onEnd, null));
 
@@ -51,7 +54,10 @@ internal sealed partial class SimulatedNode : IPeers
 
     private PeerIdentity DescribeIdentity()
     {
-        PeerIdentity identity = IdentityEndpoint.Describe(Config!, Id, Addresses, GetStatus(), Members, LogIndex.Zero);
+        PeerIdentity identity = IdentityEndpoint.Describe(Config!, Id, Addresses, GetStatus(), Members, LogIndex.Zero) with
+        {
+            IsDataMissing = Runtime.Health.Health.IsDataMissing(),
+        };
         return _world.Mutant == Mutant.RemovalNotReported ? identity with { IsMembershipCommitted = false } : identity;
     }
 

@@ -92,6 +92,12 @@ internal sealed partial class SimulatedNode
     /// <summary>The cluster.toml that the process read when it started.</summary>
     public ClusterConfig? Config { get; private set; }
 
+    /// <summary>The host's own cluster.toml, which is never updated; null if it uses the operator's current file.</summary>
+    public ClusterConfig? InstalledConfig { get; set; }
+
+    /// <summary>Null if the host keeps no marker.</summary>
+    public SimulatedMarker? Marker { get; set; }
+
     private LogStore Log => _data!.Log;
 
     /// <summary>Some nodes have a file system that reserves no space. Background work sometimes finds a file locked.</summary>
@@ -249,6 +255,7 @@ internal sealed partial class SimulatedNode
         var clocks = new SimulatedReadings(_world, Clock, Broker);
         Runtime = new NodeRuntime(new NodeEnvironment(settings, _owned!, data, clocks, _world.Random, this, this, this, NullLogger.Instance)
         {
+            Marker = Marker,
             RebuildAllowedAtMs = _lifecycle.RebuildAllowedAtMs,
             Decorator = options => Decorate(options, life),
         });

@@ -93,7 +93,7 @@ internal sealed class FaultInjector(
     private void Start(SimulatedNode node)
     {
         _reverter.RevertByChance(node);
-        if (!node.Start(file.Config))
+        if (!node.Start(node.InstalledConfig ?? file.Config))
         {
             StartLater(node);
         }

@@ -49,6 +49,10 @@ internal sealed class PeerCalls(World world, SimulatedNetwork network, IReadOnly
     public bool IsConnected(SimulatedNode from, NodeId to) =>
         nodes[NodeProfile.NumberOf(to.Value)] is { IsUp: true } node && node.Id == to && network.IsOpen(from.Number, node.Number);
 
+    /// <summary>The nodes that keep opening a stream to this machine, for a disk that it does not have.</summary>
+    public IEnumerable<SimulatedNode> FindCallers(SimulatedNode to) => nodes.Where(node => node != to && node is { IsUp: true, IsPaused: false }
+        && node.Members.FindName(to.Name) is { } member && member.Id != to.Id && network.IsOpen(node.Number, to.Number));
+
     private static void DoIfUp(SimulatedNode node, Action<SimulatedNode> action)
     {
         if (node.IsUp)

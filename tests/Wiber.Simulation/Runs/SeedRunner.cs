@@ -19,6 +19,8 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
 
     public bool IsClockDrill { get; init; }
 
+    public bool IsBootstrapDrill { get; init; }
+
     public bool IsQuotaDrill { get; init; }
 
     /// <summary>Seeds that ran to their end.</summary>
@@ -47,7 +49,12 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
     {
         while (TryTake(out int seed))
         {
-            var options = new SimulationOptions(seed, ticks, nodes, mutant) { IsClockDrill = IsClockDrill, IsQuotaDrill = IsQuotaDrill };
+            var options = new SimulationOptions(seed, ticks, nodes, mutant)
+            {
+                IsClockDrill = IsClockDrill,
+                IsBootstrapDrill = IsBootstrapDrill,
+                IsQuotaDrill = IsQuotaDrill,
+            };
             Note(seed, SimulationRun.Run(options), progress);
         }
     }

@@ -15,6 +15,7 @@ internal sealed record SimulationCommandLine
           --nodes N        3 or 5; without it the seed chooses
           --keep-going     print every failing seed instead of stopping at the first
           --clocks         run the clock drill instead of the other faults
+          --bootstrap      run the bootstrap drill instead of the other faults
           --quotas         run the quota drill instead of a cluster
           --seed N         run this seed only
           --trace          with --seed: print what happens
@@ -35,6 +36,8 @@ internal sealed record SimulationCommandLine
     public bool KeepsGoing { get; init; }
 
     public bool IsClockDrill { get; private init; }
+
+    public bool IsBootstrapDrill { get; private init; }
 
     public bool IsQuotaDrill { get; private init; }
 
@@ -58,6 +61,7 @@ internal sealed record SimulationCommandLine
             {
                 "--keep-going" => commandLine with { KeepsGoing = true },
                 "--clocks" => commandLine with { IsClockDrill = true },
+                "--bootstrap" => commandLine with { IsBootstrapDrill = true },
                 "--quotas" => commandLine with { IsQuotaDrill = true },
                 "--trace" => commandLine with { IsTraced = true },
                 "--mutants" => commandLine with { AreMutantsAsked = true },
@@ -75,7 +79,7 @@ internal sealed record SimulationCommandLine
                 break;
             }
 
-            bool isFlag = arguments[0] is "--trace" or "--keep-going" or "--mutants" or "--clocks" or "--quotas";
+            bool isFlag = arguments[0] is "--trace" or "--keep-going" or "--mutants" or "--clocks" or "--bootstrap" or "--quotas";
             commandLine = next;
             arguments = arguments[(isFlag ? 1 : 2)..];
         }

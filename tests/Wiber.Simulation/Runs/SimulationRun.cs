@@ -48,6 +48,7 @@ public sealed partial class SimulationRun
     private readonly List<SimulatedClient> _clients = [];
     private readonly FaultInjector _faults;
     private readonly ClusterOperator _operator;
+    private readonly BootstrapDrill? _bootstrap;
     private readonly List<GroupConsumer> _consumers = [];
     private readonly List<KafkaProducer> _producers = [];
     private readonly List<HeartbeatConsumer> _heartbeatConsumers = [];
@@ -71,7 +72,9 @@ public sealed partial class SimulationRun
         _options = options;
         var random = new Random(options.Seed);
         var events = new EventQueue();
-        int voters = options.Nodes > 0 ? options.Nodes : random.Next(3) == 0 ? 5 : 3;
+        int voters = options.Nodes > 0 ? options.Nodes
+            : options.IsBootstrapDrill ? Math.Max(1, random.Next(-3, 4))
+            : random.Next(3) == 0 ? 5 : 3;
         var plan = new FaultPlan(random)
         {
             BytesPerSecond = options.Seed % 4 == 0 ? random.Next(8_000, 60_000) : 0,
@@ -79,13 +82,13 @@ public sealed partial class SimulationRun
         };
         var load = new LoadPlan(random)
         {
-            FillsDisks = options.Seed % 10 == 9 && !options.IsClockDrill,
+            FillsDisks = options.Seed % 10 == 9 && !options.IsClockDrill && !options.IsBootstrapDrill,
             SynchronizesClocks = options.IsClockDrill,
             JobBounds = options.Seed % 3 == 0 && !options.IsClockDrill
                 ? new JobBounds { WorkingSet = random.Next(4, 60), RowsPerEntry = random.Next(1, 8), OutcomesKept = random.Next(1, 8) }
                 : JobBounds.Default,
         };
-        if (load.FillsDisks || load.SynchronizesClocks || options.PowerCuts > 0)
+        if (load.FillsDisks || load.SynchronizesClocks || options.PowerCuts > 0 || options.IsBootstrapDrill)
         {
             plan.KeepVoters();
         }
@@ -97,7 +100,7 @@ public sealed partial class SimulationRun
             OmittedJob = options.OmittedJob,
             ProbesHaveEntries = options.ProbesHaveEntries,
         };
-        int machines = voters + (plan.ChangeInterval > 0 ? SpareMachines : 0);
+        int machines = options.IsBootstrapDrill ? BootstrapDrill.Machines : voters + (plan.ChangeInterval > 0 ? SpareMachines : 0);
         _network = new SimulatedNetwork(_world, machines);
         _checker = new SafetyChecker(_model, () => events.NowUs);
         RaftOptions raft = NodeProfile.SharedOptions(random, options.Mutant);
@@ -122,6 +125,7 @@ public sealed partial class SimulationRun
         var budget = new LossBudget(_nodes, _checker);
         _operator = new ClusterOperator(_world, _nodes, file, budget, calls);
         _faults = new FaultInjector(_world, _nodes, _network, file, budget);
+        _bootstrap = options.IsBootstrapDrill ? new BootstrapDrill(_world, _nodes, file, _faults, _network, WaitFor) : null;
         if (load.FillsDisks)
         {
             _filler = new FillingProducer(_world, _nodes, _model.Topics);
@@ -237,7 +241,15 @@ public sealed partial class SimulationRun
             CutPowerUnderLoad();
         }
 
-        while (_tick < _options.Ticks)
+        if (_bootstrap is not null)
+        {
+            _isGuaranteed = true;
+            _faults.Heal();
+            _network.LimitDelay(_electionTimeoutUs / 4);
+            _bootstrap.Run(_options.Seed);
+        }
+
+        while (_bootstrap is null && _tick < _options.Ticks)
         {
             Tick();
         }
@@ -276,6 +288,13 @@ public sealed partial class SimulationRun
 
         WaitFor(() => (members = FindMembersAtRest()) is not null && ReportsMargin(members), "the leader reports the margin");
         _isGuaranteed = true;
+        if (_bootstrap is not null)
+        {
+            CheckEqual(members!);
+            members!.ForEach(node => node.Kill());
+            _bootstrap.SplitCluster(_checker);
+            return;
+        }
 
         // An election hides a leader that ignores a revert, so the last revert comes when no fault causes one.
         if (_faults.RevertFollower(members!))
@@ -327,7 +346,7 @@ public sealed partial class SimulationRun
     {
         _tick++;
         _faults.Step();
-        if (!_checker.IsForked)
+        if (!_checker.IsForked && _bootstrap is not { PausesClients: true })
         {
             StepClients();
         }

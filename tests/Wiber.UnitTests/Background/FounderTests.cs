@@ -29,6 +29,7 @@ public sealed class FounderTests
             Connect = _ => Assert.Fail("The node must not bootstrap."),
             IsConnected = _ => false,
             TakeFenced = () => false,
+            TakeCallers = () => [],
             Identify = (_, onEnd) => onEnd(IdentityEndpoint.Describe(cluster, Leader, addresses, current, current.Membership, default)),
             Join = (_, _, _) => Assert.Fail("The node must not rejoin."),
         };
@@ -39,6 +40,25 @@ public sealed class FounderTests
 
         disk.RestartMachine(Survival.Nothing);
         Assert.True(new Retirement(disk).IsRetired);
+    }
+
+    [Fact]
+    public void A_second_cluster_serves_again_only_after_its_file_is_deleted()
+    {
+        var disk = new SimulatedDisk();
+        var first = new Retirement(disk);
+        first.BeginSecondCluster("two clusters");
+        first.Store();
+        disk.RestartMachine(Survival.Nothing);
+
+        var retirement = new Retirement(disk);
+        retirement.End();
+        retirement.Store();
+        Assert.Equal((true, "two clusters"), (retirement.IsRetired, retirement.SecondCluster));
+
+        disk.Delete("second-cluster");
+        retirement.Store();
+        Assert.False(retirement.IsRetired);
     }
 
     private static ReplicaStatus StatusOf(ulong index, params NodeId[] voters)

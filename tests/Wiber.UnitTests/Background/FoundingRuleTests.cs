@@ -192,7 +192,8 @@ public sealed class FoundingRuleTests
         Assert.IsType<FoundingStep.Found>(rule.Decide(Nothing, Answers(Fresh("n2"), Fresh("n3"))));
         Assert.Equal(
             new FoundingStep.Wait(
-                "n1 was restored from a backup, but n3 already belongs to a cluster: stop n3 and empty its data folder"),
+                "n1 was restored from a backup, but n3 already belongs to a cluster, and may have newer data: "
+                + "back it up, stop it, and move its data folder away; see docs/guides/recovery.md#lost-majority"),
             rule.Decide(Nothing, Answers(Fresh("n2"), old)));
     }
 
@@ -205,6 +206,25 @@ public sealed class FoundingRuleTests
             new FoundingStep.Wait(
                 "n2 was restored from a backup, so it must be the first node in cluster.toml: list it first on all nodes"),
             step);
+    }
+
+    [Theory]
+    [InlineData("n2 n3", "n2", 7, true)]
+    [InlineData("n2", "n2", 7, false)]
+    [InlineData("n2 n3", null, 7, false)]
+    [InlineData("n2 n3", "n2", 1, false)]
+    public void Only_a_running_majority_without_a_common_disk_is_a_second_cluster(string callers, string? leader, ulong listedDisk, bool isSecond)
+    {
+        PeerIdentity[] responses =
+        [
+            .. callers.Split(' ').Select(name => Knowing(name, 9, [("n1", listedDisk), ("n2", 2), ("n3", 3)]) with
+            {
+                IsLeader = name == leader,
+                LeaderPeerUrl = leader is null ? null : Leader,
+            }),
+        ];
+
+        Assert.Equal(isSecond, Rule("n1").FindSecondCluster(MembershipOf(("n1", 1)), Answers(responses)) is not null);
     }
 
     private static FoundingRule Rule(string self) => new(Cluster, new NodeId(self, DiskOf(self)));

@@ -60,6 +60,32 @@ public sealed class ClusterCheckTests
         Assert.All(bad, finding => Assert.DoesNotMatch("(?i)start|folder|automatically", finding.RecommendedAction ?? ""));
     }
 
+    [Theory]
+    [InlineData("leader", "ok", FindingSeverity.Error)]
+    [InlineData("leader", "second_cluster", FindingSeverity.Error)]
+    [InlineData("candidate", "retired", FindingSeverity.Warning)]
+    public void Two_clusters_are_named_and_never_compared(string role, string health, FindingSeverity severity)
+    {
+        NodeAnswer[] nodes = Three();
+        nodes[2] = nodes[2] with { Role = role, Health = health, MemberDisks = "other", Hash = "other" };
+
+        WiberFinding[] bad = Bad(nodes);
+
+        Assert.Equal(("Identity", severity), (bad[0].Check, bad[0].Severity));
+        Assert.Matches("^2 clusters have this name: one on n1, n2 .*; one on n3 ", bad[0].Message);
+        Assert.All(bad.Skip(1), finding => Assert.Equal("Margin", finding.Check));
+    }
+
+    [Fact]
+    public void The_procedure_for_a_lost_majority_is_named_while_the_lost_nodes_are_down()
+    {
+        var down = new NodeAnswer("n1", "follower") { State = "down", IsThere = false };
+
+        WiberFinding[] bad = Bad([down, down with { Id = "n2" }, new("n3", "candidate")]);
+
+        Assert.Contains("recovery.md#lost-majority", bad.Single(each => each.Check == "Leader").RecommendedAction, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_retired_host_that_only_the_nodes_know_is_named_once()
     {
@@ -86,7 +112,7 @@ public sealed class ClusterCheckTests
     public void A_link_to_a_replaced_disk_in_an_old_membership_is_not_reported()
     {
         NodeAnswer[] nodes = Three();
-        nodes[2] = nodes[2] with { Commit = 90, Applied = 90, Unreached = "n1 n2", MemberDisks = "old" };
+        nodes[2] = nodes[2] with { Commit = 90, Applied = 90, Unreached = "n1 n2", MemberDisks = "old", OwnDisk = "current" };
 
         Assert.Empty(Bad(nodes));
     }
@@ -200,7 +226,7 @@ public sealed class ClusterCheckTests
 
         string? action = Assert.Single(Bad(nodes), finding => finding.Check == "Margin").RecommendedAction;
 
-        Assert.Equal(needsRestore, action!.Contains("back up n3 offline and restore", StringComparison.Ordinal));
+        Assert.Equal(needsRestore, action!.Contains("back up n3 and restore", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -521,6 +547,7 @@ public sealed class ClusterCheckTests
 
     private static NodeStatus AnswerOf(NodeAnswer node, NodeAnswer[] all) => new()
     {
+        Cluster = "test",
         Node = node.Id,
         Role = node.Role,
         Leader = node.Leader,
@@ -559,7 +586,8 @@ public sealed class ClusterCheckTests
         [
             .. all.Select(each => new ClusterMember
             {
-                Id = each.Id, Disk = node.MemberDisks, Role = each.MemberRole, Host = each.Id, Port = 9101, PeerPort = 10101,
+                Id = each.Id, Disk = (each.Id == node.Id ? node.OwnDisk : null) ?? node.MemberDisks,
+                Role = each.MemberRole, Host = each.Id, Port = 9101, PeerPort = 10101,
             }),
         ],
     };
@@ -570,6 +598,9 @@ public sealed class ClusterCheckTests
 
         /// <summary>The disk number of every member, as this node knows it.</summary>
         public string MemberDisks { get; init; } = "current";
+
+        /// <summary>Its own disk number, if that differs.</summary>
+        public string? OwnDisk { get; init; }
 
         public long? LogWriteMs { get; init; }
 

@@ -63,7 +63,8 @@ public sealed class ManagedNodeTests(SingleNode ready) : IClassFixture<SingleNod
         NodeProcessOptions options = node.Options with { Services = services };
         MemberMarker marker = services.MarkerOf(node.Process.Node);
         await File.WriteAllTextAsync(NodeFiles.Identity(node.DataDirectory), "member");
-        marker.Save();
+        Dictionary<string, Uri> members = node.Config.Nodes.ToDictionary(each => each.Id, each => each.PeerUri);
+        marker.Save(members);
 
         await new ClusterControl(node.Config, options).StartAsync(default);
         await File.WriteAllTextAsync(NodeFiles.Identity(node.DataDirectory), "new folder");
@@ -73,7 +74,16 @@ public sealed class ManagedNodeTests(SingleNode ready) : IClassFixture<SingleNod
         await new ClusterControl(node.Config, options).StartAsync(default);
         Assert.False(marker.Exists);
 
-        marker.Save();
+        // A member that cluster.toml does not list may still run the cluster.
+        marker.Save(new Dictionary<string, Uri>(members) { ["added"] = new("http://127.0.0.1:1/") });
+        await File.WriteAllTextAsync(NodeFiles.Identity(node.DataDirectory), "third folder");
+        await new ClusterControl(node.Config, options).StartAsync(default);
+        Assert.True(marker.Exists);
+
+        await new ClusterControl(node.Config, options) { AllowsNewCluster = true }.StartAsync(default);
+        Assert.False(marker.Exists);
+
+        marker.Save(members);
         await services.UninstallAsync(node.Process.Node, default);
         Assert.False(marker.Exists);
     }

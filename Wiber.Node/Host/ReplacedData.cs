@@ -1,0 +1,94 @@
+using Wiber.Client.Backups;
+using Wiber.Client.Configuration;
+using Wiber.Client.Diagnostics;
+using Wiber.Client.Processes;
+using Wiber.Client.Security;
+using Wiber.Client.Services;
+using Wiber.Node.Background.Recovery;
+using Wiber.Node.Background.Salvaging;
+using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+
+namespace Wiber.Node.Host;
+
+/// <summary>
+/// Compares a restored backup with the data that it replaces: the logs of the nodes that still run, and the data folders that were
+/// moved aside on this machine.
+/// </summary>
+internal sealed class ReplacedData(ClusterConfig cluster, NodeConfig node, ILogger logger)
+{
+    private const int FoldersMax = 1_000;
+
+    /// <summary>Returns the warning, or null if there is no newer data.</summary>
+    public async Task<string?> CompareAsync(BackupManifest backup, CancellationToken cancellationToken)
+    {
+        var saved = new LogEnd(new Term(backup.LastTerm), new LogIndex(backup.LastIndex));
+        NodeConfig[] others = [.. cluster.Nodes.Where(each => each.Id != node.Id)];
+        IReadOnlyList<PeerLog> running = await AskAsync(others, cancellationToken);
+        string[] newer =
+        [
+            .. running.Select(log => (Place: log.Id.Value, log.End)).Concat(ReadMovedFolders())
+                .Where(each => each.End > saved)
+                .Select(each => $"{each.Place} (entry {each.End.Index} of term {each.End.Term})"),
+        ];
+        string end = $"the backup ends at entry {saved.Index} of term {saved.Term}";
+        return newer.Length > 0
+            ? $"{end}, and newer data is in {string.Join(", ", newer)}; the restored cluster lacks it. "
+                + $"To keep it, follow {RecoveryGuide.LostMajority} instead"
+            : running.Count < others.Length && MemberMarker.FindFolder(cluster, node) is not null
+                ? $"{end}, and cannot be compared with the data of nodes that are down. If a disk has survived and was not backed up, "
+                    + $"follow {RecoveryGuide.LostMajority}"
+                : null;
+    }
+
+    private static IEnumerable<string> ListFolders(string? parent, string pattern = "*") =>
+        Directory.Exists(parent) ? Directory.EnumerateDirectories(parent, pattern, new EnumerationOptions { AttributesToSkip = 0 }) : [];
+
+    /// <summary>The peer port needs no token, and also responds without a leader.</summary>
+    private async Task<IReadOnlyList<PeerLog>> AskAsync(NodeConfig[] others, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using NodeSecurity security = NodeSecurity.Load(cluster, node, logger);
+            var addresses = new NodeAddresses(cluster);
+            NodeAddress own = addresses.At(node.Host, node.Port, node.PeerPort);
+            using var client = new PeerClient(new NodeId(node.Id), own, new PeerIsolation(), new PeerConnector(security.Tls), security.PeerSecret);
+            Member[] members = [.. others.Select(each => new Member(new NodeId(each.Id), MemberRole.Voter, each.Host, each.Port, each.PeerPort))];
+            return new LogPeers(addresses, client, cancellationToken).Ask(members, default);
+        }
+        catch (Exception exception) when (exception is SecurityFileException or OperationCanceledException)
+        {
+            // The restore is complete, and does not need the node's certificate.
+            return [];
+        }
+    }
+
+    /// <summary>Finds folders such as data/n1.old and data.old/n1. A directory of the system can also contain other clusters.</summary>
+    private IEnumerable<(string Place, LogEnd End)> ReadMovedFolders()
+    {
+        string root = Path.TrimEndingDirectorySeparator(cluster.DataDirectory);
+        string? parent = Path.GetDirectoryName(root);
+        string pattern = parent == Path.GetDirectoryName(cluster.FilePath) ? "*" : $"{Path.GetFileName(root)}*";
+        return ListFolders(parent, pattern).SelectMany(folder => ListFolders(folder).Prepend(folder)).Take(FoldersMax)
+            .Where(folder => folder != node.DataDirectory && File.Exists(NodeFiles.Identity(folder)))
+            .Order(StringComparer.Ordinal)
+            .Select(folder => (folder, ReadEnd(folder)));
+    }
+
+    private LogEnd ReadEnd(string folder)
+    {
+        try
+        {
+            var disk = new ReadOnlyDisk(folder);
+            return NodeIdentity.ReadAny(disk) is { } identity && identity.ClusterName == cluster.Name
+                && CommitMark.ReadLink(disk, identity.Disk) is { } link
+                    ? LogEnd.Of(link)
+                    : default;
+        }
+        catch (Exception exception) when (exception is StorageException or IOException or UnauthorizedAccessException)
+        {
+            return default;
+        }
+    }
+}

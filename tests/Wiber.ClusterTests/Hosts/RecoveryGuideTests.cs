@@ -1,0 +1,162 @@
+using System.Text.Json;
+using Wiber.Client.Configuration;
+using Wiber.Client.Processes;
+using Wiber.Testing;
+using Wiber.Testing.Networks;
+using Xunit.Abstractions;
+
+namespace Wiber.ClusterTests.Hosts;
+
+/// <summary>
+/// Goal: the procedures of recovery.md and growing.md lose nothing, and a cluster is created once. Method: their code blocks run on
+/// <see cref="GuideHosts"/> that lose their disks.
+/// </summary>
+[Collection(Alone.Name)]
+public sealed class RecoveryGuideTests(ITestOutputHelper output)
+{
+    private const string LostMajority = "recovery.md#lost-majority";
+    private const string Doctor = "wiber doctor || true";
+
+    [NetworkFact]
+    public async Task The_procedure_for_a_lost_majority_keeps_everything_that_the_survivor_had()
+    {
+        await using var hosts = new GuideHosts();
+        using var shell = new GuideShell(hosts, "sh");
+        await shell.RunAsync(GuidePage.ReadBlocks("production.md", "sh").Peek().Code);
+        await ProductionGuideTests.WaitUntilHealthyAsync(hosts);
+        await shell.RunAsync("""
+            wiber queue create render
+            seq 1000 | wiber queue start render >/dev/null
+            wiber backup nightly.wiberbackup
+            seq 1001 3000 | wiber queue start render >/dev/null
+            """);
+        await ReadPayloadsAsync(hosts, "n3", "render", count: 3_000);
+        await LoseDiskAsync(hosts, "n1");
+        await LoseDiskAsync(hosts, "n2");
+
+        Assert.Contains(LostMajority, await RunAsync(shell, Doctor), StringComparison.Ordinal);
+        string warnings = await RunAsync(shell, """
+            scp nightly.wiberbackup a.example.org:
+            ssh a.example.org wiber restore nightly.wiberbackup 2>&1
+            ssh a.example.org rm -r data
+            """);
+        Assert.Matches($"newer data is in n3 .*{LostMajority}", warnings);
+
+        string[] steps = [.. GuidePage.ReadBlocks("recovery.md", "sh").Where(block => block.Heading == "Lost majority").Select(block => block.Code)];
+        Assert.Equal(5, steps.Length);
+        foreach (string step in steps)
+        {
+            Assert.DoesNotContain("newer data", await RunAsync(shell, $"{{\n{step}}} 2>&1"), StringComparison.Ordinal);
+        }
+
+        await ProductionGuideTests.WaitUntilHealthyAsync(hosts);
+        Assert.Equal(Enumerable.Range(1, 3_000).Select(number => $"{number}"), await ReadPayloadsAsync(hosts, "n1", "render", 3_000));
+
+        warnings = await RunAsync(shell, """
+            ssh a.example.org wiber stop n1
+            ssh a.example.org mv data data.old
+            ssh a.example.org wiber restore nightly.wiberbackup 2>&1
+            """);
+        Assert.Matches("newer data is in .*data.old/n1 ", warnings);
+    }
+
+    [NetworkFact]
+    public async Task The_first_host_of_a_cluster_that_grew_never_serves_a_second_one()
+    {
+        await using var hosts = new GuideHosts();
+        using var shell = new GuideShell(hosts, "sh");
+        Queue<(string Heading, string Code)> blocks = await GrowAsync(hosts, shell);
+
+        // The marker leads the node to members that its cluster.toml does not list.
+        await LoseDiskAsync(hosts, "n1");
+        await RunAsync(shell, "ssh a.example.org wiber up");
+        await ProductionGuideTests.WaitUntilHealthyAsync(hosts);
+
+        // Without a marker, the calls of the members do.
+        await RebuildFirstHostAsync(hosts, shell);
+        await ProductionGuideTests.WaitUntilHealthyAsync(hosts);
+
+        await RunAsync(shell, "ssh b.example.org wiber stop n2; ssh c.example.org wiber stop n3");
+        await RebuildFirstHostAsync(hosts, shell);
+        await RunAsync(shell, "wiber send orders stray --timeout 60; ssh b.example.org wiber start n2; ssh c.example.org wiber start n3");
+        await TestCluster.WaitUntilAsync(
+            () => Task.FromResult(File.Exists(hosts.PathOn("a.example.org", "data/n1/second-cluster"))), "the second cluster to stop serving");
+        await RunAsync(shell, "wiber send orders after --timeout 60");
+        string findings = await RunAsync(shell, Doctor);
+        Assert.Matches("2 clusters have this name: one on n1 .*one on n2, n3", findings);
+        Assert.DoesNotContain("node add", findings, StringComparison.Ordinal);
+        Assert.Contains("two clusters", await RunAsync(shell, "ssh a.example.org wiber doctor --machine || true"), StringComparison.Ordinal);
+
+        await RunAsync(shell, """
+            ssh a.example.org wiber stop n1
+            ssh a.example.org wiber backup second.wiberbackup --offline --node n1
+            ssh a.example.org grep -q stray second.wiberbackup
+            ssh a.example.org mv data/n1 data/n1.old
+            """);
+        await RunAsync(shell, blocks.Dequeue().Code);
+        await ProductionGuideTests.WaitUntilHealthyAsync(hosts);
+        Assert.Equal(["hello", "after"], await ReadPayloadsAsync(hosts, "n1", "orders", count: 2));
+        Assert.Empty(blocks);
+    }
+
+    private static async Task LoseDiskAsync(GuideHosts hosts, string id)
+    {
+        NodeProcess process = hosts.ProcessOf(hosts.Config.FindNode(id)!);
+        await process.KillAsync();
+        Directory.Delete(process.Node.DataDirectory, recursive: true);
+    }
+
+    /// <summary>Waits until one node has that many messages.</summary>
+    private static async Task<List<string?>> ReadPayloadsAsync(GuideHosts hosts, string id, string topic, int count)
+    {
+        NodeConfig node = hosts.Config.FindNode(id)!;
+        List<string?> payloads = [];
+        await TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                using HttpResponseMessage response = await hosts.GetAsync(
+                    node, $"/v1/topics/{topic}/messages?offset={payloads.Count}&limit=1000&consistency=local", "login.token");
+                if (response.IsSuccessStatusCode)
+                {
+                    using JsonDocument page = JsonDocument.Parse(await response.Content.ReadAsStringAsync());
+                    payloads.AddRange(page.RootElement.GetProperty("messages").EnumerateArray().Select(each => each.GetProperty("payload").ToString()));
+                }
+
+                return payloads.Count >= count;
+            },
+            $"{count} messages on {id}");
+        return payloads;
+    }
+
+    /// <summary>Follows growing.md, except for the blocks that it returns, which update the older hosts.</summary>
+    private async Task<Queue<(string Heading, string Code)>> GrowAsync(GuideHosts hosts, GuideShell shell)
+    {
+        Queue<(string Heading, string Code)> blocks = GuidePage.ReadBlocks("growing.md", "sh");
+        await RunAsync(shell, blocks.Dequeue().Code);
+        Task adding = RunAsync(shell, blocks.Dequeue().Code);
+        using var second = new GuideShell(hosts, "sh");
+        foreach (string id in (string[])["n2", "n3"])
+        {
+            await TestCluster.WaitUntilAsync(
+                () => Task.FromResult(adding.IsCompleted || File.Exists(hosts.PathOn(GuideHosts.Admin, $"bundles/{id}.wiberbundle"))), "the bundle");
+            await RunAsync(second, blocks.Dequeue().Code);
+        }
+
+        await adding;
+        await ProductionGuideTests.WaitUntilHealthyAsync(hosts);
+        return blocks;
+    }
+
+    private async Task RebuildFirstHostAsync(GuideHosts hosts, GuideShell shell)
+    {
+        await LoseDiskAsync(hosts, "n1");
+        await RunAsync(shell, "ssh a.example.org rm -r cluster.toml tls wiber-markers; ssh a.example.org wiber install n1.wiberbundle");
+    }
+
+    private async Task<string> RunAsync(GuideShell shell, string code)
+    {
+        string printed = await shell.RunAsync(code);
+        output.WriteLine($"{code}\n{printed}");
+        return printed;
+    }
+}
