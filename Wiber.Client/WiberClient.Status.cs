@@ -40,6 +40,31 @@ public sealed partial class WiberClient
         return AskOneAsync(node, request, WiberJsonContext.Default.NodeStatus, cancellationToken);
     }
 
+    /// <summary>
+    /// Like <see cref="GetStatusAsync"/>, but also gets the status of a configured node that belongs to another cluster of the same name.
+    /// A client is bound to the first cluster that responds, so that takes a new one.
+    /// </summary>
+    internal async Task<NodeStatus> GetStatusOfAnyClusterAsync(Uri node, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await GetStatusAsync(node, cancellationToken).ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (error is { Code: WiberErrorCodes.OtherCluster, LocalDetail: null }
+            && _config is { Addresses: null } && _nodes.Contains(node) && _publishing is not null)
+        {
+            // The filter excludes a client from WithToken, whose token is not in the options.
+            using var unbound = new WiberClient(_config, _options);
+            NodeStatus status = await unbound.GetStatusAsync(node, cancellationToken).ConfigureAwait(false);
+            if (status.Cluster != _config.Name)
+            {
+                throw;
+            }
+
+            return status;
+        }
+    }
+
     /// <summary>Gets the status of one node with a longer timeout, for a command that fails without it.</summary>
     internal Task<NodeStatus> RequireStatusAsync(Uri node, CancellationToken cancellationToken)
     {

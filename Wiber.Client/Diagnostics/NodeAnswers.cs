@@ -20,7 +20,7 @@ public static class NodeAnswers
     {
         try
         {
-            return await client.GetStatusAsync(node, cancellationToken).ConfigureAwait(false);
+            return await client.GetStatusOfAnyClusterAsync(node, cancellationToken).ConfigureAwait(false);
         }
         catch (WiberApiException)
         {

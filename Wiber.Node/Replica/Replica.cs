@@ -159,7 +159,11 @@ internal sealed partial class Replica
     {
         Invariant.Require(group.Count is > 0 and <= ProposalGroupMax);
         ReleaseUntimed();
-        ProposeResult answer = _proposals.HasRoomFor(_untimedCount + group.Count) ? _core.CanPropose : ProposeResult.Overloaded;
+
+        // The API's gate does not see open connections, the fast path or background tasks.
+        ProposeResult answer = _options.Retirement() == HealthVerdict.SecondCluster ? ProposeResult.NotLeader
+            : _proposals.HasRoomFor(_untimedCount + group.Count) ? _core.CanPropose
+            : ProposeResult.Overloaded;
         if (answer == ProposeResult.Accepted && (TryRejectUnsupported(group) || TryHoldUntimed(group)))
         {
             return;

@@ -2,6 +2,7 @@ using System.Globalization;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background.Bootstrap;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -14,7 +15,7 @@ namespace Wiber.Node.Api.Forwarding;
 /// <see cref="IdHeader"/> are affected.
 /// </summary>
 internal sealed class ClusterGate(
-    NodeId self, ClusterConfig clusterConfig, MessageBroker broker, ReplicaLoop loop, NodeAddresses addresses)
+    NodeId self, ClusterConfig clusterConfig, MessageBroker broker, ReplicaLoop loop, NodeAddresses addresses, Retirement retirement)
 {
     /// <summary>The cluster that a request is meant for, or that a response comes from.</summary>
     public const string IdHeader = "Wiber-Cluster-Id";
@@ -31,8 +32,11 @@ internal sealed class ClusterGate(
     private volatile CachedId? _id;
     private volatile CachedMembers? _members;
 
-    /// <summary>The cluster's name and the id of its history, or null until this node has applied the entry that begins it.</summary>
-    public string? Id => broker.HistoryId is not { } history ? null
+    /// <summary>
+    /// The cluster's name and the id of its history, or null until this node has applied the entry that begins it. A retired node
+    /// reports none: it may belong to another cluster, and a client that learned that id would reject the nodes that serve.
+    /// </summary>
+    public string? Id => broker.HistoryId is not { } history || retirement.IsRetired ? null
         : _id is { } cached && cached.History == history ? cached.Text
         : (_id = new CachedId(history, $"{Uri.EscapeDataString(clusterConfig.Name)}/{history:x16}")).Text;
 

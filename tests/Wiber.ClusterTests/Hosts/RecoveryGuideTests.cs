@@ -66,6 +66,7 @@ public sealed class RecoveryGuideTests(ITestOutputHelper output)
         await using var hosts = new GuideHosts();
         using var shell = new GuideShell(hosts, "sh");
         Queue<(string Heading, string Code)> blocks = await GrowAsync(hosts, shell);
+        string verdict = hosts.PathOn("a.example.org", "data/n1/second-cluster");
 
         // The marker leads the node to members that its cluster.toml does not list.
         await LoseDiskAsync(hosts, "n1");
@@ -78,9 +79,15 @@ public sealed class RecoveryGuideTests(ITestOutputHelper output)
 
         await RunAsync(shell, "ssh b.example.org wiber stop n2; ssh c.example.org wiber stop n3");
         await RebuildFirstHostAsync(hosts, shell);
-        await RunAsync(shell, "wiber send orders stray --timeout 60; ssh b.example.org wiber start n2; ssh c.example.org wiber start n3");
+        await RunAsync(shell, "wiber send orders stray --timeout 60; ssh b.example.org wiber start n2");
+
+        // A minority could be stale, so it stops no cluster.
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(File.Exists(hosts.PathOn("a.example.org", "data/n1/second-cluster"))), "the second cluster to stop serving");
+            async () => (await RunAsync(shell, Doctor)).Contains("2 clusters have this name", StringComparison.Ordinal), "doctor to name both");
+        Assert.False(File.Exists(verdict));
+
+        await RunAsync(shell, "ssh c.example.org wiber start n3");
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(File.Exists(verdict)), "the second cluster to stop serving");
         await RunAsync(shell, "wiber send orders after --timeout 60");
         string findings = await RunAsync(shell, Doctor);
         Assert.Matches("2 clusters have this name: one on n1 .*one on n2, n3", findings);

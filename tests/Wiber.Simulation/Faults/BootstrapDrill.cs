@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Checks;
@@ -83,7 +84,11 @@ internal sealed class BootstrapDrill(
         waitFor(() => Leader is not null && Members.All(node => node == first || node.IsHealthy), "the first cluster continues");
 
         Restart(first, isWiped: false, isIsolated: true);
+        waitFor(() => first is { IsUp: true, Core.Role: Role.Leader }, "the second cluster restarts");
+        var write = new PendingProposal(Proposal.Of(EntryKind.Command, new RaiseVersion(first.Broker.ClusterVersion, LogIndex.Zero).Encode()));
+        first.Offer(new Proposed([write]));
         world.RunTicks(AloneTicks);
+        Check.That(write.Task is { IsCompleted: true, Result.Status: ProposalStatus.NoLeader }, $"the second cluster accepts a write");
         Check.That(first is { IsUp: true, IsRetired: true } && first.Id == id, $"{first.Name} serves its second cluster again, or lost its data");
         world.Tally.Add("second clusters stopped");
     }
