@@ -66,7 +66,8 @@ internal sealed class ClaimRules(MessageBroker broker, Func<IEnumerable<TokenEnt
     }
 
     private bool Manages(string owner, OwnedResource resource, string name) => tokens().Any(token => token.Name == owner
-        && Authorization.Allows(token.Rights, resource == OwnedResource.Topics ? ClientAction.ManageTopic : ClientAction.ManageGroup, name));
+        && Authorization.Allows(
+            token.Rights, resource == OwnedResource.Topics ? ClientAction.ManageTopic : ClientAction.ManageGroup, name));
 
     private bool HasQuota(string owner, OwnedResource resource) => Array.Exists(
         resource == OwnedResource.Topics ? TopicQuotas : GroupQuotas, quota => broker.Owners.FindQuota(owner, quota) is not null);

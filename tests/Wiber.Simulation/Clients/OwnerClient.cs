@@ -36,8 +36,8 @@ internal sealed class OwnerClient(World world, IReadOnlyList<SimulatedNode> node
     private OwnerCommand Choose()
     {
         string owner = Pick(OwnerModel.Owners);
-        ClaimKind kind = Pick(
-            Array.FindAll(Enum.GetValues<ClaimKind>(), each => each != ClaimKind.Handover || _call.Leader.Broker.Supports(ClusterFeature.Handovers)));
+        ClaimKind kind = Pick(Array.FindAll(
+            Enum.GetValues<ClaimKind>(), each => each != ClaimKind.Handover || _call.Leader.Broker.Supports(ClusterFeature.Handovers)));
         long? max = world.Chance(300) ? null : world.Random.Next(1, 100);
         return world.Random.Next(8) switch
         {
