@@ -192,16 +192,34 @@ public sealed partial class WiberClient
             job.Status == JobStatus.Dead && job.Offset >= ends?.GetValueOrDefault((job.Topic, job.Partition), long.MaxValue);
     }
 
-    /// <summary>Gets a page for a view that refreshes. Only the leader has progress, so a page without it makes the client find the leader.</summary>
+    /// <summary>Gets a page for a view that refreshes. The filter's ID can be any name that a front end shows.</summary>
     internal async Task<JobPage> PollJobsAsync(string queue, JobFilter filter, string? after, int limit, CancellationToken cancellationToken)
     {
         JobPage page = await FindJobsAsync(queue, filter, after, limit, cancellationToken).ConfigureAwait(false);
-        if (page.Jobs.Any(job => job.Status == JobStatus.Running) && page.Jobs.All(job => job.Progress is null))
+        if (page is { Jobs.Count: 0, Next: null } && filter.Id is { } name && name.AsSpan().ContainsAny('@', '/', JobNames.Ellipsis))
         {
-            await PreferLeaderAsync(cancellationToken).ConfigureAwait(false);
+            try
+            {
+                JobRange found = await new Consuming.Queues.JobLookup(this, queue).FindAsync(name, cancellationToken).ConfigureAwait(false);
+                QueueJob job = await PollJobAsync(queue, found, cancellationToken).ConfigureAwait(false);
+                return job.Status != JobStatus.Unknown && (filter.State ?? job.State) == job.State ? new JobPage { Jobs = [job] } : page;
+            }
+            catch (WiberApiException error) when (error.Code is WiberErrorCodes.UnknownJob or WiberErrorCodes.UnknownTopic)
+            {
+                return page;
+            }
         }
 
+        await FindProgressAsync(page.Jobs, cancellationToken).ConfigureAwait(false);
         return page;
+    }
+
+    /// <summary>Gets one job for a view that refreshes.</summary>
+    internal async Task<QueueJob> PollJobAsync(string queue, JobRange job, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<QueueJob> jobs = await SendJobsAsync(queue, "status", [job], cancellationToken).ConfigureAwait(false);
+        await FindProgressAsync(jobs, cancellationToken).ConfigureAwait(false);
+        return jobs[0];
     }
 
     /// <summary>Waits until a queue reads a topic. Before that, it lists no jobs, however many are published.</summary>
@@ -292,6 +310,15 @@ public sealed partial class WiberClient
     }
 
     private static string Pair(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
+
+    /// <summary>Only the leader has progress, so running jobs without it make the client find the leader for its next request.</summary>
+    private async Task FindProgressAsync(IReadOnlyList<QueueJob> jobs, CancellationToken cancellationToken)
+    {
+        if (jobs.Any(job => job.Status == JobStatus.Running) && jobs.All(job => job.Progress is null))
+        {
+            await PreferLeaderAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
 
     private Task<JobPage> PostJobsAsync(
         string queue, string action, JobRange[] singles, TimeSpan wait, CancellationToken cancellationToken)

@@ -29,6 +29,8 @@ namespace Wiber.Gateway;
 [JsonSerializable(typeof(HistoryFrame))]
 [JsonSerializable(typeof(TopicsFrame))]
 [JsonSerializable(typeof(GroupsFrame))]
+[JsonSerializable(typeof(GroupView))]
+[JsonSerializable(typeof(ScheduleView[]))]
 [JsonSerializable(typeof(LagAnswer))]
 [JsonSerializable(typeof(JobPoint[]))]
 [JsonSerializable(typeof(JobViewPage))]

@@ -34,6 +34,11 @@ public sealed class CommandTests(DashboardFixture fixture) : DashboardTests(fixt
         await RunAsync(await CallAsync("groups/commands.js", "m => m.resetCommands('commanded', { topic: 'commanded', offset: 1 }).console"));
         GroupDescription group = await Cluster.Client.GetGroupAsync("commanded");
         Assert.Equal([1L, 1L], group.Partitions.Select(each => each.Offset));
+
+        await Cluster.Client.CreateQueueAsync("commanded-jobs");
+        await RunAsync(await CallAsync(
+            "groups/commands.js", "m => Object.values(m.groupCommands('commanded-jobs', 'queue', true)).map(each => each.console).join(' && ') + ' --yes'"));
+        Assert.DoesNotContain(await Cluster.Client.GetGroupsAsync(), each => each.Group == "commanded-jobs");
     }
 
     /// <summary>Runs a command line of the console that was built beside these tests.</summary>

@@ -33,6 +33,7 @@ public sealed class DeadLetterPageTests(DashboardFixture fixture) : DashboardTes
         await Expect(letters.First.Locator(".reason")).ToHaveTextAsync("no price\n<b>not markup</b>");
 
         await letters.First.GetByRole(AriaRole.Checkbox).CheckAsync();
+        await page.WaitForResponseAsync("**/cluster/dead-letters/bills.dead?*");
         await section.GetByRole(AriaRole.Button, new() { Name = "Send back" }).ClickAsync();
         await page.Locator(".toast").GetByText("sent back 1 dead letter").WaitForAsync();
         await Expect(letters).ToHaveCountAsync(2);

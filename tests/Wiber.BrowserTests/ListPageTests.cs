@@ -16,6 +16,7 @@ public sealed class ListPageTests(DashboardFixture fixture) : DashboardTests(fix
         IPage page = await Browser.OpenAsync("schedules?filter=leap", new() { TimezoneId = "America/Lima" });
         ILocator row = page.Locator("#section-schedules tbody tr");
         await Expect(row).ToContainTextAsync("-02-29 02:30:00");
+        await Expect(row.GetByRole(AriaRole.Link)).ToHaveTextAsync("topic leaps");
         await AxeCheck.PassOnDeskAndPhoneAsync(page, "schedules");
 
         await row.GetByText("Run now").ClickAsync();
@@ -29,7 +30,7 @@ public sealed class ListPageTests(DashboardFixture fixture) : DashboardTests(fix
         await row.GetByRole(AriaRole.Link).ClickAsync();
         await Expect(page.Locator(".messages .payload")).ToHaveTextAsync(["jump"]);
 
-        Assert.Equal("2026-01-31 12:00:00 UTC", await CallAsync("schedules/section.js", "m => m.timeInZone('2026-01-31T12:00:00Z', 'Mars/Olympus')"));
+        Assert.Equal("2026-01-31 12:00:00 UTC", await CallAsync("schedules/zone.js", "m => m.timeInZone('2026-01-31T12:00:00Z', 'Mars/Olympus')"));
         Assert.Empty(Browser.Complaints);
     }
 

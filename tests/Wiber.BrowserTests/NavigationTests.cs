@@ -24,7 +24,7 @@ public sealed class NavigationTests(DashboardFixture fixture)
         ["messages"] = "Topic",
         ["topics"] = "news",
         ["dead"] = "There are no dead letters",
-        ["groups"] = "invoices",
+        ["groups"] = "No consumer groups yet",
         ["clients"] = "n1",
         ["logs"] = "[n1]",
         ["quotas"] = "no quotas",

@@ -53,10 +53,10 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await Expect(queue.Locator(".tile")).ToHaveTextAsync(
             ["4 Waiting", "3 Running", "2 Retrying", "0 Postponed", "1 Dead", "1 Done", "0 Cancelled", "0 Expired"]);
         await Expect(queue.Locator(".about").First).ToContainTextAsync(
-            new Regex(@"Oldest unfinished jobframes/0 @ 1, \d+ \w+ old"));
+            new Regex(@"Oldest unfinished jobframes@1, \d+ \w+ old"));
 
         await queue.GetByRole(AriaRole.Button, new() { Name = "Pause" }).ClickAsync();
-        await queue.GetByText("paused: members get no new jobs").WaitForAsync();
+        await queue.GetByText("paused", new() { Exact = true }).WaitForAsync();
         Assert.True((await client.GetGroupAsync(Queue)).Paused);
         await AxeCheck.PassAsync(page, "a paused queue");
         await page.GoBackAsync();
@@ -68,12 +68,12 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         Assert.False((await client.GetGroupAsync(Queue)).Paused);
 
         await queue.GetByRole(AriaRole.Link, new() { Name = "1 Done" }).ClickAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "frames/0 @ 6" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "frames@6" }).ClickAsync();
         await Expect(page.GetByLabel("Output")).ToHaveTextAsync("<b>rendered</b>");
         await page.Keyboard.PressAsync("Escape");
 
-        await queue.Locator(".about").GetByRole(AriaRole.Link, new() { Name = "frames/0 @ 1" }).ClickAsync();
-        await page.GetByRole(AriaRole.Dialog).GetByText("frame 1").WaitForAsync();
+        await queue.Locator(".about").GetByRole(AriaRole.Link, new() { Name = "frames@1" }).ClickAsync();
+        await Expect(page.Locator(".job-payload")).ToHaveTextAsync(["frame 1"]);
         Assert.Empty(Browser.Complaints);
     }
 
@@ -82,12 +82,18 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
     {
         await FailingQueue.CreateAsync(Cluster.Client, "loader", "ledger");
         IPage page = await Browser.OpenAsync("dead?filter=ledger");
+        await page.GetByRole(AriaRole.Link, new() { Name = "loader (1)" }).WaitForAsync();
+        await Expect(page.Locator("#section-dead .loading:visible")).ToHaveCountAsync(0);
+        await Expect(page.GetByRole(AriaRole.Cell, new() { Name = "ledger-rejected" })).ToHaveCountAsync(0);
+        await page.GetByLabel("Show the letters of jobs").CheckAsync();
         await page.GetByRole(AriaRole.Cell, new() { Name = "ledger-rejected" }).WaitForAsync();
         await Browser.GoAsync(page, "queues?filter=loader");
         await Expect(page.Locator("#section-queues .sorted .status .fair")).ToHaveTextAsync("failing");
         await Browser.GoAsync(page, "");
         ILocator problem = page.GetByRole(AriaRole.Link, new() { Name = "Dead jobs: loader" }).First;
         await problem.WaitForAsync();
+        await Expect(page.Locator(".problem code", new() { HasText = "wiber jobs retry loader" }).First).ToBeVisibleAsync();
+        await Expect(page.Locator("#section-overview .problems")).Not.ToContainTextAsync("`");
         await AxeCheck.PassOnDeskAndPhoneAsync(page, "the overview");
         await problem.ClickAsync();
         ILocator jobs = page.Locator(".job-panel:visible");
@@ -102,11 +108,11 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await jobs.Locator(".job-error").First.ClickAsync();
         await Expect(page.GetByLabel("Last error")).ToHaveTextAsync(FailingQueue.Error);
         await page.Keyboard.PressAsync("Escape");
-        await jobs.GetByLabel("Select ledger/0 @ 2").CheckAsync();
+        await jobs.GetByLabel("Select row-2").CheckAsync();
         await jobs.GetByText("Retry now").ClickAsync();
-        await page.GetByText("retried job ledger/0 @ 2").WaitForAsync();
-        await jobs.GetByLabel("Select ledger/0 @ 3").CheckAsync();
-        await jobs.GetByLabel("Select ledger/0 @ 6").CheckAsync();
+        await page.GetByText("retried job row-2").WaitForAsync();
+        await jobs.GetByLabel("Select row-3").CheckAsync();
+        await jobs.GetByLabel("Select row-6").CheckAsync();
         await jobs.GetByText("Cancel jobs").ClickAsync();
         await page.GetByRole(AriaRole.Dialog).GetByText("Cancel jobs").ClickAsync();
         await Expect(states).ToHaveTextAsync(["retrying", "waiting", "retrying", "retrying", "cancelling", "waiting", "waiting"]);
@@ -115,10 +121,10 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await Expect(states).ToHaveTextAsync(["dead"]);
         await jobs.GetByLabel("Select all").CheckAsync();
         await jobs.GetByText("Retry now").ClickAsync();
-        await page.GetByText("retried job ledger/0 @ 0").WaitForAsync();
+        await page.GetByText("retried job row-0").WaitForAsync();
         await page.EvaluateAsync("location.hash = '#groups/loader?key=customer-3'");
         await Expect(states).ToHaveTextAsync(["cancelled"]);
-        await jobs.GetByRole(AriaRole.Button, new() { Name = "ledger/0 @ 3" }).ClickAsync();
+        await jobs.GetByRole(AriaRole.Button, new() { Name = "row-3" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Dialog).GetByText("Retry now")).ToBeDisabledAsync();
         await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync(new Regex(@"Changed by hand.+ by \S+"));
         await page.Keyboard.PressAsync("Escape");
@@ -179,6 +185,7 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await Cluster.WaitForCatchUpAsync();
 
         IPage page = await Browser.OpenAsync("schedules?filter=dawn");
+        await page.GetByRole(AriaRole.Link, new() { Name = "queue files" }).WaitForAsync();
         await page.Locator(".runs a").ClickAsync();
         ILocator jobs = page.Locator(".job-panel:visible");
         await Expect(jobs).ToContainTextAsync("waits for run dawn@");
@@ -188,6 +195,46 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await page.GetByRole(AriaRole.Dialog).GetByText("Cancel jobs").ClickAsync();
 
         await Expect(page.Locator("#section-schedules .tile")).ToContainTextAsync(["cancelled Outcome", "4 Cancelled"]);
+        Assert.Empty(Browser.Complaints);
+    }
+
+    [BrowserFact]
+    public async Task An_open_job_stays_current_after_it_has_left_the_list_or_says_that_it_is_not()
+    {
+        WiberClient client = Cluster.Client;
+        await client.CreateQueueAsync("films");
+        await client.StartJobsAsync("films", [OutgoingMessage.Text("scene") with { Id = "trailer" }]);
+        IPage page = await Browser.OpenAsync("queues/films");
+        await page.GetByRole(AriaRole.Button, new() { Name = "trailer" }).ClickAsync();
+        ILocator dialog = page.GetByRole(AriaRole.Dialog, new() { Name = "Job trailer" });
+        await Expect(dialog.Locator("dd").First).ToHaveTextAsync("waiting");
+
+        await FailingWorker.RunAsync(client, "films", "films");
+
+        await Expect(dialog.Locator("dd").First).ToHaveTextAsync("dead");
+        await Expect(dialog.GetByLabel("Output")).ToHaveTextAsync("<b>disk</b> full");
+        await Expect(dialog.GetByText("Retry now")).ToBeEnabledAsync();
+        await client.DeleteGroupAsync("films");
+        await dialog.GetByText("Not current: ").WaitForAsync();
+    }
+
+    [BrowserFact]
+    public async Task The_topics_of_a_queue_appear_on_request_and_a_new_message_goes_to_the_open_queue()
+    {
+        await Cluster.Client.CreateQueueAsync("postcards");
+        IPage page = await Browser.OpenAsync("topics?filter=postcards");
+        ILocator names = page.Locator("#section-topics .sorted .name a:visible");
+        await page.GetByText("of queues not shown").WaitForAsync();
+        await Expect(names).ToHaveCountAsync(0);
+        await page.GetByLabel("Show the topics of queues").CheckAsync();
+        await Expect(names.First).ToHaveTextAsync("postcards");
+
+        await Browser.GoAsync(page, "queues/postcards");
+        await page.GetByText("No job is unfinished.").WaitForAsync();
+        Assert.DoesNotMatch(@"(?i)\b(group|member|lag|partition|offset)", await page.Locator("#section-queues").InnerTextAsync());
+        await page.Keyboard.PressAsync("n");
+
+        await Expect(page.GetByRole(AriaRole.Form, new() { Name = "Message to publish" }).GetByLabel("Topic")).ToHaveValueAsync("postcards");
         Assert.Empty(Browser.Complaints);
     }
 

@@ -47,5 +47,7 @@ internal sealed class OwnTopics
     public string? FindQueue(string topic) => _queueByTopic.GetValueOrDefault(topic);
 
     /// <summary>Whether a letter is that of a job. A consumer group's letters can be in the same topic, and stay visible.</summary>
-    public bool IsJob(DeadLetter letter) => _queues.Contains(letter.Group);
+    public bool IsJob(DeadLetter letter) => IsQueue(letter.Group);
+
+    public bool IsQueue(string group) => _queues.Contains(group);
 }

@@ -14,14 +14,14 @@ internal sealed class OldestJobEndpoint(GatewayContext gateway)
             await gateway.Client.GetGroupAsync(
                 GroupSegment.Decode((string)context.Request.RouteValues["group"]!), context.RequestAborted);
         OldestJob? oldest = await gateway.Client.FindOldestUnfinishedAsync(group, context.RequestAborted) is { } job
-            ? new OldestJob(job.Topic, job.Partition, job.Offset, job.Timestamp)
+            ? new OldestJob(job.Topic, job.Partition, job.Offset, job.Timestamp, JobNames.Of(job))
             : null;
         await JsonAnswer.WriteAsync(context, new OldestJobResponse(oldest), GatewayJsonContext.Default.OldestJobResponse);
     }
 }
 
-/// <summary>The position and timestamp of a <see cref="Message"/>.</summary>
-internal sealed record OldestJob(string Topic, int Partition, long Offset, DateTimeOffset? Timestamp);
+/// <summary>The position, timestamp and name of a <see cref="Message"/>.</summary>
+internal sealed record OldestJob(string Topic, int Partition, long Offset, DateTimeOffset? Timestamp, string Name);
 
 /// <summary>The job is null if the group has no lag, or if the job cannot be read.</summary>
 internal sealed record OldestJobResponse(OldestJob? Oldest);

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 
 namespace Wiber.Gateway.DeadLetters;
 
@@ -17,6 +18,7 @@ internal sealed class DeadLetterCounter(WiberClient client)
 
     private readonly ConcurrentDictionary<string, (string Content, DeadTopic Counted)> _known = new();
     private readonly DeadTopicFinder _finder = new(client);
+    private readonly OwnTopicsCache _owners = new(client);
 
     /// <summary>All topics with dead letters, those with the most first.</summary>
     public async Task<DeadLetterSummary> CountAsync(CancellationToken cancellationToken)
@@ -34,7 +36,10 @@ internal sealed class DeadLetterCounter(WiberClient client)
             dead.Length,
             new ParallelOptions { MaxDegreeOfParallelism = ReadingMax, CancellationToken = cancellationToken },
             async (i, token) => counted[i] = await CountAsync(dead[i], token));
-        return new DeadLetterSummary(counted, remaining);
+        OwnTopics own = await _owners.GetAsync(counted.Sum(topic => topic.Groups.Count), cancellationToken);
+        return new DeadLetterSummary(
+            [.. counted.Select(topic => topic with { Groups = [.. topic.Groups.Select(each => each with { IsQueue = own.IsQueue(each.Group) })] })],
+            remaining);
     }
 
     private async Task<DeadTopic> CountAsync(TopicDescription topic, CancellationToken cancellationToken)

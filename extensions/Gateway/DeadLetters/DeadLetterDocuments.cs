@@ -24,7 +24,11 @@ internal sealed record DeadTopic(string Topic, long Count, int Counted, IReadOnl
 /// <param name="ReasonCount">How many different reasons there are.</param>
 /// <param name="Newest">When the last one was given up.</param>
 internal sealed record DeadLetterGroup(
-    string Group, string From, int Count, string Reason, int ReasonCount, DateTimeOffset? Newest);
+    string Group, string From, int Count, string Reason, int ReasonCount, DateTimeOffset? Newest)
+{
+    /// <summary>Whether the letters are those of a queue's jobs, which the queue lists and counts.</summary>
+    public bool IsQueue { get; init; }
+}
 
 /// <summary>The answer to <c>GET /cluster/dead-letters/{topic}</c>.</summary>
 /// <param name="Letters">The newest first.</param>

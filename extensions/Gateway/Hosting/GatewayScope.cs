@@ -18,6 +18,7 @@ internal sealed class GatewayScope
         Hub = new LiveHub(gateway, Lags, loggers.CreateLogger<LiveHub>());
         Live = new LiveEndpoint(gateway, Hub, loggers.CreateLogger<LiveEndpoint>());
         DeadLetters = new DeadLettersEndpoint(gateway);
+        Schedules = new SchedulesEndpoint(gateway);
         Conversations = new ConversationEndpoint(gateway);
     }
 
@@ -30,6 +31,8 @@ internal sealed class GatewayScope
     public LiveEndpoint Live { get; }
 
     public DeadLettersEndpoint DeadLetters { get; }
+
+    public SchedulesEndpoint Schedules { get; }
 
     public ConversationEndpoint Conversations { get; }
 }

@@ -28,10 +28,7 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
             Until = ReadTime(query, "until"),
         };
         JobPage page = await gateway.Client.PollJobsAsync(queue, filter, query["after"], PageSize, context.RequestAborted);
-        GroupDescription? group = page.Jobs.Any(job => job is { Worker: not null, Client: null })
-            ? await gateway.Client.GetGroupAsync(queue, context.RequestAborted)
-            : null;
-        JobView[] jobs = [.. page.Jobs.Select(job => JobView.Of(job, group))];
+        JobView[] jobs = await DescribeAsync(queue, page.Jobs, context.RequestAborted);
         await JsonAnswer.WriteAsync(context, new JobViewPage(jobs, page.Next), GatewayJsonContext.Default.JobViewPage);
     }
 
@@ -43,8 +40,17 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
             ? given
             : throw new ProblemException(GatewayProblem.Invalid("specify run"));
         JobPage page = await gateway.Client.GetRunAsync(run, query["state"], query["after"], PageSize, context.RequestAborted);
-        JobView[] jobs = [.. page.Jobs.Select(job => JobView.Of(job, queue: null))];
+        JobView[] jobs = JobView.Of(page.Jobs, queue: null);
         await JsonAnswer.WriteAsync(context, new JobViewPage(jobs, page.Next, page.Run), GatewayJsonContext.Default.JobViewPage);
+    }
+
+    /// <summary><c>POST /live/job</c>: reads the job in the body again.</summary>
+    public async Task HandleJobAsync(HttpContext context)
+    {
+        QueueJob known = await JsonAnswer.ReadAsync(context, GatewayJsonContext.Default.QueueJob, JobBytesMax);
+        QueueJob job = await gateway.Client.PollJobAsync(known.Queue, known.ToRange(), context.RequestAborted);
+        JobView[] views = await DescribeAsync(known.Queue, [job], context.RequestAborted);
+        await JsonAnswer.WriteAsync(context, views[0], GatewayJsonContext.Default.JobView);
     }
 
     /// <summary><c>POST /live/job-output</c>: reads the output of the job in the body.</summary>
@@ -60,6 +66,9 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
         (string?)query[name] is not { } text ? null
         : Instant.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out DateTimeOffset time) ? time
         : throw new ProblemException(GatewayProblem.Invalid($"{name} must be a timestamp such as 2026-01-31T12:00:00Z"));
+
+    private async Task<JobView[]> DescribeAsync(string queue, IReadOnlyList<QueueJob> jobs, CancellationToken cancellationToken) => JobView.Of(
+        jobs, jobs.Any(job => job is { Worker: not null, Client: null }) ? await gateway.Client.GetGroupAsync(queue, cancellationToken) : null);
 }
 
 /// <summary>The text is null if the job has no output.</summary>
@@ -69,13 +78,25 @@ internal sealed record OutputView(string? Text, bool Truncated);
 internal sealed record JobViewPage(IReadOnlyList<JobView> Jobs, string? Next, RunSummary? Run = null);
 
 /// <summary>A job with the values of its table row and its allowed actions.</summary>
-internal sealed record JobView(QueueJob Job, string? WorkerName, DateTimeOffset? Time, string? ErrorSummary, bool CanRetry, bool CanCancel)
+internal sealed record JobView(
+    QueueJob Job, string Name, string ShortName, string? WorkerName, DateTimeOffset? Time, string? ErrorSummary, bool CanRetry, bool CanCancel)
 {
-    public static JobView Of(QueueJob job, GroupDescription? queue) => new(
-        job,
-        queue?.WorkerOf(job) ?? job.WorkerLabel,
-        job.Time,
-        job.LastError is { } error ? JobError.Summarize(error) : null,
-        job.CanRetry,
-        job.CanCancel);
+    private const int ShortNameCharsMax = 24;
+
+    public static JobView[] Of(IReadOnlyList<QueueJob> jobs, GroupDescription? queue)
+    {
+        string[] names = [.. jobs.Select(JobNames.Of)];
+        return
+        [
+            .. jobs.Zip(names, (job, name) => new JobView(
+                job,
+                name,
+                JobNames.Shorten(name, ShortNameCharsMax, names),
+                queue?.WorkerOf(job) ?? job.WorkerLabel,
+                job.Time,
+                job.LastError is { } error ? JobError.Summarize(error) : null,
+                job.CanRetry,
+                job.CanCancel)),
+        ];
+    }
 }

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Logs;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Live.Documents;
@@ -120,13 +121,14 @@ internal sealed class LiveHub
     public LiveHub(GatewayContext gateway, GroupLags lags, ILogger<LiveHub> logger)
     {
         var topics = new TopicWatch(gateway.Poller, gateway.Ending);
-        Topics = new TopicsFeed(topics);
+        var owners = new OwnTopicsCache(gateway.Poller);
+        Topics = new TopicsFeed(topics, owners);
         Groups = new GroupsFeed(gateway, lags);
         Problems = new ProblemsFeed(gateway);
         ILiveFeed[] feeds =
         [
             new StateFeed(gateway, topics), Topics, Groups, Problems, new TimeFeed(gateway),
-            new OrderingFeed(gateway), new DeliveriesFeed(gateway, topics), new PeerMessagesFeed(gateway),
+            new OrderingFeed(gateway), new DeliveriesFeed(gateway, topics, owners), new PeerMessagesFeed(gateway),
             new ClientsFeed(gateway),
         ];
         _feeds = feeds.ToDictionary(feed => feed.Name, feed => new FeedLoop(feed, logger, gateway.Ending));

@@ -32,7 +32,7 @@ import { consensusSection } from './consensus/section.js';
 import { logsSection } from './logs/section.js';
 
 const live = new Live(urlOf('/live').replace(/^http/, 'ws'));
-const app = { live, history: new History(), state: null, stateSeen: 0, topics: [], topicCount: 0, topicsState: 'loading', topicsFailure: '', topicsNote: '' };
+const app = { live, history: new History(), state: null, stateSeen: 0, topics: [], topicCount: 0, ownedTopicCount: 0, topicsState: 'loading', topicsFailure: '', topicsNote: '' };
 
 document.getElementById('zone').textContent = `times in ${zoneName()}`;
 bindTheme(document.getElementById('theme'));
@@ -98,6 +98,7 @@ addEventListener('input', ({ target }) => target.list?.id.endsWith('topics') && 
 live.on('topics', frame => {
   topicSearch.update(frame);
   app.topicCount = frame.count;
+  app.ownedTopicCount = frame.ownedCount;
   app.topicsState = 'known';
   schedule(draw);
 });

@@ -64,6 +64,12 @@ internal sealed record GroupHead(
     /// <summary>Null unless the group is a queue.</summary>
     public QueueJobs? Jobs { get; init; }
 
+    /// <inheritdoc cref="GroupDescription.DisplayState"/>
+    public string? Status { get; init; }
+
+    /// <summary>A queue's jobs by their <see cref="QueueJob.State"/>; null for other groups.</summary>
+    public IReadOnlyDictionary<string, long>? Counts { get; init; }
+
     public static GroupHead Of(GroupDescription group) => new(
         group.Group,
         group.Kind ?? "wiber",
@@ -75,7 +81,26 @@ internal sealed record GroupHead(
     {
         Paused = group.Paused,
         Jobs = group.Jobs,
+        Status = group.DisplayState,
+        Counts = QueueSummary.Of(group) is not { } queue ? null : new Dictionary<string, long>
+        {
+            ["waiting"] = queue.Waiting,
+            ["running"] = queue.Running,
+            ["retrying"] = queue.Retrying,
+            ["postponed"] = queue.Postponed,
+            ["dead"] = queue.Dead,
+            ["done"] = queue.Done,
+            ["cancelled"] = queue.Jobs.Cancelled,
+            ["expired"] = queue.Jobs.Expired,
+        },
     };
+}
+
+/// <summary>The response to <c>GET /live/groups/{group}</c>.</summary>
+internal sealed record GroupView(GroupHead Head, GroupDescription Group)
+{
+    /// <summary>The display name of each member.</summary>
+    public IReadOnlyDictionary<string, string> WorkerNames => Group.Members.ToDictionary(each => each.Member, each => Group.NameOf(each.Member));
 }
 
 /// <summary>How far a group is behind in a topic.</summary>
@@ -179,7 +204,8 @@ internal sealed record TimeFrame(IReadOnlyList<NodeTime> Nodes)
 /// <summary>The topics.</summary>
 /// <param name="Topics">The first of them by name.</param>
 /// <param name="Count">How many there are.</param>
-internal sealed record TopicsFrame(IReadOnlyList<TopicHead> Topics, int Count)
+/// <param name="OwnedCount">How many of those belong to queues.</param>
+internal sealed record TopicsFrame(IReadOnlyList<TopicHead> Topics, int Count, int OwnedCount)
 {
     public string Type => "topics";
 }
@@ -224,8 +250,12 @@ internal sealed record TopicHead
 
     public bool DeleteFinished { get; init; }
 
-    public static TopicHead Of(WatchedTopic watched) => new()
+    /// <summary>The queue that the topic belongs to, or null.</summary>
+    public string? Queue { get; init; }
+
+    public static TopicHead Of(WatchedTopic watched, OwnTopics own) => new()
     {
+        Queue = own.FindQueue(watched.Topic.Topic),
         Topic = watched.Topic.Topic,
         Partitions = watched.Topic.Partitions.Count,
         MessageCount = watched.Topic.MessageCount,

@@ -1,13 +1,14 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Live.Documents;
 
 namespace Wiber.Gateway.Live.Feeds;
 
-/// <summary>The messages that were stored last, of whichever topics.</summary>
-internal sealed class DeliveriesFeed(GatewayContext gateway, TopicWatch watch) : ILiveFeed
+/// <summary>The messages that were stored last, in any topic that does not belong to a queue.</summary>
+internal sealed class DeliveriesFeed(GatewayContext gateway, TopicWatch watch, OwnTopicsCache owners) : ILiveFeed
 {
     private const int MessagesMax = 20;
 
@@ -29,7 +30,9 @@ internal sealed class DeliveriesFeed(GatewayContext gateway, TopicWatch watch) :
 
     public async Task<byte[]?> LookAsync(CancellationToken cancellationToken)
     {
-        WatchedTopic[] topics = [.. (await watch.LookAsync(cancellationToken)).Topics.Where(each => !_forbidden.ContainsKey(each.Topic.Topic))];
+        TopicLook look = await watch.LookAsync(cancellationToken);
+        OwnTopics own = await owners.GetAsync(look.Topics.Count, cancellationToken);
+        WatchedTopic[] topics = [.. look.Topics.Where(each => !_forbidden.ContainsKey(each.Topic.Topic) && own.FindQueue(each.Topic.Topic) is null)];
         WatchedTopic[] changed = [.. topics.Where(topic => topic.EndOffset != _seen.GetValueOrDefault(topic.Topic.Topic))];
         (IReadOnlyList<MessageHead> newest, _) = _seen.Count == 0 && changed.Length > TopicsMax
             ? await ReadAllAsync(changed.Take(FirstTopicsMax), 1, cancellationToken)

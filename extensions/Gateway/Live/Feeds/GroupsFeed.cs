@@ -37,6 +37,14 @@ internal sealed class GroupsFeed(GatewayContext gateway, GroupLags lags) : ILive
         await FindAsync(context.Request.Query["contains"].ToString() is { Length: > 0 } text ? text : null, context.RequestAborted),
         GatewayJsonContext.Default.GroupsFrame);
 
+    /// <summary><c>GET /live/groups/{group}</c>.</summary>
+    public async Task HandleGroupAsync(HttpContext context)
+    {
+        GroupDescription group = await gateway.Client.GetGroupAsync(
+            GroupSegment.Decode((string)context.Request.RouteValues["group"]!), context.RequestAborted);
+        await JsonAnswer.WriteAsync(context, new GroupView(GroupHead.Of(group), group), GatewayJsonContext.Default.GroupView);
+    }
+
     /// <summary>The count stops at one more than the list holds, because a list of all groups can take megabytes.</summary>
     private async Task<GroupsFrame> FindAsync(string? text, CancellationToken cancellationToken)
     {

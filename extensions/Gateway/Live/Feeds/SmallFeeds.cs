@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Live.Documents;
 
@@ -36,7 +37,7 @@ internal sealed class TimeFeed(GatewayContext gateway) : ILiveFeed
 }
 
 /// <summary>The topics.</summary>
-internal sealed class TopicsFeed(TopicWatch watch) : ILiveFeed
+internal sealed class TopicsFeed(TopicWatch watch, OwnTopicsCache owners) : ILiveFeed
 {
     private const int TopicsMax = 500;
 
@@ -45,21 +46,26 @@ internal sealed class TopicsFeed(TopicWatch watch) : ILiveFeed
     public TimeSpan Interval => TimeSpan.FromSeconds(1.5);
 
     public async Task<byte[]?> LookAsync(CancellationToken cancellationToken) => JsonSerializer.SerializeToUtf8Bytes(
-        Select(await watch.LookAsync(cancellationToken), ""), GatewayJsonContext.Default.TopicsFrame);
+        await FindAsync("", cancellationToken), GatewayJsonContext.Default.TopicsFrame);
 
     /// <summary><c>GET /cluster/topics?contains=</c>.</summary>
     public async Task HandleSearchAsync(HttpContext context) => await JsonAnswer.WriteAsync(
         context,
-        Select(await watch.LookAsync(context.RequestAborted), context.Request.Query["contains"].ToString()),
+        await FindAsync(context.Request.Query["contains"].ToString(), context.RequestAborted),
         GatewayJsonContext.Default.TopicsFrame);
 
     /// <summary>Names that begin with the text come first, so that a topic is always found by its whole name.</summary>
-    private static TopicsFrame Select(TopicLook look, string text)
+    private async Task<TopicsFrame> FindAsync(string text, CancellationToken cancellationToken)
     {
+        TopicLook look = await watch.LookAsync(cancellationToken);
+        OwnTopics own = await owners.GetAsync(look.Topics.Count, cancellationToken);
         WatchedTopic[] matches = [.. look.Topics.Where(each => each.Topic.Topic.Contains(text, StringComparison.OrdinalIgnoreCase))];
         IEnumerable<WatchedTopic> first = matches.OrderBy(each => !each.Topic.Topic.StartsWith(text, StringComparison.Ordinal))
             .ThenBy(each => each.Topic.Topic, StringComparer.Ordinal).Take(TopicsMax);
-        return new TopicsFrame([.. first.Select(TopicHead.Of)], matches.Length);
+        return new TopicsFrame(
+            [.. first.Select(each => TopicHead.Of(each, own))],
+            matches.Length,
+            matches.Count(each => own.FindQueue(each.Topic.Topic) is not null));
     }
 }
 

@@ -11,7 +11,7 @@ const payloadCharsMax = 200;
 
 export function deliveriesPanel(app) {
   const list = h('ol', { class: 'deliveries' });
-  const frame = panel({ title: 'Recent messages', hint: 'The newest messages of all topics, with corrected timestamps' }, list);
+  const frame = panel({ title: 'Recent messages', hint: 'The newest messages of all topics except those of queues, with corrected timestamps' }, list);
   let shown = '';
   showFeed(app.live, 'deliveries', frame, ({ messages }) => {
     if (messages.length === 0) {

@@ -21,9 +21,10 @@ export function get(path, signal, read, headers) {
 /**
  * @param {string} path
  * @param {object | string} [body] what is sent as JSON; a string is JSON already
+ * @param {AbortSignal} [signal]
  */
-export function post(path, body) {
-  return ask('POST', path, body ?? {});
+export function post(path, body, signal) {
+  return ask('POST', path, body ?? {}, signal);
 }
 
 /**

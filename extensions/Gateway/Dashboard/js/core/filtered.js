@@ -28,6 +28,14 @@ export function filteredTable({ placeholder, hint, draw, ...options }) {
     },
 
     /**
+     * Whether a column of the item shows what the field says.
+     * @param {any} item
+     */
+    matches(item) {
+      return options.columns.some(({ value, text = value }) => String(text(item) ?? '').toLowerCase().includes(this.text));
+    },
+
+    /**
      * Shows the list as an address says.
      * @param {URLSearchParams} query
      */

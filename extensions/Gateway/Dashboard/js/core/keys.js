@@ -1,11 +1,12 @@
 // Keys for what is done often. None where text is typed.
 
+import { addressOf, visit } from './address.js';
 import { h } from './dom.js';
 import { openDialog } from './dialog.js';
 
 const help = [
   ['/', 'Go to the filter'],
-  ['n', 'Publish a message'],
+  ['n', 'Publish a message, to the open queue or topic if there is one'],
   ['↑ ↓', 'Select a message in a list; Enter opens it'],
   ['← →', 'Open the message above or below the open one'],
   ['?', 'Show these shortcuts'],
@@ -35,7 +36,12 @@ export function bindKeys(button, router) {
       document.querySelector('.section:not([hidden]) [data-key="filter"]')?.focus();
     } else if (event.key === 'n') {
       event.preventDefault();
-      router.open('messages');
+      if (router.topic) {
+        visit(addressOf('messages', [router.topic]));
+      } else {
+        router.open('messages');
+      }
+
       document.querySelector('[data-key="write"]').click();
     } else if (event.key === '?') {
       show();

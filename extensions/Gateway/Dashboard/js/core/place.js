@@ -5,7 +5,8 @@ import { h, setHidden } from './dom.js';
 /**
  * @param {object} options
  * @param {{ elements: Element[], open?: (query: URLSearchParams) => void, close?: () => void, update?: () => void }} options.list
- * @param {{ elements: Element[], open: (name: string, query: URLSearchParams) => void, close: () => void, update?: () => void }} options.detail
+ * @param {{ elements: Element[], open: (name: string, query: URLSearchParams) => void, close: () => void, update?: () => void,
+ *   topic?: () => string | undefined }} options.detail
  * @param {string[]} options.feeds
  */
 export function listAndDetail({ list, detail, feeds }) {
@@ -20,6 +21,7 @@ export function listAndDetail({ list, detail, feeds }) {
     elements: [listed, opened],
     hasList: true,
     feeds,
+    topic: () => opened.hidden ? undefined : detail.topic?.(),
     /** @param {import('./address.js').Address} address */
     open({ parts: [name], query }) {
       show(name !== undefined);

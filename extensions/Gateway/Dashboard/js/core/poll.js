@@ -33,6 +33,12 @@ export class Poll {
     this.#look();
   }
 
+  /** Begins after one pause, for a caller that has just read the value. */
+  startLater() {
+    this.stop();
+    this.#timer = setTimeout(() => this.#look(), this.#pauseMs);
+  }
+
   stop() {
     clearTimeout(this.#timer);
     this.#asking?.abort();

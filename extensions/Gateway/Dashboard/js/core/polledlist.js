@@ -14,18 +14,19 @@ import { Poll } from './poll.js';
  * @param {string} options.hint
  * @param {string} options.empty the text for an empty list
  * @param {string} options.route
+ * @param {string} [options.source] the gateway's route to poll instead
  * @param {{ console: string, powerShell: string }} options.commands those that show the same list
  * @param {(response: any) => T[]} options.itemsOf
- * @param {(item: T) => string} options.keyOf identifies a row; the filter searches it
+ * @param {(item: T) => string} options.keyOf identifies a row
  * @param {import('./table.js').Column<T>[]} options.columns
  */
-export function polledList({ title, hint, empty, route, commands, itemsOf, keyOf, columns }) {
+export function polledList({ title, hint, empty, route, source = route, commands, itemsOf, keyOf, columns }) {
   const noun = title.toLowerCase();
   const list = filteredTable({ label: title, placeholder: 'Filter', hint: `Filter the ${noun}`, draw, keyOf, columns });
   const none = h('p', { class: 'state', text: `No ${noun} match the filter.` });
   const tools = [list.field, commandButton(() => ({ [`List the ${noun}`]: { curl: curl('GET', route), ...commands } }))];
   const frame = panel({ title, hint, tools, className: 'cards', fold: 'Options' }, list.table.element, none);
-  const poll = new Poll(signal => get(route, signal), show, fail);
+  const poll = new Poll(signal => get(source, signal), show, fail);
 
   /** @type {T[]} */
   let items = [];
@@ -51,7 +52,7 @@ export function polledList({ title, hint, empty, route, commands, itemsOf, keyOf
   }
 
   function draw() {
-    const matching = items.filter(item => keyOf(item).toLowerCase().includes(list.text));
+    const matching = items.filter(item => list.matches(item));
     list.table.update(matching);
     setHidden(none, matching.length > 0);
   }

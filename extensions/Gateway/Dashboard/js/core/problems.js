@@ -1,7 +1,8 @@
 // The cluster's problems as the gateway reports them. All sections take their colors from this list.
 
 import { addressOf } from './address.js';
-import { h, keyed, setClass, setText } from './dom.js';
+import { button } from './controls.js';
+import { h, keyed, setClass, setHidden, setText } from './dom.js';
 
 /**
  * @typedef {{ result: 'warn' | 'fail', check: string, target: string, message: string, action: string | null, subject: string }} Problem
@@ -44,9 +45,17 @@ function causeOf(problem) {
 /** @param {Problem} problem */
 const titleOf = ({ check, target }) => `${check}: ${target}`;
 
+/** A phone shows only the first problems, and each remedy on request. */
+const phone = matchMedia('(max-width: 40rem)');
+const phoneProblemsMax = 3;
+phone.addEventListener('change', () =>
+  document.querySelectorAll('.problem-remedy').forEach(remedy => remedy.toggleAttribute('open', !phone.matches)));
+
 /** Problems with their remedies. Each links to its cause. */
 export function problemList() {
-  const element = h('ul', { class: 'problems' });
+  const list = h('ul', { class: 'problems' });
+  const more = button('', 'plain', () => element.classList.add('unfolded'));
+  const element = h('div', { class: 'problem-list', hidden: true }, list, more);
   return {
     element,
 
@@ -55,25 +64,37 @@ export function problemList() {
       // A message can change with every poll, and a target can have several problems of one check.
       const keyOf = (/** @type {Problem} */ problem) =>
         `${problems.filter(each => titleOf(each) === titleOf(problem)).indexOf(problem)} ${titleOf(problem)}`;
-      keyed(element, problems, keyOf, problemRow,
-        (/** @type {ReturnType<problemRow>} */ row, /** @type {Problem} */ problem) => row.show(problem));
+      keyed(list, problems, keyOf, problemRow, (/** @type {ReturnType<problemRow>} */ row, /** @type {Problem} */ problem) =>
+        row.show(problem, problems.indexOf(problem) >= phoneProblemsMax));
+      setText(more, `Show all ${problems.length} problems`);
+      setHidden(more, problems.length <= phoneProblemsMax);
+      setHidden(element, problems.length === 0);
     },
   };
 }
 
 /** @param {Problem} problem */
 function problemRow(problem) {
-  const [severity, message, remedy] = ['severity', 'message', 'remedy'].map(name => h('p', { class: `problem-${name}` }));
-  const element = h('li', {}, severity, h('a', { href: causeOf(problem), text: titleOf(problem) }), message, remedy);
+  const [severity, message] = ['severity', 'message'].map(name => h('p', { class: `problem-${name}` }));
+  const remedy = h('p');
+  const details = h('details', { class: 'problem-remedy', open: !phone.matches }, h('summary', { text: 'Details and remedy' }), remedy);
+  const element = h('li', {}, severity, h('a', { href: causeOf(problem), text: titleOf(problem) }), message, details);
+  let shownAction = '';
   return {
     element,
 
-    /** @param {Problem} now */
-    show(now) {
-      setClass(element, `problem ${toneOf([now])}`);
+    /**
+     * @param {Problem} now
+     * @param {boolean} isFolded
+     */
+    show(now, isFolded) {
+      setClass(element, `problem ${toneOf([now])} ${isFolded ? 'further' : ''}`);
       setText(severity, now.result === 'fail' ? 'Error' : 'Warning');
       setText(message, now.message);
-      setText(remedy, now.action);
+      if ((now.action ?? '') !== shownAction) {
+        shownAction = now.action ?? '';
+        remedy.replaceChildren(...shownAction.split('`').map((text, i) => i % 2 === 1 ? h('code', { text }) : text));
+      }
     },
   };
 }

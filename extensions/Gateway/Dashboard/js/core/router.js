@@ -32,6 +32,11 @@ export class Router {
     visit(this.sections.find(section => section.id === id).link.hash);
   }
 
+  /** The topic of the queue or topic that is open, if any. */
+  get topic() {
+    return this.#shown?.made.topic?.();
+  }
+
   /** Draws what is shown. */
   update() {
     for (const { id, link } of this.sections) {

@@ -3,15 +3,17 @@
 import { addressOf, visit } from '../core/address.js';
 import { get, path, post, query } from '../core/api.js';
 import { commandButton } from '../core/commands.js';
-import { h, setHidden, setText } from '../core/dom.js';
+import { h, keyed, setHidden, setText } from '../core/dom.js';
 import { confirm, perform } from '../core/dialog.js';
 import { beginning, count, moment, plural } from '../core/format.js';
 import { panel, scrollBox } from '../core/panel.js';
+import { Poll } from '../core/poll.js';
 import { fieldLine, headersOf } from '../messages/fields.js';
 import { showMessage } from '../messages/opened.js';
 import { letterCommands } from './commands.js';
 
 const pageSize = 200;
+const refreshMs = 5_000;
 const payloadCharsMax = 200;
 
 /** What the columns of the table say. */
@@ -42,40 +44,28 @@ export function deadLetters() {
   let place = '';
   let next = null;
   let boxes = new Map();
-  let asking = null;
+  const poll = new Poll(
+    signal => get(path`/cluster/dead-letters/${topic}` + query({ group, before: place, limit: pageSize }), signal),
+    draw, error => frame.say('error', error.message), refreshMs);
 
   /** Goes to another page of them. */
   function turn(before) {
     visit(addressOf('dead', [topic], { group, before }));
   }
 
-  async function load() {
-    asking?.abort();
-    asking = new AbortController();
-    const { signal } = asking;
-    try {
-      const answer = await get(path`/cluster/dead-letters/${topic}` + query({ group, before: place, limit: pageSize }), signal);
-      signal.throwIfAborted();
-      next = answer.before;
-      draw(answer.letters);
-    } catch (error) {
-      if (!signal.aborted) {
-        frame.say('error', error.message);
-      }
-    }
-  }
-
-  function draw(letters) {
+  function draw({ letters, before }) {
+    next = before;
     if (letters.length === 0 && place === '' && next === null) {
       frame.say('empty', group === '' ? `${topic} has no dead letters.` : `${topic} has no dead letters from group ${group}.`);
       return;
     }
 
     frame.ready();
-    boxes = new Map(letters.map(letter => [h('input', {
-      type: 'checkbox', 'aria-label': `Select ${placeText(letter.message)}`, on: { change: showChosen },
-    }), letter.message]));
-    rows.replaceChildren(...letters.map((letter, i) => letterRow(letter, [...boxes.keys()][i])));
+    boxes = new Map();
+    keyed(rows, letters, ({ message }) => `${placeText(message)} ${message.timestamp}`, letter => {
+      const box = h('input', { type: 'checkbox', 'aria-label': `Select ${placeText(letter.message)}`, on: { change: showChosen } });
+      return { element: letterRow(letter, box), box };
+    }, ({ box }, letter) => boxes.set(box, letter.message));
     setHidden(older, next === null);
     setHidden(newest, place === '');
     showChosen();
@@ -111,7 +101,10 @@ export function deadLetters() {
     });
     if (isSure) {
       await perform(pressed, () => changeLetters(topic, action, letters), text => text);
-      await load();
+      if (poll.isRunning) {
+        chooseAll(false);
+        poll.start();
+      }
     }
   }
 
@@ -119,19 +112,17 @@ export function deadLetters() {
     elements: [frame.element],
     open(name, query) {
       const wanted = [name, query.get('group') ?? '', query.get('before') ?? ''];
-      if (asking !== null && wanted.join('\n') === [topic, group, place].join('\n')) {
+      if (poll.isRunning && wanted.join('\n') === [topic, group, place].join('\n')) {
         return;
       }
 
       [topic, group, place] = wanted;
       setText(frame.heading, group === '' ? topic : `${topic}, group ${group}`);
       frame.say('loading', 'Loading …');
-      load();
+      chooseAll(false);
+      poll.start();
     },
-    close() {
-      asking?.abort();
-      asking = null;
-    },
+    close: () => poll.stop(),
   };
 }
 

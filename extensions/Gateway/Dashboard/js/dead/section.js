@@ -3,6 +3,6 @@ import { deadLetters } from './letters.js';
 import { deadSummary } from './summary.js';
 
 /** Messages that consumer groups gave up. */
-export function deadSection() {
-  return listAndDetail({ list: deadSummary(), detail: deadLetters(), feeds: [] });
+export function deadSection(app) {
+  return listAndDetail({ list: deadSummary(app), detail: deadLetters(), feeds: ['groups'] });
 }

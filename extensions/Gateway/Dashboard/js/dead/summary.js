@@ -2,13 +2,14 @@
 
 import { addressOf } from '../core/address.js';
 import { get } from '../core/api.js';
-import { h } from '../core/dom.js';
+import { h, keyed, setHidden, setText } from '../core/dom.js';
 import { filteredTable } from '../core/filtered.js';
 import { count, moment, plural } from '../core/format.js';
+import { ownedSwitch } from '../core/owned.js';
 import { panel } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
 
-export function deadSummary() {
+export function deadSummary(app) {
   const list = filteredTable({
     label: 'Dead letters by topic and group',
     placeholder: 'Filter',
@@ -27,22 +28,32 @@ export function deadSummary() {
     ],
   });
   const rest = h('ul', { class: 'hint' });
+  const owned = ownedSwitch('Show the letters of jobs');
   const frame = panel({
-    title: 'Dead letters', hint: 'Messages that failed every attempt of a queue or consumer group',
-    tools: [list.field],
+    title: 'Dead letters', hint: 'Messages that failed every attempt of a consumer group',
+    tools: [owned.element, list.field],
   }, list.table.element, rest);
+  frame.element.append(deadJobLinks(app));
   const poll = new Poll(signal => get('/cluster/dead-letters', signal), show, error => frame.say('error', error.message));
 
   let rows = [];
+  let summary = null;
 
   function draw() {
     list.table.update(rows.filter(({ topic, from, group, reason }) => `${topic}\n${from}\n${group}\n${reason}`.toLowerCase().includes(list.text)));
   }
 
-  function show({ topics, unchecked }) {
+  function show(received) {
+    summary = received;
+    const { unchecked } = summary;
+    const isShown = group => owned.isOn || !group.isQueue;
+
+    // Only the last letters are counted, so a topic that a queue shares may have earlier letters of groups.
+    const topics = summary.topics.filter(({ groups, count: stored, counted }) =>
+      groups.length === 0 || groups.some(group => isShown(group) || (stored > counted && group.from !== group.group)));
     const checking = `Checking ${plural(unchecked, 'more topic')} for dead letters …`;
-    rows = topics.flatMap(topic => topic.groups.map(group => ({ topic: topic.topic, ...group })));
-    if (rows.length === 0) {
+    rows = topics.flatMap(topic => topic.groups.filter(isShown).map(group => ({ topic: topic.topic, ...group })));
+    if (rows.length === 0 && topics.every(topic => topic.groups.length === 0)) {
       frame.say('empty', unchecked > 0 ? checking
         : topics.length > 0 ? `This token can read no dead letters in ${topics.map(each => each.topic).join(', ')}.`
           : 'There are no dead letters. A consumer dead-letters messages if it has an attempt limit: wiber run TOPIC --group NAME --attempts 5.');
@@ -61,13 +72,32 @@ export function deadSummary() {
   return {
     elements: [frame.element],
     open(query) {
+      owned.open(query);
       list.open(query);
+      if (summary && poll.isRunning) {
+        show(summary);
+      }
+
       if (!poll.isRunning) {
         poll.start();
       }
     },
     close: () => poll.stop(),
   };
+}
+
+/** A queue counts its dead jobs itself, so this page only links to them. */
+function deadJobLinks(app) {
+  const links = h('span', { class: 'panel-tools' });
+  const element = h('p', { class: 'panel-tools', hidden: true }, 'Dead jobs are listed with their queues:', links);
+  app.live.on('groups', ({ groups }) => {
+    const queues = groups.filter(group => group.counts?.dead > 0);
+    setHidden(element, queues.length === 0);
+    keyed(links, queues, queue => queue.group,
+      queue => ({ element: h('a', { href: addressOf('queues', [queue.group], { state: 'dead' }) }) }),
+      (link, queue) => setText(link.element, `${queue.group} (${count(queue.counts.dead)})`));
+  });
+  return element;
 }
 
 function reasonText({ reason, reasonCount }) {

@@ -5,31 +5,23 @@ import { curl, withOptions } from '../core/commands.js';
 import { powerShell, sh } from '../core/shell.js';
 
 /**
- * @param {string} group
+ * @param {string} name
+ * @param {'group' | 'queue'} noun
+ * @param {boolean} [isDeclared] `wiber queue show` needs a policy
  * @returns {Record<string, import('../core/commands.js').Commands>}
  */
-export function groupCommands(group) {
+export function groupCommands(name, noun, isDeclared) {
+  const [command, cmdlet] = noun === 'queue' ? ['queue', 'WiberQueue'] : ['groups', 'WiberConsumerGroup'];
+  const commands = (method, route, line, verb) => ({
+    curl: curl(method, path`/v1/groups/${name}` + route),
+    console: `wiber ${line} ${sh(name)}`,
+    powerShell: `${verb}-${cmdlet} ${powerShell(name)}`,
+  });
   return {
-    'Describe the group': {
-      curl: curl('GET', path`/v1/groups/${group}`),
-      console: `wiber groups describe ${sh(group)}`,
-      powerShell: `Get-WiberConsumerGroup ${powerShell(group)}`,
-    },
-    'Pause the group': {
-      curl: curl('POST', path`/v1/groups/${group}/pause`),
-      console: `wiber groups pause ${sh(group)}`,
-      powerShell: `Suspend-WiberConsumerGroup ${powerShell(group)}`,
-    },
-    'Resume the group': {
-      curl: curl('POST', path`/v1/groups/${group}/resume`),
-      console: `wiber groups resume ${sh(group)}`,
-      powerShell: `Resume-WiberConsumerGroup ${powerShell(group)}`,
-    },
-    'Delete the group': {
-      curl: curl('DELETE', path`/v1/groups/${group}`),
-      console: `wiber groups delete ${sh(group)}`,
-      powerShell: `Remove-WiberConsumerGroup ${powerShell(group)}`,
-    },
+    [`Describe the ${noun}`]: commands('GET', '', isDeclared ? 'queue show' : 'groups describe', 'Get'),
+    [`Pause the ${noun}`]: commands('POST', '/pause', `${command} pause`, 'Suspend'),
+    [`Resume the ${noun}`]: commands('POST', '/resume', `${command} resume`, 'Resume'),
+    [`Delete the ${noun}`]: commands('DELETE', '', `${command} delete`, 'Remove'),
   };
 }
 

@@ -1,4 +1,4 @@
-// All consumer groups, those of Wiber's consumers and those of Kafka clients.
+// The list of consumer groups, of Wiber's consumers and of Kafka clients. The list of queues is built from it.
 
 import { addressOf } from '../core/address.js';
 import { h, setText } from '../core/dom.js';
@@ -8,38 +8,34 @@ import { panel, showFeed } from '../core/panel.js';
 import { problemsOf, toneOf } from '../core/problems.js';
 import { feedSearch } from '../core/search.js';
 
-export const kinds = { wiber: 'consumer group', queue: 'queue', kafka: 'Kafka group' };
+export const kinds = { wiber: 'consumer group', kafka: 'Kafka group' };
 
 /** @param {{ group: string }} group */
 export const groupProblems = group => problemsOf(group.group, 'queue', 'group');
 
-/** @param {any} group as the feed or the API describes it */
-export function stateOf(group) {
-  const { paused, jobs, state } = group;
-  return paused ? 'paused'
-    : !jobs ? groupProblems(group).some(problem => problem.check === 'Group') ? 'failing' : state
-    : jobs.failing ? 'failing' : state !== 'empty' ? 'active' : group.lag > 0 ? 'unattended' : 'no workers';
-}
+/** @type {Record<string, string>} */
+const tones = { active: 'good', stable: 'good', failing: 'fair', unattended: 'fair', paused: 'fair' };
 
-export const stateColumn = {
-  title: 'State',
-  value: stateOf,
-  tone: group => toneOf(groupProblems(group)) || (['active', 'stable'].includes(stateOf(group)) ? 'good' : ''),
+export const statusColumn = {
+  title: 'Status',
+  id: 'state',
+  value: group => group.status,
+  tone: group => toneOf(groupProblems(group)) || (tones[group.status] ?? ''),
   className: 'status',
 };
 
-export const topicsColumn = { title: 'Topics', value: group => group.topics.map(each => each.topic).join(', '), className: 'extra reason' };
+const topicsColumn = { title: 'Topics', value: group => group.topics.map(each => each.topic).join(', '), className: 'extra reason' };
 
 const allGroups = {
   title: 'Consumer groups',
   noun: 'group',
-  hint: 'Lag is the number of messages that a group or queue has not finished yet',
+  hint: 'Lag is the number of messages that a group has not finished yet',
   empty: 'No consumer groups yet. A group is created when its first member joins: wiber receive TOPIC --group NAME.',
-  includes: () => true,
+  includes: group => !group.jobs,
   columns: [
-    { title: 'Group', value: group => group.group, href: group => addressOf(group.jobs ? 'queues' : 'groups', [group.group]), className: 'name' },
+    { title: 'Group', value: group => group.group, href: group => addressOf('groups', [group.group]), className: 'name' },
     { title: 'Lag', value: group => group.lag, text: group => count(group.lag), className: 'number' },
-    stateColumn,
+    statusColumn,
     { title: 'Members', value: group => group.memberCount, className: 'number extra' },
     { title: 'Kind', id: 'clients', value: group => kinds[group.kind] ?? group.kind, className: 'extra' },
     topicsColumn,
@@ -55,8 +51,8 @@ export function groupList(app, { title, noun, hint, empty, className, includes, 
   const found = h('p', { class: 'hint', role: 'status' });
   const list = filteredTable({
     label: title,
-    placeholder: `Filter by ${noun} or topic`,
-    hint: `Filter the ${noun}s by their name or topic`,
+    placeholder: 'Filter',
+    hint: `Filter the ${noun}s by their name, status or topic`,
     draw,
     keyOf: group => group.group,
     columns,
@@ -72,7 +68,8 @@ export function groupList(app, { title, noun, hint, empty, className, includes, 
 
   function draw() {
     const { text } = list;
-    const matching = groups.filter(({ group, topics }) => [group, ...topics.map(each => each.topic)].some(name => name.toLowerCase().includes(text)));
+    const matching = groups.filter(({ group, status, topics }) =>
+      [group, status, ...topics.map(each => each.topic)].some(name => name.toLowerCase().includes(text)));
     setText(found, (note !== '' ? `${plural(matching.length, noun)}; ${note}`
       : text === '' || isPartial ? plural(matching.length, noun) : `${count(matching.length)} of ${plural(groups.length, noun)}`));
     list.table.update(matching);

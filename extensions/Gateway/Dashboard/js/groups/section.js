@@ -6,7 +6,7 @@ import { groupList } from './list.js';
 
 /** Consumer groups: who reads what, how far behind, and from where on. */
 export function groupsSection(app) {
-  const section = listAndDetail({ list: groupList(app), detail: groupDetail(app, 'groups'), feeds: ['groups'] });
+  const section = listAndDetail({ list: groupList(app), detail: groupDetail(app), feeds: ['groups'] });
   return {
     ...section,
     open(address) {

@@ -76,9 +76,9 @@ export function browserPanel(app, { tools, sendAgain }) {
     showOpen();
   }
 
-  /** Without a topic in the address: what was shown last, or the topic with the most messages. */
+  /** Without a topic in the address: what was shown last, or the topic with the most messages that no queue owns. */
   function openUsual() {
-    const [topic] = app.topics.toSorted((a, b) => b.messageCount - a.messageCount);
+    const [topic] = app.topics.filter(each => !each.queue).toSorted((a, b) => b.messageCount - a.messageCount);
     if (view === null && form.view().topic !== '') {
       say('empty', 'Press Find to see the messages of this topic.');
     } else if (view !== null || topic) {
@@ -201,7 +201,7 @@ export function browserPanel(app, { tools, sendAgain }) {
 
   function sayWhyNoTopic() {
     if (app.topicsState === 'known') {
-      say('empty', 'There are no topics yet. Publish a message to create one.');
+      say('empty', `There are no topics yet${app.ownedTopicCount > 0 ? ', except those of queues' : ''}. Publish a message to create one.`);
     } else if (app.topicsState === 'failed') {
       say('error', app.topicsFailure);
     } else {

@@ -3,9 +3,10 @@
 import { visit } from '../core/address.js';
 import { get, path, query, remove } from '../core/api.js';
 import { commandButton, copyText } from '../core/commands.js';
-import { h } from '../core/dom.js';
+import { h, setHidden, setText } from '../core/dom.js';
 import { confirm, openDialog, perform, toast } from '../core/dialog.js';
 import { count, moment, ms } from '../core/format.js';
+import { Poll } from '../core/poll.js';
 import { deleteCommands, readCommands } from './commands.js';
 import { headersOf, headerText, keyText } from './fields.js';
 import { payloadView } from './payload.js';
@@ -15,6 +16,7 @@ import { parseMessages } from './written.js';
 
 /** Characters of a payload that are loaded without being asked for. */
 const charsMax = 200_000;
+const presencePauseMs = 5_000;
 
 /**
  * Opens a message at once with what is known of it, and asks for the rest.
@@ -31,6 +33,13 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
   const { topic, partition, offset } = message;
   const place = `${topic}/${partition} @ ${offset}`;
   const content = h('div', { class: 'message' });
+  const staleness = h('p', { class: 'bad', role: 'status', hidden: true });
+
+  // A message never changes, but it can be deleted or expire while it is open.
+  const presence = new Poll(signal => read(1, signal), () => setHidden(staleness, true), error => {
+    setText(staleness, `Not current: ${error.message}`);
+    setHidden(staleness, known.payload === undefined);
+  }, presencePauseMs);
   const button = (text, click, props = { class: 'plain' }) => h('button', { type: 'button', text, on: { click }, ...props });
   const removal = button('Delete', () => deleteMessage(), { class: 'danger' });
   const steps = beside
@@ -44,7 +53,7 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
   refresh();
   let known = message;
   show();
-  const dialog = openDialog(place, [content], [
+  const dialog = openDialog(place, [staleness, content], [
     ...steps.map(step => step.element),
     removal,
     commandButton(() => ({
@@ -66,6 +75,8 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
   dialog.classList.add('message-dialog');
   dialog.addEventListener('cancel', closed);
   dialog.addEventListener('close', closed);
+  dialog.addEventListener('close', () => presence.stop());
+  presence.startLater();
   dialog.addEventListener('keydown', event => steps.find(step => step.key === event.key)?.element.click());
   if (known.payload === undefined || known.areFieldsCut || (known.isCut && known.payloadChars <= charsMax)) {
     ask(charsMax).then(show, error => content.replaceChildren(h('p', { class: 'state error', text: error.message })));
@@ -79,18 +90,22 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
 
   /** Asks for the message; for all of it without a limit. */
   async function ask(payloadCharsMax) {
+    known = await read(payloadCharsMax);
+  }
+
+  async function read(payloadCharsMax, signal) {
     const url = path`/v1/topics/${topic}/messages` + query({ partition, offset, limit: 1 });
 
     // The link of a retried job leads to its sent-back copy, which lists omit.
     const accept = { Accept: 'application/json;sent-back=true' };
     const answer = payloadCharsMax
-      ? await get(url, undefined, undefined, { ...accept, ...headsOf(payloadCharsMax) })
-      : await get(url, undefined, parseMessages, accept);
+      ? await get(url, signal, undefined, { ...accept, ...headsOf(payloadCharsMax) })
+      : await get(url, signal, parseMessages, accept);
     if (answer.messages[0]?.offset !== offset) {
       throw new Error(`${place} was not found: it was deleted, has expired, or was never stored.`);
     }
 
-    [known] = answer.messages;
+    return answer.messages[0];
   }
 
   async function withWhole(work) {

@@ -39,7 +39,7 @@ export function messagesSection(app) {
     },
     hide: browser.hide,
     update() {
-      const names = app.topics.map(topic => topic.topic);
+      const names = app.topics.filter(topic => !topic.queue).map(topic => topic.topic);
       if (names.join() !== shown) {
         shown = names.join();
         topics.replaceChildren(...names.map(value => h('option', { value })));

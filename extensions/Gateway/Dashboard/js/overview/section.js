@@ -14,7 +14,7 @@ import { health, problemList, sectionOf, toneOf } from '../core/problems.js';
 import { tiles } from '../core/tiles.js';
 import { spanChoice } from '../core/timeaxis.js';
 import { outcomesChart, readJobHistory } from '../queues/history.js';
-import { countOf, countTone, mainStates, titleOf } from '../queues/states.js';
+import { countTone, mainStates, titleOf } from '../queues/states.js';
 
 // Counting the schedules downloads all of them, with their messages.
 const schedulesPauseMs = 60_000;
@@ -62,7 +62,7 @@ function totalsPanel(app) {
   const totals = tiles('Totals of the cluster');
   const frames = [panel({ title: 'Jobs' }, jobs.element), panel({ title: 'Totals' }, totals.element)];
 
-  /** @type {{ groups: { jobs: Record<string, number> | null }[], count: number } | null} */
+  /** @type {{ groups: { counts: Record<string, number> | null }[], count: number } | null} */
   let feed = null;
   let schedules = '–';
   app.live.on('groups', (/** @type {any} */ frame) => { feed = frame; });
@@ -88,18 +88,18 @@ function totalsPanel(app) {
       schedulesPauseMs),
     update() {
       const groups = feed?.groups ?? [];
-      const queues = groups.flatMap(group => group.jobs ? [group.jobs] : []);
+      const queues = groups.flatMap(group => group.counts ? [group.counts] : []);
       frames.forEach(frame => frame.ready());
       jobs.show(mainStates.map(state => {
-        const sum = queues.reduce((all, queue) => all + countOf(queue, state), 0);
+        const sum = queues.reduce((all, queue) => all + queue[state], 0);
         return { label: titleOf(state), value: sumText(sum), tone: countTone(state, sum), href: addressOf('queues', [], { sort: `-${state}` }) };
       }));
       totals.show([
         total('Nodes', 'cluster', healthyText(app.state.margin).replace(' of ', '/')),
         total('Queues', 'queues', sumText(queues.length)),
         total('Schedules', 'schedules', schedules),
-        total('Topics', 'topics', app.topicsState === 'known' ? shortCount(app.topicCount) : '–'),
-        total('Groups', 'groups', sumText(groups.length)),
+        total('Topics', 'topics', app.topicsState === 'known' ? shortCount(app.topicCount - app.ownedTopicCount) : '–'),
+        total('Groups', 'groups', sumText(groups.length - queues.length)),
       ]);
     },
   };

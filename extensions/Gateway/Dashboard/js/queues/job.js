@@ -4,24 +4,29 @@ import { addressOf } from '../core/address.js';
 import { post } from '../core/api.js';
 import { button } from '../core/controls.js';
 import { openDialog } from '../core/dialog.js';
-import { h, setAvailable, setClass, setText } from '../core/dom.js';
+import { h, keyed, setAvailable, setClass, setHidden, setText } from '../core/dom.js';
 import { duration, moment, ms, relative } from '../core/format.js';
+import { Poll } from '../core/poll.js';
 import { describeRun, runAddress, tones } from './states.js';
 
 /**
  * @typedef {{ number: number, startedAt: string, durationMs: number, host: string, processId: number }} Attempt
  * @typedef {{ queue: string, topic: string, topicNumber: number, partition: number, offset: number, state: string, attempts?: number,
- *   id?: string, key?: string, preview?: string, longPreview?: string,
+ *   name: string, shortName: string, id?: string, key?: string, preview?: string, longPreview?: string,
  *   workerName?: string, since?: string, nextRetry?: string, lastError?: string,
  *   time?: string, failedAt?: string, errorSummary?: string, progress?: string, lastAttempt?: Attempt, changedBy?: string, changedAt?: string,
  *   parent?: string, waitsFor?: string, run?: import('./states.js').RunSummary, canRetry: boolean, canCancel: boolean }} Job
+ * @typedef {{ job: Job }} JobView The node's job, beside the values that the gateway adds.
  * @typedef {(pressed: HTMLElement, action: 'retry' | 'cancel', jobs: Job[]) => unknown} Act
  */
 
-export const jobTitles = ['Job', 'State', 'Time', 'Payload', 'Last error or progress', 'Attempts', 'Next retry', 'Key', 'Worker'];
+export const jobTitles = ['Job', 'State', 'Time', 'Payload', 'Last error or progress', 'Attempts', 'Next retry', 'Key', 'Worker', 'Queue'];
 
-/** @param {Job} job */
-export const nameOf = job => `${job.topic}/${job.partition} @ ${job.offset}`;
+/**
+ * @param {JobView} view
+ * @returns {Job}
+ */
+export const jobOf = ({ job, ...additions }) => ({ ...job, ...additions });
 
 /**
  * @param {Job} job
@@ -29,17 +34,18 @@ export const nameOf = job => `${job.topic}/${job.partition} @ ${job.offset}`;
  * @param {Act} act
  */
 export function jobRow(job, choose, act) {
-  const box = h('input', { type: 'checkbox', 'aria-label': `Select ${nameOf(job)}`, on: { change: () => choose([job], box.checked) } });
+  const box = h('input', { type: 'checkbox', 'aria-label': `Select ${job.name}`, on: { change: () => choose([job], box.checked) } });
   const state = h('span');
   const open = () => showDetails(job, act);
+  const name = button('', 'row-open', open);
   const cells = [
     h('td'),
-    ...['job-payload', 'job-error'].map(name => h('td', { class: name, on: { click: open } })),
+    ...['job-payload', 'job-error'].map(className => h('td', { class: className, on: { click: open } })),
     ...jobTitles.slice(5).map(title => h('td', { data: { title } })),
   ];
   return {
     element: h('tr', {},
-      h('td', {}, box), h('td', { class: 'place' }, button(nameOf(job), 'row-open', open)), h('td', { class: 'status' }, state), ...cells),
+      h('td', {}, box), h('td', { class: 'place' }, name), h('td', { class: 'status' }, state), ...cells),
 
     /**
      * @param {Job} now
@@ -48,39 +54,25 @@ export function jobRow(job, choose, act) {
     show(now, isSelected) {
       job = now;
       box.checked = isSelected;
+      name.title = job.name;
+      setText(name, job.shortName);
       setText(state, job.state);
       setClass(state, tones[job.state] ?? '');
       [
         job.time && moment(job.time), job.preview,
         job.waitsFor ? `waits for run ${job.waitsFor}` : job.progress ?? job.errorSummary,
-        job.attempts || null, job.nextRetry && relative(job.nextRetry), job.key, job.workerName,
+        job.attempts || null, job.nextRetry && relative(job.nextRetry), job.key, job.workerName, job.queue,
       ].forEach((value, i) => setText(cells[i], value));
     },
   };
 }
 
 /**
+ * The dialog reads its job itself, because a job that changes its state can leave the list.
  * @param {Job} job
  * @param {Act} act
  */
 function showDetails(job, act) {
-  const { topic, partition, offset, lastAttempt: last } = job;
-  const facts = Object.entries({
-    State: job.state,
-    Since: job.since && moment(job.since),
-    'Waits for run': job.waitsFor,
-    Run: job.run && describeRun(job.run),
-    Progress: job.progress,
-    'Last failure': job.state !== 'dead' && job.failedAt && moment(job.failedAt),
-    Attempts: job.attempts,
-    'Next retry': job.nextRetry && moment(job.nextRetry),
-    Key: job.key,
-    Id: job.id,
-    Worker: job.workerName,
-    'Changed by hand': job.changedAt && `${moment(job.changedAt)} by ${job.changedBy}`,
-    Recorded: last && `attempt ${last.number} on ${last.host}, PID ${last.processId}`,
-    Started: last && `${moment(last.startedAt)}, ran for ${last.durationMs < 60_000 ? ms(last.durationMs) : duration(last.durationMs)}`,
-  });
   const close = () => dialog.close();
 
   /** @param {'retry' | 'cancel'} action */
@@ -90,45 +82,140 @@ function showDetails(job, act) {
   };
   const retry = button('Retry now', 'plain', run('retry'));
   const cancel = button('Cancel job', 'danger', run('cancel'));
-  setAvailable(retry, job.canRetry);
-  setAvailable(cancel, job.canCancel);
-  const href = addressOf('messages', [topic], { offset, partition, open: `${partition}@${offset}` });
-  const runId = job.run?.id ?? job.waitsFor ?? job.parent;
-  const links = Object.entries({ 'Open run': runId && runAddress(runId), 'Open message': href })
-    .filter(([, address]) => address)
-    .map(([text, address]) => h('a', { class: 'button', text, href: address, on: { click: close } }));
+  const [runLink, messageLink] = ['Open run', 'Open message'].map(text => h('a', { class: 'button', text, on: { click: close } }));
+  const staleness = h('p', { class: 'bad', role: 'status' });
+  const facts = h('dl', { class: 'detail' });
+  const [payload, error] = [textBlock(), textBlock()];
+  const output = outputBlock();
+
+  /** @param {Job} now */
+  function show(now) {
+    job = now;
+    const { topic, partition, offset } = job;
+    const runId = job.run?.id ?? job.waitsFor ?? job.parent;
+    setHidden(staleness, true);
+    keyed(facts, factsOf(job), (/** @type {Fact} */ { key }) => key, (/** @type {Fact} */ { tag }) => ({ element: h(tag) }),
+      (/** @type {{ element: Element }} */ { element }, /** @type {Fact} */ { text }) => setText(element, text));
+    payload.show(job.lastError ? 'Payload' : 'Payload (first 200 bytes)', job.longPreview ?? job.preview ?? 'The message was removed.');
+    error.show('Last error', job.lastError);
+    output.show(job);
+    setAvailable(retry, job.canRetry);
+    setAvailable(cancel, job.canCancel);
+    setHidden(runLink, !runId);
+    runLink.href = runAddress(runId ?? '');
+    messageLink.href = addressOf('messages', [topic], { offset, partition, open: `${partition}@${offset}` });
+  }
+
+  const poll = new Poll(signal => post('/live/job', referenceOf(job), signal), view => show(jobOf(view)), failure => {
+    setText(staleness, `Not current: ${failure.message}`);
+    setHidden(staleness, false);
+  });
+  show(job);
 
   /** @type {HTMLDialogElement} */
-  const dialog = openDialog(`Job ${nameOf(job)}`, [
-    h('dl', { class: 'detail' }, facts.filter(([, value]) => value).flatMap(([name, text]) => [h('dt', { text: name }), h('dd', { text })])),
-    textBlock(job.lastError ? 'Payload' : 'Payload (first 200 bytes)', job.longPreview ?? job.preview ?? 'The message was removed.'),
-    job.lastError ? textBlock('Last error', job.lastError) : null,
-    last || job.state === 'done' ? outputBlock(job) : null,
-  ], [...links, retry, cancel, button('Close', 'plain', close)]);
+  const dialog = openDialog(`Job ${job.name}`, [staleness, facts, payload.element, error.element, output.element],
+    [runLink, messageLink, retry, cancel, button('Close', 'plain', close)]);
   dialog.classList.add('wide-dialog');
-}
-
-/** @param {Job} job */
-function outputBlock({ queue, topic, topicNumber, partition, offset, state, lastAttempt }) {
-  const status = h('p', { class: 'hint', role: 'status', text: 'Loading the output …' });
-  post('/live/job-output', { queue, topic, topicNumber, partition, offset, state, lastAttempt }).then(({ text, truncated }) => {
-    if (text === null) {
-      setText(status, 'No output is stored. Workers keep it with wiber run --keep-output or Register-WiberHandler -KeepOutput.');
-    } else {
-      status.replaceWith(textBlock(truncated ? 'Output (truncated)' : 'Output', text));
-    }
-  }, error => {
-    setClass(status, 'bad');
-    setText(status, `Cannot read the output: ${error.message}`);
-  });
-  return status;
+  dialog.addEventListener('close', () => poll.stop());
+  poll.startLater();
 }
 
 /**
- * @param {string} title
- * @param {string} text
+ * The fields by which the gateway finds a job and its output.
+ * @param {Job} job
  */
-function textBlock(title, text) {
-  return h('div', { class: 'job-text' }, h('h3', { text: title }),
-    h('pre', { class: 'payload-whole', role: 'region', 'aria-label': title, tabindex: '0', text }));
+const referenceOf = ({ queue, topic, topicNumber, partition, offset, state, id, nextRetry, lastAttempt }) =>
+  ({ queue, topic, topicNumber, partition, offset, state, id, nextRetry, lastAttempt });
+
+/**
+ * @typedef {{ key: string, tag: string, text: unknown }} Fact a term or its value
+ * @param {Job} job
+ * @returns {Fact[]}
+ */
+function factsOf(job) {
+  const last = job.lastAttempt;
+  return Object.entries({
+    State: job.state,
+    Queue: job.queue,
+    Since: job.since && moment(job.since),
+    'Waits for run': job.waitsFor,
+    Run: job.run && describeRun(job.run),
+    Progress: job.progress,
+    'Last failure': job.state !== 'dead' && job.failedAt && moment(job.failedAt),
+    Attempts: job.attempts,
+    'Next retry': job.nextRetry && moment(job.nextRetry),
+    Key: job.key,
+    Id: job.id !== job.name && job.id,
+    Worker: job.workerName,
+    'Changed by hand': job.changedAt && `${moment(job.changedAt)} by ${job.changedBy}`,
+    Recorded: last && `attempt ${last.number} on ${last.host}, PID ${last.processId}`,
+    Started: last && `${moment(last.startedAt)}, ran for ${last.durationMs < 60_000 ? ms(last.durationMs) : duration(last.durationMs)}`,
+  }).filter(([, value]) => value).flatMap(([name, text]) => [{ key: name, tag: 'dt', text: name }, { key: `${name}:`, tag: 'dd', text }]);
+}
+
+/** The output of a job's last attempt, which is read again when another attempt has ended. */
+function outputBlock() {
+  const status = h('p', { role: 'status' });
+  const block = textBlock();
+  const element = h('div', {}, status, block.element);
+  let shown = '';
+
+  /**
+   * @param {string} className
+   * @param {string} text
+   */
+  function say(className, text) {
+    setClass(status, className);
+    setText(status, text);
+    block.show('Output', null);
+  }
+
+  return {
+    element,
+
+    /** @param {Job} job */
+    async show(job) {
+      const wanted = job.lastAttempt?.startedAt ?? (job.state === 'done' ? 'done' : '');
+      setHidden(element, wanted === '');
+      if (wanted === shown || wanted === '') {
+        return;
+      }
+
+      shown = wanted;
+      say('hint', 'Loading the output …');
+      const { text, truncated, failure } = await post('/live/job-output', referenceOf(job)).catch(error => ({ failure: error.message }));
+      if (shown !== wanted) {
+        return;
+      }
+
+      if (failure) {
+        // The next refresh of the job tries again.
+        shown = '';
+        say('bad', `Cannot read the output: ${failure}`);
+      } else {
+        say('hint', text === null ? 'No output is stored. Workers keep it with wiber run --keep-output or Register-WiberHandler -KeepOutput.' : '');
+        block.show(truncated ? 'Output (truncated)' : 'Output', text);
+      }
+    },
+  };
+}
+
+function textBlock() {
+  const heading = h('h3');
+  const content = h('pre', { class: 'payload-whole', role: 'region', tabindex: '0' });
+  const element = h('div', { class: 'job-text' }, heading, content);
+  return {
+    element,
+
+    /**
+     * @param {string} title
+     * @param {string | null | undefined} text
+     */
+    show(title, text) {
+      content.ariaLabel = title;
+      setText(heading, title);
+      setText(content, text);
+      setHidden(element, typeof text !== 'string');
+    },
+  };
 }

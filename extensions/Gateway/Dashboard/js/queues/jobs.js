@@ -11,8 +11,7 @@ import { field, panel, scrollBox, select, tableHead } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
 import { jobCommands } from '../groups/commands.js';
 import { apiTime, localTime } from '../messages/view.js';
-import { jobRow, jobTitles, nameOf } from './job.js';
-import { countOf } from './states.js';
+import { jobOf, jobRow, jobTitles } from './job.js';
 
 /**
  * @typedef {import('./job.js').Job} Job
@@ -62,15 +61,15 @@ export function jobsPanel(changed, showRun) {
   const head = tableHead(['', ...jobTitles]);
   head.rows[0].cells[0].replaceChildren(all, h('span', { class: 'visually-hidden', text: 'Selected' }));
   const rows = h('tbody');
-  const table = scrollBox('Table: jobs', h('table', { class: 'job-list' }, head, rows));
+  const table = scrollBox('Table: jobs', h('table', { class: showRun ? 'job-list of-run' : 'job-list' }, head, rows));
   const status = h('p', { class: 'hint', role: 'status' });
   const tools = [retry, cancel, commandButton(() => jobCommands(queue, view))];
   const searches =
-    [field('Key', key), field('Id', id), field('Schedule or run', run), field('Since', since), field('Until', until)];
+    [field('Id', id), field('Key', key), field('Schedule or run', run), field('Since', since), field('Until', until)];
   const frame = panel({ title: 'Jobs', className: 'job-panel', tools, fold: 'Options' },
     h('div', { class: 'filter foldable' }, field('State', state), ...showRun ? [] : searches),
     table, h('div', { class: 'pages' }, first, next, status));
-  const poll = new Poll(signal => read(queue, view, signal), show, error => say('bad', error.message));
+  const poll = new Poll(signal => read(queue, view, signal), show, error => say('bad', `Not current: ${error.message}`));
   frame.ready();
   setHidden(frame.element, true);
 
@@ -127,7 +126,7 @@ export function jobsPanel(changed, showRun) {
   async function act(pressed, action, jobs) {
     const [target, shown] = [queue, view];
     const isPartial = jobs.length > 1 && Boolean(page.next || view.after);
-    const what = jobs.length === 1 ? `job ${nameOf(jobs[0])}` : plural(jobs.length, 'job');
+    const what = jobs.length === 1 ? `job ${jobs[0].name}` : plural(jobs.length, 'job');
     const question = { title: `Cancel ${what}?`, text: 'A running job is stopped. A cancelled job cannot be retried.', action: 'Cancel jobs', dismiss: 'Keep' };
     if (action === 'retry' || await confirm(question)) {
       await perform(pressed, () => send(action, jobs).then(() => isPartial ? describeRest(target, shown) : ''),
@@ -197,9 +196,9 @@ async function read(queue, view, signal) {
   const route = queue ? path`/live/groups/${queue}/jobs` : '/live/jobs';
   let requestsLeft = 10;
   do {
-    /** @type {Omit<JobPage, 'jobs'> & { jobs: { job: Job }[] }} */
+    /** @type {Omit<JobPage, 'jobs'> & { jobs: import('./job.js').JobView[] }} */
     const { jobs, ...rest } = await get(route + query({ ...view, after: page.next }), signal);
-    page = { jobs: jobs.map(({ job, ...additions }) => ({ ...job, ...additions })), ...rest };
+    page = { jobs: jobs.map(jobOf), ...rest };
   } while (page.jobs.length === 0 && page.next && --requestsLeft > 0);
   return page;
 }
@@ -211,8 +210,8 @@ async function read(queue, view, signal) {
  */
 async function describeRest(queue, view) {
   const isCounted = view.state !== '' && view.state !== 'cancelling' && query({ ...view, state: '', after: '' }) === '';
-  const jobs = isCounted ? await get(path`/v1/groups/${queue}`).then(group => group.jobs, () => null) : null;
-  return jobs ? `; ${count(countOf(jobs, view.state))} still ${view.state}` : '; other pages have more jobs';
+  const counts = isCounted ? await get(path`/live/groups/${queue}`).then(({ head }) => head.counts, () => null) : null;
+  return counts ? `; ${count(counts[view.state])} still ${view.state}` : '; other pages have more jobs';
 }
 
 /**
@@ -244,6 +243,7 @@ async function sendToQueue(queue, action, jobs) {
   const missed = result.jobs.filter((job, i) =>
     actions[action].to.includes(job.state) ? action === 'retry' && job.topic === 'wiber.delayed' : !wasRetried(job, jobs[i]));
   if (missed.length > 0) {
-    throw new Error(`${actions[action].done} ${count(jobs.length - missed.length)} of ${plural(jobs.length, 'job')}; ${nameOf(missed[0])} is ${missed[0].state}`);
+    const { name } = jobs[result.jobs.indexOf(missed[0])];
+    throw new Error(`${actions[action].done} ${count(jobs.length - missed.length)} of ${plural(jobs.length, 'job')}; ${name} is ${missed[0].state}`);
   }
 }

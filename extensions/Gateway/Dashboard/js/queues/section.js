@@ -2,8 +2,8 @@
 
 import { addressOf } from '../core/address.js';
 import { listAndDetail } from '../core/place.js';
-import { groupDetail } from '../groups/detail.js';
-import { groupList, stateColumn, topicsColumn } from '../groups/list.js';
+import { groupList, statusColumn } from '../groups/list.js';
+import { queueDetail } from './detail.js';
 import { jobColumns } from './states.js';
 
 /** @param {any} app */
@@ -12,16 +12,15 @@ export function queuesSection(app) {
     title: 'Queues',
     noun: 'queue',
     hint: 'Select a count to open its jobs',
-    empty: 'No queues yet. A queue is created when its first worker starts: wiber run TOPIC --queue NAME -- PROGRAM.',
+    empty: 'No queues yet. Create one: wiber queue create NAME.',
     className: 'cards',
     includes: group => Boolean(group.jobs),
     columns: [
       { title: 'Queue', value: queue => queue.group, href: queue => addressOf('queues', [queue.group]), className: 'name' },
-      stateColumn,
+      statusColumn,
       ...jobColumns,
-      { title: 'Workers', value: queue => queue.memberCount, className: 'number extra' },
-      topicsColumn,
+      { title: 'Workers', value: queue => queue.memberCount, className: 'number' },
     ],
   });
-  return listAndDetail({ list, detail: groupDetail(app, 'queues'), feeds: ['groups'] });
+  return listAndDetail({ list, detail: queueDetail(app), feeds: ['groups', 'topics'] });
 }

@@ -17,13 +17,6 @@ export const tones = { retrying: 'fair', cancelling: 'fair', dead: 'bad', expire
 export const titleOf = state => state[0].toUpperCase() + state.slice(1);
 
 /**
- * The API counts postponed jobs as waiting too.
- * @param {Record<string, number>} jobs
- * @param {string} state
- */
-export const countOf = (jobs, state) => (jobs[state] ?? 0) - (state === 'waiting' ? jobs.postponed ?? 0 : 0);
-
-/**
  * @param {string} state
  * @param {number} jobs how many have this state
  */
@@ -47,23 +40,23 @@ export const describeRun = run => `${run.state} after ${runDuration(run)}: ${run
 /** @type {import('../core/table.js').Column<any>[]} Counts that open their jobs. */
 export const jobColumns = mainStates.map(state => ({
   title: titleOf(state),
-  value: queue => countOf(queue.jobs, state),
-  text: queue => count(countOf(queue.jobs, state)),
-  tone: queue => countTone(state, countOf(queue.jobs, state)),
+  value: queue => queue.counts[state],
+  text: queue => count(queue.counts[state]),
+  tone: queue => countTone(state, queue.counts[state]),
   href: queue => addressOf('queues', [queue.group], { state }),
   className: 'number jobs',
 }));
 
 /**
- * @param {{ group: string, jobs: Record<string, number> }} queue
+ * @param {{ group: string, counts: Record<string, number>, jobs: { maxRunning?: number } }} queue
  * @param {string | null} shown the state whose jobs are listed
  * @returns {import('../core/tiles.js').Tile[]}
  */
-export function jobTiles({ group, jobs }, shown) {
+export function jobTiles({ group, counts, jobs }, shown) {
   return [...mainStates, 'cancelled', 'expired'].map(state => ({
     label: titleOf(state) + (state === 'running' && jobs.maxRunning ? ` (limit ${count(jobs.maxRunning)})` : ''),
-    value: count(countOf(jobs, state)),
-    tone: countTone(state, countOf(jobs, state)),
+    value: count(counts[state]),
+    tone: countTone(state, counts[state]),
     href: addressOf('queues', [group], { state: state === shown ? '' : state }),
     isCurrent: state === shown,
   }));

@@ -13,15 +13,13 @@ import { problemsOf, toneOf } from '../core/problems.js';
 import { powerShell, sh } from '../core/shell.js';
 import { runDetail } from './detail.js';
 import { recentRuns } from './runs.js';
+import { timeInZone } from './zone.js';
 
 /**
- * @typedef {{ name: string, cron: string, timeZone: string, ianaTimeZone?: string, topic: string, paused: boolean,
+ * @typedef {{ name: string, cron: string, timeZone: string, ianaTimeZone?: string, topic: string, queue: string | null, paused: boolean,
  *   nextRun: string | null, lastRun: string | null, error: string | null, skipped?: number,
  *   recentRuns?: import('./runs.js').Run[] }} Schedule
  */
-
-/** @type {Map<string, Intl.DateTimeFormat>} By zone, because a formatter is slow to create. */
-const formats = new Map();
 
 export function schedulesSection() {
   /** @type {import('../core/table.js').Column<Schedule>[]} */
@@ -29,7 +27,7 @@ export function schedulesSection() {
     { title: 'Schedule', value: each => each.name, className: 'name' },
     { title: 'State', value: stateOf, tone: stateTone, note: stateNote, className: 'status' },
     { title: 'Cron', value: each => each.cron, note: each => each.timeZone, className: 'place' },
-    { title: 'Topic', value: each => each.topic, href: each => addressOf('messages', [each.topic], { header: `wiber-schedule:${each.name}` }) },
+    { title: 'Target', id: 'topic', value: each => each.queue ? `queue ${each.queue}` : `topic ${each.topic}`, href: targetAddress },
     runColumn('Next run', 'nextRun'),
     runColumn('Last run', 'lastRun'),
     { title: 'Recent runs', value: each => each.recentRuns?.[0]?.state ?? '', make: recentRuns },
@@ -40,9 +38,10 @@ export function schedulesSection() {
     hint: 'Times are in each schedule’s time zone',
     empty: 'No schedules yet. Create one: wiber schedule create NAME "0 2 * * *" TOPIC TEXT.',
     route: '/v1/schedules',
+    source: '/live/schedules',
     commands: { console: 'wiber schedule', powerShell: 'Get-WiberSchedule' },
-    itemsOf: response => response.schedules,
-    keyOf: each => `${each.name} ${each.topic}`,
+    itemsOf: (/** @type {{ schedule: Schedule, queue: string | null }[]} */ views) => views.map(({ schedule, queue }) => ({ ...schedule, queue })),
+    keyOf: each => each.name,
     columns,
   });
   const detail = runDetail();
@@ -55,6 +54,10 @@ export function schedulesSection() {
 
   return listAndDetail({ list: { elements: list.elements, open, close: list.hide }, detail, feeds: [] });
 }
+
+/** @param {Schedule} schedule */
+const targetAddress = ({ name, queue, topic }) =>
+  queue ? addressOf('queues', [queue]) : addressOf('messages', [topic], { header: `wiber-schedule:${name}` });
 
 /** @param {Schedule} schedule */
 const stateOf = ({ error, paused }) => error ? 'blocked' : paused ? 'paused' : 'active';
@@ -82,28 +85,10 @@ function runColumn(title, run) {
 }
 
 /**
- * @param {string} time of the API
- * @param {string} timeZone
- * @returns {string} marked as UTC if the browser does not know the zone
- */
-export function timeInZone(time, timeZone) {
-  let format = formats.get(timeZone);
-  try {
-    // Swedish dates have the form of ISO 8601.
-    format ??= new Intl.DateTimeFormat('sv', { timeZone, dateStyle: 'short', timeStyle: 'medium' });
-  } catch {
-    return `${timeInZone(time, 'UTC')} UTC`;
-  }
-
-  formats.set(timeZone, format);
-  return format.format(new Date(time));
-}
-
-/**
  * @param {Schedule} schedule
  * @param {() => void} changed
  */
-function actions({ name, topic }, changed) {
+function actions({ name, queue, topic }, changed) {
   /**
    * @param {HTMLElement} pressed
    * @param {string} action
@@ -115,7 +100,7 @@ function actions({ name, topic }, changed) {
       (/** @type {{ overlaps?: string }} */ { overlaps }) =>
         `${done} ${name}${overlaps ? `; this run overlaps the unfinished run ${overlaps}` : ''}`).then(changed);
   const run = button('Run now', 'plain', async pressed => {
-    const text = `Its message is published to ${topic}. The next run does not change.`;
+    const text = `${queue ? `A job starts in queue ${queue}` : `Its message is published to ${topic}`}. The next run does not change.`;
     if (await confirm({ title: `Run ${name} now?`, text, action: 'Run now', isDanger: false, tools: [commandButton(() => commands(name))] })) {
       // The id deduplicates a request that the gateway resends after a failover.
       await send(pressed, 'run', 'ran', `?id=${crypto.getRandomValues(new Uint32Array(2)).join('-')}`);

@@ -5,12 +5,12 @@ import { get, path } from '../core/api.js';
 import { commandButton } from '../core/commands.js';
 import { h, setHidden, setText } from '../core/dom.js';
 import { bytes, count, rate } from '../core/format.js';
-import { facts, panel, scrollBox, tableHead } from '../core/panel.js';
+import { facts, panel, scrollBox, showFeed, tableHead } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
 import { problemList, problemsOf } from '../core/problems.js';
 import { sizeText } from '../core/quantity.js';
 import { sortedTable } from '../core/table.js';
-import { stateColumn } from '../groups/list.js';
+import { statusColumn } from '../groups/list.js';
 import { topicCommands } from './commands.js';
 import { askSettings, deleteTopic, emptyTopic } from './forms.js';
 import { keptText } from './settings.js';
@@ -72,6 +72,7 @@ export function topicDetail(app) {
       poll.start();
     },
     close: () => poll.stop(),
+    topic: () => name,
   };
 }
 
@@ -85,31 +86,31 @@ function diskText({ diskBytes, liveBytes, reclaimableBytes }) {
 
 function groupsOfTopic(app) {
   const table = sortedTable({
-    label: 'Consumer groups of the topic',
+    label: 'Consumer groups and queues of the topic',
     keyOf: group => group.group,
     columns: [
-      { title: 'Group', value: group => group.group, href: group => addressOf('groups', [group.group]), className: 'name' },
-      stateColumn,
+      { title: 'Name', value: group => group.group, href: group => addressOf(group.jobs ? 'queues' : 'groups', [group.group]), className: 'name' },
+      statusColumn,
       { title: 'Members', value: group => group.memberCount, className: 'number extra' },
       { title: 'Lag', value: group => group.lagHere, text: group => count(group.lagHere), className: 'number' },
     ],
   });
-  const frame = panel({ title: 'Consumer groups' }, table.element);
+  const frame = panel({ title: 'Consumer groups and queues' }, table.element);
   let name = null;
   let groups = [];
 
   function draw() {
     const found = groups.flatMap(group => group.topics.filter(each => each.topic === name).map(each => ({ ...group, lagHere: each.lag })));
     if (found.length === 0) {
-      frame.say('empty', 'No consumer group reads this topic.');
+      frame.say('empty', 'No consumer group or queue reads this topic.');
     } else {
       frame.ready();
       table.update(found);
     }
   }
 
-  app.live.on('groups', frame => {
-    groups = frame.groups;
+  showFeed(app.live, 'groups', frame, received => {
+    ({ groups } = received);
     draw();
   });
   return {

@@ -4,6 +4,7 @@ import { addressOf } from '../core/address.js';
 import { h, setText } from '../core/dom.js';
 import { filteredTable } from '../core/filtered.js';
 import { bytes, count, plural, rate } from '../core/format.js';
+import { ownedSwitch } from '../core/owned.js';
 import { panel } from '../core/panel.js';
 import { askNewTopic } from './forms.js';
 import { keptText } from './settings.js';
@@ -18,7 +19,13 @@ export function topicList(app) {
     draw,
     keyOf: topic => topic.topic,
     columns: [
-      { title: 'Topic', value: topic => topic.topic, href: topic => addressOf('topics', [topic.topic]), className: 'name' },
+      {
+        title: 'Topic',
+        value: topic => topic.topic,
+        href: topic => addressOf('topics', [topic.topic]),
+        note: topic => topic.queue && `queue ${topic.queue}`,
+        className: 'name',
+      },
       { title: 'Messages', value: topic => topic.messageCount, text: topic => count(topic.messageCount), className: 'number' },
       { title: 'Size', value: topic => topic.bytes, text: topic => bytes(topic.bytes), className: 'number extra' },
       { title: 'On disk', value: topic => topic.diskBytes, text: topic => bytes(topic.diskBytes), className: 'number extra' },
@@ -28,20 +35,30 @@ export function topicList(app) {
       { title: 'Retention', id: 'kept', value: topic => keptText(topic), className: 'extra' },
     ],
   });
-  const frame = panel({ title: 'Topics', tools: [list.field, make] }, found, list.table.element);
+  const owned = ownedSwitch('Show the topics of queues');
+  const frame = panel({ title: 'Topics', tools: [owned.element, list.field, make] }, found, list.table.element);
   let shown = null;
 
   function draw() {
     const { text } = list;
-    const topics = text === '' ? app.topics : app.topics.filter(topic => topic.topic.toLowerCase().includes(text));
-    setText(found, `${text === '' ? plural(app.topicCount, 'topic') : `${count(topics.length)} of ${plural(app.topicCount, 'topic')}`}`
-      + (app.topicsNote && `; ${app.topicsNote}`));
+    const matching = app.topics.filter(topic => topic.topic.toLowerCase().includes(text));
+    const topics = matching.filter(topic => owned.isOn || !topic.queue);
+    const total = app.topicCount - (owned.isOn ? 0 : app.ownedTopicCount);
+    const hidden = text === '' ? app.topicCount - total : matching.length - topics.length;
+    setText(found, [
+      `${text === '' ? '' : `${count(topics.length)} of `}${plural(total, 'topic')}`,
+      hidden > 0 && `${plural(hidden, 'topic')} of queues not shown`,
+      app.topicsNote,
+    ].filter(Boolean).join('; '));
     list.table.update(topics);
   }
 
   return {
     elements: [frame.element],
-    open: list.open,
+    open(query) {
+      owned.open(query);
+      list.open(query);
+    },
     update() {
       if (app.topicsState === 'failed') {
         frame.say('error', app.topicsFailure);
