@@ -50,18 +50,21 @@ internal static class SchedulesText
         };
         foreach (ScheduleRun run in schedule.RecentRuns)
         {
-            Cell[] row = JobsText.ToRow(run, now);
-            row[0] = row[0] with
-            {
-                Text = TimeZoneInfo.ConvertTime(run.Time, zone ?? TimeZoneInfo.Utc).ToString("MM-dd HH:mm", CultureInfo.InvariantCulture),
-            };
-            table.Add(row);
+            table.Add(ToRow(run, zone, now));
         }
 
         return table.Lines(palette);
     }
 
+    /// <summary>Returns a row of a schedule's history, with its time in a time zone, or else in UTC.</summary>
+    public static Cell[] ToRow(ScheduleRun run, TimeZoneInfo? zone, DateTimeOffset now)
+    {
+        Cell[] row = JobsText.ToRow(run, now);
+        row[0] = row[0] with { Text = TimeZoneInfo.ConvertTime(run.Time, zone ?? TimeZoneInfo.Utc).ToString("MM-dd HH:mm", CultureInfo.InvariantCulture) };
+        return row;
+    }
+
     /// <summary>Returns null if this machine does not know the time zone.</summary>
-    private static TimeZoneInfo? FindZone(Schedule schedule) =>
+    public static TimeZoneInfo? FindZone(Schedule schedule) =>
         TimeZoneInfo.TryFindSystemTimeZoneById(schedule.TimeZone, out TimeZoneInfo? zone) ? zone : null;
 }

@@ -161,6 +161,7 @@ internal sealed class MonitorSession(ClusterConfig config, MonitorOptions option
         Nodes = [.. config.Nodes.Select(node => new NodeState { Id = node.Id, Url = node.ClientUri })],
         Now = _time.GetUtcNow(),
         StartedAt = _time.GetUtcNow(),
+        Zone = _time.LocalTimeZone,
     };
 
     private IEnumerable<Func<CancellationToken, Task>> Sources(WiberClient client, NodeRoster roster)

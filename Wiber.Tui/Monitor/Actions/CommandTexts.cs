@@ -3,7 +3,6 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 using Wiber.Tui.Monitor.Keys;
-using Wiber.Tui.Monitor.Pages;
 using Wiber.Tui.Monitor.State;
 
 namespace Wiber.Tui.Monitor.Actions;
@@ -19,6 +18,7 @@ internal static class CommandTexts
         >= MonitorCommand.KillNode and <= MonitorCommand.TransferLeader => Steer(state.Cluster, command, state.Focused),
         MonitorCommand.Publish => Text(state.Cluster, "wiber send TOPIC TEXT", "Send-WiberMessage TOPIC TEXT"),
         MonitorCommand.BrowseTopics => Topics(state.Cluster),
+        MonitorCommand.BrowseQueues => Text(state.Cluster, "wiber queue list", "Get-WiberQueue"),
         MonitorCommand.BrowseGroups => Groups(state.Cluster),
         MonitorCommand.ShowProblems => Text(state.Cluster, "wiber doctor", "Test-WiberCluster"),
         MonitorCommand.BrowseSchedules => Text(state.Cluster, "wiber schedule", "Get-WiberSchedule"),
@@ -57,9 +57,8 @@ internal static class CommandTexts
         (string verb, string cmdlet) = command == MonitorCommand.CancelJob ? ("cancel", "Stop") : ("retry", "Restart");
         return Text(
             cluster,
-            $"wiber jobs {verb} {ShellQuote.Sh(job.Queue)} {ShellQuote.Sh(JobsPage.NameOf(job))}",
-            $"{cmdlet}-WiberJob {ShellQuote.PowerShell(job.Queue)} -Topic {ShellQuote.PowerShell(job.Topic)} "
-                + $"-Partition {job.Partition} -Offset {job.Offset}");
+            $"wiber jobs {verb} {ShellQuote.Sh(job.Queue)} {ShellQuote.Sh(JobNames.Of(job))}",
+            $"{cmdlet}-WiberJob {ShellQuote.PowerShell(job.Queue)} {ShellQuote.PowerShell(JobNames.Of(job))}");
     }
 
     public static CommandText Jobs(ClusterFacts cluster, string? queue, JobFilter filter)

@@ -22,7 +22,10 @@ internal abstract record Effect
 
     public sealed record SteerJob(MonitorCommand Command, QueueJob Job) : Effect;
 
-    public sealed record LoadJobs(int Request, string? Queue, JobFilter Filter, string? After) : Effect;
+    /// <summary>Loads a page of jobs. With a text, it searches the following pages for the jobs that contain it.</summary>
+    public sealed record LoadJobs(int Request, string? Queue, JobFilter Filter, string? After, string Text = "") : Effect;
+
+    public sealed record LoadJob(int Request, QueueJob Job) : Effect;
 
     public sealed record LoadOutput(QueueJob Job) : Effect;
 
@@ -30,7 +33,7 @@ internal abstract record Effect
 
     public sealed record LoadSchedules(int Request) : Effect;
 
-    public sealed record LoadDeadLetters(int Request) : Effect;
+    public sealed record LoadDeadLetters(int Request, bool IncludesJobs) : Effect;
 
     public sealed record PauseGroup(string Group, bool Resumes) : Effect;
 
@@ -40,11 +43,12 @@ internal abstract record Effect
 
     public sealed record SendBack(DeadLetter Letter) : Effect;
 
-    /// <summary>Loads the first groups whose names contain the filter.</summary>
+    /// <summary>Loads the first groups or queues whose name or status contains the filter.</summary>
     /// <param name="Request">The number of the request.</param>
-    /// <param name="Filter">The text that the names must contain.</param>
+    /// <param name="Filter">The text to find.</param>
     /// <param name="Opened">The group whose oldest unfinished job is read too, or null.</param>
-    public sealed record LoadGroups(int Request, string Filter, string? Opened) : Effect;
+    /// <param name="IsQueues">Whether to load queues instead of consumer groups.</param>
+    public sealed record LoadGroups(int Request, string Filter, string? Opened, bool IsQueues) : Effect;
 
     /// <summary>Reads a page of a topic, and ends the following of another.</summary>
     /// <param name="Request">Comes back with the answer.</param>

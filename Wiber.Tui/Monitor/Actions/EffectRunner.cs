@@ -10,7 +10,6 @@ using Wiber.Client.Reading;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
-using Wiber.Tui.Monitor.Pages;
 using Wiber.Tui.Monitor.Sources;
 
 namespace Wiber.Tui.Monitor.Actions;
@@ -25,6 +24,7 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
 
     private readonly CancellationTokenSource _ending = new();
     private readonly HashSet<Task> _running = [];
+    private readonly OwnTopicsCache _owners = new(client);
     private CancellationTokenSource _following = new();
 
     /// <summary>Starts it. To be called by one thread.</summary>
@@ -58,6 +58,10 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
             case Effect.LoadJobs load:
                 Start(token => LoadAsync(load.Request, () => JobEffects.LoadAsync(client, load, token), token));
                 break;
+            case Effect.LoadJob load:
+                Start(token => LoadAsync(load.Request, async () => new MonitorEvent.JobLoaded(
+                    load.Request, await client.PollJobAsync(load.Job.Queue, load.Job.ToRange(), token)), token));
+                break;
             case Effect.LoadOutput load:
                 Start(async token => await queue.PostAsync(await JobEffects.LoadOutputAsync(client, load.Job, token), token));
                 break;
@@ -74,18 +78,16 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
                 Start(token => ActAsync(null, () => RowEffects.SendBackAsync(client, send.Letter, token), token));
                 break;
             case Effect.LoadSchedules load:
-                Start(token => LoadAsync(load.Request, async () => new MonitorEvent.SchedulesLoaded(
-                    load.Request, await client.GetSchedulesAsync(token)), token));
+                Start(token => LoadAsync(load.Request, () => RowEffects.LoadSchedulesAsync(client, _owners, load.Request, token), token));
                 break;
             case Effect.LoadDeadLetters load:
-                Start(token => LoadAsync(load.Request, () => RowEffects.LoadDeadLettersAsync(client, load.Request, token), token));
+                Start(token => LoadAsync(load.Request, () => RowEffects.LoadDeadLettersAsync(client, _owners, load, token), token));
                 break;
             case Effect.LoadTopics load:
-                Start(token => LoadAsync(load.Request, async () => new MonitorEvent.TopicsLoaded(
-                    load.Request, await client.GetTopicsAsync(token)), token));
+                Start(token => LoadAsync(load.Request, () => RowEffects.LoadTopicsAsync(client, _owners, load.Request, token), token));
                 break;
             case Effect.LoadGroups load:
-                Start(token => LoadAsync(load.Request, () => LoadGroupsAsync(load, token), token));
+                Start(token => LoadAsync(load.Request, () => RowEffects.LoadGroupsAsync(client, load, token), token));
                 break;
             case Effect.LoadMessages load:
                 StopFollowing();
@@ -245,32 +247,6 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
         double ms = Stopwatch.GetElapsedTime(start).TotalMilliseconds;
         string place = MessageLine.Of(answer, isForTerminal: true);
         return string.Create(CultureInfo.InvariantCulture, $"acknowledged {place} in {ms:0} ms");
-    }
-
-    private async Task<MonitorEvent> LoadGroupsAsync(Effect.LoadGroups load, CancellationToken cancellationToken)
-    {
-        var groups = new List<GroupDescription>();
-        IReadOnlyList<GroupSummary> matching =
-            await client.FindGroupsAsync(load.Filter.Length == 0 ? null : load.Filter, GroupsPage.GroupsMax, cancellationToken);
-
-        // Active groups are preferred, so the opened one can drop out of the first ones.
-        foreach (string name in matching.Select(each => each.Group).Append(load.Opened).OfType<string>().Distinct().Order(StringComparer.Ordinal))
-        {
-            try
-            {
-                groups.Add(await client.GetGroupAsync(name, cancellationToken));
-            }
-            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup)
-            {
-                // It went since the list was made.
-                continue;
-            }
-        }
-
-        Message? oldest = groups.Find(group => group.Group == load.Opened) is { } opened
-            ? await client.FindOldestUnfinishedAsync(opened, cancellationToken)
-            : null;
-        return new MonitorEvent.GroupsLoaded(load.Request, groups, oldest);
     }
 
     private async Task<MonitorEvent> LoadMessagesAsync(Effect.LoadMessages load, CancellationToken cancellationToken)

@@ -13,6 +13,7 @@ namespace Wiber.Tui.Monitor.Actions;
 internal static class JobEffects
 {
     private const int PageSize = 100;
+    private const int SearchPageSize = 1_000;
 
     /// <summary>A node limits its work per request, so a search can return empty pages.</summary>
     private const int RequestsMax = 10;
@@ -22,17 +23,27 @@ internal static class JobEffects
 
     public static async Task<MonitorEvent> LoadAsync(WiberClient client, Effect.LoadJobs load, CancellationToken cancellationToken)
     {
+        GroupDescription? queue = load.Queue is null ? null : await client.GetGroupAsync(load.Queue, cancellationToken);
+        (int limit, int wanted) = load.Text.Length == 0 ? (PageSize, 1) : (SearchPageSize, PageSize);
+        var jobs = new List<QueueJob>();
         var page = new JobPage { Jobs = [], Next = load.After };
         int requests = 0;
         do
         {
             page = await (load.Queue is null
-                ? client.GetRunAsync(load.Filter.Run!, load.Filter.State, page.Next, PageSize, cancellationToken)
-                : client.PollJobsAsync(load.Queue, load.Filter, page.Next, PageSize, cancellationToken));
+                ? client.GetRunAsync(load.Filter.Run!, load.Filter.State, page.Next, limit, cancellationToken)
+                : client.PollJobsAsync(load.Queue, load.Filter, page.Next, limit, cancellationToken));
+            jobs.AddRange(page.Jobs.Where(job => JobsPage.Contains(job, queue, load.Text)));
         }
-        while (page is { Jobs.Count: 0, Next: not null } && ++requests < RequestsMax);
-        return new MonitorEvent.JobsLoaded(
-            load.Request, load.Queue is null ? null : await client.GetGroupAsync(load.Queue, cancellationToken), page);
+        while (jobs.Count < wanted && page.Next is not null && ++requests < RequestsMax);
+
+        // A whole name finds its job however far back it is, and also if it has finished.
+        if (jobs.Count == 0 && load is { Text.Length: > 0, Queue: not null, After: null })
+        {
+            jobs.AddRange((await client.PollJobsAsync(load.Queue, load.Filter with { Id = load.Text }, null, PageSize, cancellationToken)).Jobs);
+        }
+
+        return new MonitorEvent.JobsLoaded(load.Request, queue, new JobPage { Jobs = jobs, Next = page.Next, Run = page.Run });
     }
 
     public static async Task<MonitorEvent> LoadOutputAsync(WiberClient client, QueueJob job, CancellationToken cancellationToken)
@@ -43,7 +54,7 @@ internal static class JobEffects
             job, text.Length <= OutputCharsMax ? lines : [.. text[..OutputCharsMax].Split('\n'), "(wiber jobs show prints the rest)"]);
     }
 
-    /// <summary>Reports the resulting state, and the position of the copy if a dead job was sent back.</summary>
+    /// <summary>Reports the resulting state, and the name of the copy if a dead job without an ID was sent back.</summary>
     /// <exception cref="WiberApiException">The request failed, or had no effect.</exception>
     public static async Task<string> SteerAsync(WiberClient client, Effect.SteerJob steer, CancellationToken cancellationToken)
     {
@@ -57,7 +68,7 @@ internal static class JobEffects
             throw new WiberApiException("invalid_argument", null, error);
         }
 
-        string moved = job.Offset == steer.Job.Offset ? "" : $" as {JobsPage.NameOf(job)}";
+        string moved = JobNames.Of(job) == JobNames.Of(steer.Job) ? "" : $" as {JobsPage.NameOf(job)}";
         return $"{JobsPage.NameOf(steer.Job)} is {ActionText.Line(job.State)}{moved}";
     }
 }

@@ -1,28 +1,81 @@
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Events;
+using Wiber.Tui.Monitor.Pages;
 
 namespace Wiber.Tui.Monitor.Actions;
 
-/// <summary>The requests of the lists of groups, schedules and dead letters.</summary>
+/// <summary>The requests of the lists of topics, queues, groups, schedules and dead letters.</summary>
 internal static class RowEffects
 {
     private const int DeadTopicsMax = 20;
     private const int LettersPerTopic = 50;
 
-    public static async Task<MonitorEvent> LoadDeadLettersAsync(WiberClient client, int request, CancellationToken cancellationToken)
+    /// <summary>A node cannot select groups by their kind or status, so this many are listed to choose from.</summary>
+    private const int ListedGroupsMax = 1_000;
+
+    public static async Task<MonitorEvent> LoadTopicsAsync(WiberClient client, OwnTopicsCache owners, int request, CancellationToken cancellationToken)
     {
+        IReadOnlyList<TopicDescription> topics = await client.GetTopicsAsync(cancellationToken);
+        return new MonitorEvent.TopicsLoaded(request, topics, await owners.GetAsync(topics.Count, cancellationToken));
+    }
+
+    public static async Task<MonitorEvent> LoadSchedulesAsync(WiberClient client, OwnTopicsCache owners, int request, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<Schedule> schedules = await client.GetSchedulesAsync(cancellationToken);
+        return new MonitorEvent.SchedulesLoaded(request, schedules, await owners.GetAsync(schedules.Count, cancellationToken));
+    }
+
+    public static async Task<MonitorEvent> LoadGroupsAsync(WiberClient client, Effect.LoadGroups load, CancellationToken cancellationToken)
+    {
+        IEnumerable<GroupSummary> matching = await client.FindGroupsAsync(load.Filter, ListedGroupsMax, cancellationToken);
+        if (load.Filter.Length > 0)
+        {
+            matching = matching.Concat((await client.FindGroupsAsync(null, ListedGroupsMax, cancellationToken))
+                .Where(each => each.DisplayState.Contains(load.Filter, StringComparison.OrdinalIgnoreCase)));
+        }
+
+        // Active groups are preferred, so the opened one can drop out of the first ones.
+        var groups = new List<GroupDescription>();
+        IEnumerable<string> names = matching.Where(each => (each.Kind == "queue") == load.IsQueues).Select(each => each.Group).Distinct();
+        foreach (string name in names.Take(GroupsPage.GroupsMax).Append(load.Opened).OfType<string>().Distinct().Order(StringComparer.Ordinal))
+        {
+            try
+            {
+                groups.Add(await client.GetGroupAsync(name, cancellationToken));
+            }
+            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup)
+            {
+                // It was deleted after it was listed.
+                continue;
+            }
+        }
+
+        Message? oldest = groups.Find(group => group.Group == load.Opened) is { } opened
+            ? await client.FindOldestUnfinishedAsync(opened, cancellationToken)
+            : null;
+        return new MonitorEvent.GroupsLoaded(load.Request, groups, oldest);
+    }
+
+    public static async Task<MonitorEvent> LoadDeadLettersAsync(
+        WiberClient client, OwnTopicsCache owners, Effect.LoadDeadLetters load, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<TopicDescription> topics = await client.GetTopicsAsync(cancellationToken);
+        OwnTopics own = await owners.GetAsync(topics.Count, cancellationToken);
         var letters = new List<DeadLetter>();
-        foreach (TopicDescription topic in (await client.GetTopicsAsync(cancellationToken))
-            .Where(each => each.MessageCount > 0 && each.Topic.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal)).Take(DeadTopicsMax))
+        foreach (TopicDescription topic in topics
+            .Where(each => each.MessageCount > 0 && each.Topic.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal))
+            .OrderBy(each => !load.IncludesJobs && own.FindQueue(each.Topic) is not null)
+            .Take(DeadTopicsMax))
         {
             FetchAnswer page = await client.FetchAsync(
                 topic.Topic, FetchStart.Last(LettersPerTopic, null), LettersPerTopic, cancellationToken: cancellationToken);
             letters.AddRange(page.Messages.Select(DeadLetter.Find).OfType<DeadLetter>());
         }
 
-        return new MonitorEvent.DeadLettersLoaded(request, [.. letters.OrderByDescending(letter => letter.Message.Timestamp)]);
+        return new MonitorEvent.DeadLettersLoaded(load.Request, [.. letters.OrderByDescending(letter => letter.Message.Timestamp)], own);
     }
 
     public static async Task<string> PauseAsync(WiberClient client, Effect.PauseGroup pause, CancellationToken cancellationToken)

@@ -64,30 +64,35 @@ internal abstract record MonitorEvent
     /// <param name="IsFailure">Whether it failed.</param>
     public sealed record ActionEnded(string? Node, string Text, bool IsFailure) : MonitorEvent;
 
-    public sealed record TopicsLoaded(int Request, IReadOnlyList<TopicDescription> Topics) : MonitorEvent;
+    /// <summary>The outcome of a page's request.</summary>
+    public abstract record Response(int Request) : MonitorEvent;
+
+    public sealed record TopicsLoaded(int Request, IReadOnlyList<TopicDescription> Topics, OwnTopics? Own = null) : Response(Request);
 
     /// <param name="Request">The number of the request.</param>
     /// <param name="Groups">The matching groups.</param>
     /// <param name="Oldest">The oldest unfinished job of the opened group, or null.</param>
-    public sealed record GroupsLoaded(int Request, IReadOnlyList<GroupDescription> Groups, Message? Oldest = null) : MonitorEvent;
+    public sealed record GroupsLoaded(int Request, IReadOnlyList<GroupDescription> Groups, Message? Oldest = null) : Response(Request);
 
     /// <param name="Request">Of which request.</param>
     /// <param name="Answer">A page.</param>
     /// <param name="IsOlder">True for one in front of those that were loaded before.</param>
-    public sealed record MessagesLoaded(int Request, FetchAnswer Answer, bool IsOlder) : MonitorEvent;
+    public sealed record MessagesLoaded(int Request, FetchAnswer Answer, bool IsOlder) : Response(Request);
 
-    public sealed record JobsLoaded(int Request, GroupDescription? Queue, JobPage Jobs) : MonitorEvent;
+    public sealed record JobsLoaded(int Request, GroupDescription? Queue, JobPage Jobs) : Response(Request);
+
+    public sealed record JobLoaded(int Request, QueueJob Job) : Response(Request);
 
     public sealed record OutputLoaded(QueueJob Job, IReadOnlyList<string> Lines) : MonitorEvent;
 
-    public sealed record SchedulesLoaded(int Request, IReadOnlyList<Schedule> Schedules) : MonitorEvent;
+    public sealed record SchedulesLoaded(int Request, IReadOnlyList<Schedule> Schedules, OwnTopics? Own = null) : Response(Request);
 
-    public sealed record DeadLettersLoaded(int Request, IReadOnlyList<DeadLetter> Letters) : MonitorEvent;
+    public sealed record DeadLettersLoaded(int Request, IReadOnlyList<DeadLetter> Letters, OwnTopics? Own = null) : Response(Request);
 
     public sealed record MessageArrived(int Request, Message Message) : MonitorEvent;
 
     /// <summary>What a page asked for did not come.</summary>
-    public sealed record LoadFailed(int Request, string Text) : MonitorEvent;
+    public sealed record LoadFailed(int Request, string Text) : Response(Request);
 
     /// <summary>Something to tell on the event line.</summary>
     public sealed record Told(string Text, Tone Tone = Tone.Warning) : MonitorEvent;

@@ -48,6 +48,12 @@ internal enum KeyScope
     /// <summary>The <see cref="Text"/> that lists the problems.</summary>
     Problems = 8192,
 
+    /// <summary>A <see cref="List"/> of queues.</summary>
+    Queues = 16384,
+
+    /// <summary>A <see cref="List"/> that omits the topics or letters of queues until they are requested.</summary>
+    Folded = 32768,
+
     /// <summary>Wherever characters are text instead of commands.</summary>
     Input = Line | Form | Commands,
 
@@ -107,6 +113,7 @@ internal static class KeyTable
         new(Node, KeyScope.Logs, MonitorCommand.TransferLeader, "Make leader", "transfer leadership to the node", "lead", 'L'),
 
         new(Cluster, KeyScope.Anywhere, MonitorCommand.ShowProblems, "Problems", "list problems and their remedies", "problems", '!'),
+        new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseQueues, "Queues", "list queues and their jobs", "queues", 'Q'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseTopics, "Topics", "list topics and their messages", "topics", 't'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseGroups, "Groups", "list consumer groups and their lag", "groups", 'g'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseDeadLetters, "Dead letters", "list dead letters", "dead", 'l'),
@@ -127,7 +134,7 @@ internal static class KeyTable
         new(Logs, KeyScope.Logs, MonitorCommand.ScrollLeft, "Scroll left", "scroll truncated lines left", null, KeyCode.Left),
         new(Logs, KeyScope.Logs, MonitorCommand.ScrollRight, "Scroll right", "scroll truncated lines right", null, KeyCode.Right),
 
-        new(Lists, KeyScope.Groups | KeyScope.Schedules | KeyScope.Problems, MonitorCommand.BrowseJobs, null,
+        new(Lists, KeyScope.Queues | KeyScope.Schedules | KeyScope.Problems, MonitorCommand.BrowseJobs, null,
             "list jobs, or a schedule's runs", "jobs", 'J'),
         new(Lists, KeyScope.Jobs, MonitorCommand.CancelJob, null, "cancel the selected job", "cancel", 'x'),
         new(Lists, KeyScope.Jobs, MonitorCommand.RetryJob, null, "retry the selected job now", "retry", 'r'),
@@ -135,8 +142,8 @@ internal static class KeyTable
         new(Lists, KeyScope.Jobs, MonitorCommand.PreviousJobState, null, "list the jobs of the previous state", null, KeyCode.BackTab),
         new(Lists, KeyScope.Jobs, MonitorCommand.NextJobs, null, "show the next page of jobs", null, 'n'),
         new(Lists, KeyScope.Jobs, MonitorCommand.FirstJobs, null, "show the first page of jobs", null, 'N'),
-        new(Lists, KeyScope.Groups | KeyScope.Schedules, MonitorCommand.PauseOrResume, null,
-            "pause or resume a group or schedule", "pause", 'P'),
+        new(Lists, KeyScope.Queues | KeyScope.Groups | KeyScope.Schedules, MonitorCommand.PauseOrResume, null,
+            "pause or resume the selected row", "pause", 'P'),
         new(Lists, KeyScope.Schedules, MonitorCommand.RunSchedule, null, "run the selected schedule now", "run", 'r'),
         new(Lists, KeyScope.DeadLetters, MonitorCommand.SendBack, null, "send the selected dead letter back", "send back", 'r'),
         new(Lists, KeyScope.List | KeyScope.Topic, MonitorCommand.OpenSelected, null,
@@ -144,6 +151,8 @@ internal static class KeyTable
         new(Lists, KeyScope.List | KeyScope.Events | KeyScope.Topic, MonitorCommand.Filter, null,
             "filter the list", "filter", '/', 'f'),
         new(Lists, KeyScope.List, MonitorCommand.Sort, null, "change the sort order", "sort", 'o'),
+        new(Lists, KeyScope.Queues | KeyScope.Folded, MonitorCommand.ShowInternals, null,
+            "show the topics or letters of queues", null, 'i'),
         new(Lists, KeyScope.Topic, MonitorCommand.ToggleFollow, null, "pause or follow a topic's messages", "follow", ' '),
 
         new(View, KeyScope.Anywhere, MonitorCommand.Commands, "Commands", "find a command by name", "commands", ':'),

@@ -18,7 +18,7 @@ internal abstract record FilterablePage(KeyScope Scope) : ListPage(Scope, 0)
     public sealed override string Title =>
         TerminalText.Escape(Name + (Order is null ? "" : $", by {Order}") + (Filter.Length == 0 ? "" : $" /{Filter}"));
 
-    public sealed override string EmptyText =>
+    public override string EmptyText =>
         Filter.Length == 0 ? NoRowsText : $"Nothing matches \"{TerminalText.Escape(Filter)}\". Esc clears the filter.";
 
     protected abstract string Name { get; }
@@ -45,25 +45,43 @@ internal abstract record FilterablePage(KeyScope Scope) : ListPage(Scope, 0)
     }
 }
 
-/// <summary>The topics.</summary>
-internal sealed record TopicsPage(IReadOnlyList<TopicDescription> Topics) : FilterablePage(KeyScope.List)
+/// <summary>A list that omits what belongs to queues, until the user requests it.</summary>
+internal abstract record FoldedPage(KeyScope Scope) : FilterablePage(Scope | KeyScope.Folded)
 {
-    public IReadOnlyList<TopicDescription> Rows =>
-        Sort(Topics.Where(topic => Matches(topic.Topic)), topic => Order == "messages" ? topic.MessageCount : topic.DiskBytes);
+    public bool IsUnfolded { get; init; }
+
+    /// <summary>Null until it is loaded.</summary>
+    public OwnTopics? Own { get; init; }
+
+    /// <summary>The line that says what is omitted, or null if nothing is.</summary>
+    public abstract string? Omission { get; }
+}
+
+/// <summary>The topics.</summary>
+internal sealed record TopicsPage(IReadOnlyList<TopicDescription> Topics) : FoldedPage(KeyScope.List)
+{
+    public IReadOnlyList<TopicDescription> Rows => Sort(
+        Topics.Where(topic => Matches(topic.Topic) && !IsOmitted(topic)), topic => Order == "messages" ? topic.MessageCount : topic.DiskBytes);
+
+    public override string? Omission => Topics.Count(topic => Matches(topic.Topic) && IsOmitted(topic)) is > 0 and var count
+        ? $"i also shows the topics of queues ({count})"
+        : null;
 
     public override int Count => Rows.Count;
 
     protected override string Name => "Topics";
 
-    protected override string NoRowsText => "There are no topics yet.";
+    protected override string NoRowsText => Topics.Count == 0 ? "There are no topics yet." : "All topics belong to queues.";
 
     protected override string[] Orders => ["messages", "disk"];
 
-    public TopicsPage Show(IReadOnlyList<TopicDescription> topics)
+    public TopicsPage Show(IReadOnlyList<TopicDescription> topics, OwnTopics? own)
     {
-        TopicsPage next = this with { Topics = topics, IsLoading = false, Problem = null };
+        TopicsPage next = this with { Topics = topics, Own = own, IsLoading = false, Problem = null };
         return next with { Selected = Reselect(Rows, next.Rows, topic => topic.Topic) };
     }
+
+    private bool IsOmitted(TopicDescription topic) => !IsUnfolded && Own?.FindQueue(topic.Topic) is not null;
 }
 
 /// <summary>The consumer groups.</summary>
@@ -73,15 +91,15 @@ internal sealed record GroupsPage(IReadOnlyList<GroupDescription> Groups) : Filt
     public const int GroupsMax = 50;
 
     public IReadOnlyList<GroupDescription> Rows =>
-        Sort(Groups.Where(group => Matches(group.Group)), group => Order == "lag" ? group.Lag : group.Jobs?.Dead);
+        Sort(Groups.Where(group => Matches(group.Group) || Matches(group.DisplayState)), group => group.Lag);
 
     public override int Count => Rows.Count;
 
     protected override string Name => Groups.Count < GroupsMax ? "Consumer groups" : $"Consumer groups (first {GroupsMax})";
 
-    protected override string NoRowsText => "There are no consumer groups. `wiber receive TOPIC --group NAME` creates one.";
+    protected override string NoRowsText => "There are no consumer groups. Q lists the queues.";
 
-    protected override string[] Orders => ["lag", "dead jobs"];
+    protected override string[] Orders => ["lag"];
 
     public GroupsPage Show(IReadOnlyList<GroupDescription> groups)
     {
@@ -102,7 +120,9 @@ internal sealed record GroupPage(GroupDescription Group) : FilterablePage(KeySco
     public Message? Oldest { get; init; }
 
     protected override string Name =>
-        $"{(Group.Jobs is null ? "Group" : "Queue")} {Group.Group}: {Group.DisplayState}, {Group.Members.Count} members, lag {Group.Lag}";
+        Group.Jobs is null
+            ? $"Group {Group.Group}: {Group.DisplayState}, {Group.Members.Count} members, lag {Group.Lag}"
+            : $"Queue {Group.Group} ({Group.DisplayState}): topics and partitions";
 
     protected override string NoRowsText => "The group has no partitions.";
 

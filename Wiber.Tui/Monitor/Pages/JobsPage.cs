@@ -1,15 +1,13 @@
-using System.Globalization;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
-using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Verbs;
 
 namespace Wiber.Tui.Monitor.Pages;
 
 /// <summary>
-/// One page of the jobs of a queue or a run. The leader evaluates a queue's filter such as key=K; other text filters the loaded
-/// page.
+/// One page of the jobs of a queue or a run. The leader evaluates a queue's filter such as key=K; the monitor searches the pages
+/// for other text.
 /// </summary>
 internal sealed record JobsPage(string? QueueName) : FilterablePage(KeyScope.List | KeyScope.Jobs)
 {
@@ -27,29 +25,40 @@ internal sealed record JobsPage(string? QueueName) : FilterablePage(KeyScope.Lis
 
     public JobPage Loaded { get; init; } = new() { Jobs = [] };
 
-    /// <summary>The request in flight. A refresh waits for it, because a search can take longer than the refresh interval.</summary>
+    /// <summary>The filter with which the jobs were requested. While the user types another, it narrows only the loaded jobs.</summary>
+    public string Searched { get; init; } = "";
+
+    /// <summary>The request in flight.</summary>
     public int? Pending { get; init; }
 
     public bool IsSearch => Run is null && ToFilter(DateTimeOffset.UnixEpoch) != new JobFilter { State = State?.ToName() };
 
     public IReadOnlyList<QueueJob> Rows => Sort(
-        Loaded.Jobs.Where(job => IsSearch
-            || ((string?[])[job.State, job.Key, job.Id, WorkerOf(job), job.LastError, job.Progress, job.Preview]).Any(Matches)),
+        Loaded.Jobs.Where(job => IsSearch || Filter == Searched || Contains(job, Queue, Filter)),
         job => Order == "attempts" ? job.Attempts : -job.Time?.UtcTicks);
 
     public QueueJob? Chosen => Rows.ElementAtOrDefault(Place);
 
     public override int Count => Rows.Count;
 
+    public override string EmptyText =>
+        Filter != Searched ? "Enter searches all pages."
+        : Loaded.Next is not null ? "No job matches so far. n continues the search."
+        : base.EmptyText;
+
     protected override string Name =>
         (Run is null ? $"Queue {QueueName}{(Queue is null ? "" : $" ({Queue.DisplayState})")}" : $"Run {Run}")
-            + $": {State?.ToName() ?? (IsSearch || Run is not null ? "all" : "unfinished")} jobs";
+            + $": {State?.ToName() ?? (IsSearch || Run is not null ? "all" : Filter.Length > 0 ? "matching" : "unfinished")} jobs";
 
     protected override string NoRowsText => "There are no such jobs. Tab selects another state.";
 
     protected override string[] Orders => ["attempts", "age"];
 
-    public static string NameOf(QueueJob job) => TerminalText.Escape($"{job.Topic}[{job.Partition}]@{job.Offset}");
+    public static string NameOf(QueueJob job) => TerminalText.Escape(JobNames.Of(job));
+
+    public static bool Contains(QueueJob job, GroupDescription? queue, string text) =>
+        ((string?[])[JobNames.Of(job), job.State, job.Key, job.Id, queue?.WorkerOf(job) ?? job.WorkerLabel, job.LastError, job.Progress, job.Preview])
+            .Any(field => field?.Contains(text, StringComparison.OrdinalIgnoreCase) == true);
 
     public string? WorkerOf(QueueJob job) => Queue?.WorkerOf(job) ?? job.WorkerLabel;
 
@@ -69,25 +78,5 @@ internal sealed record JobsPage(string? QueueName) : FilterablePage(KeyScope.Lis
     {
         JobsPage next = this with { Queue = queue, Loaded = loaded, IsLoading = false, Pending = null, Problem = null };
         return next with { Selected = Reselect(Rows, next.Rows, job => (job.Queue, job.ToRange())) };
-    }
-}
-
-/// <summary>A job with its complete last error, and its output.</summary>
-internal sealed record JobDetailPage(QueueJob Job, string? Worker, int Top = 0) : TextPage(Top)
-{
-    public IReadOnlyList<string> Output { get; init; } = [];
-
-    public override string Title => $"Job {JobsPage.NameOf(Job)}";
-
-    public override IReadOnlyList<string> Lines(int width)
-    {
-        IEnumerable<(string Label, string? Value)> fields = JobsText.FieldsOf(Job, Worker, time => time.ToString("u", CultureInfo.InvariantCulture));
-        string[] error = Job.LastError is { } text ? ["", "last error:", .. text.ReplaceLineEndings("\n").Split('\n')] : [];
-        string[] output = Output.Count > 0 ? ["", "output:", .. Output] : [];
-        return
-        [
-            .. fields.Where(each => each.Value is not null).Select(each => $"{each.Label,-11} {each.Value}").Concat(error).Concat(output)
-                .SelectMany(line => TextColumns.Wrap(TerminalText.Escape(line), width)),
-        ];
     }
 }

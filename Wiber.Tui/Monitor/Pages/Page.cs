@@ -7,7 +7,11 @@ namespace Wiber.Tui.Monitor.Pages;
 
 /// <summary>Something that is shown in place of the logs, or asked or written below them.</summary>
 /// <param name="Scope">Which keys it takes.</param>
-internal abstract record Page(KeyScope Scope);
+internal abstract record Page(KeyScope Scope)
+{
+    /// <summary>Why the page is not current, or null.</summary>
+    public string? Problem { get; init; }
+}
 
 /// <summary>Rows of which one is chosen.</summary>
 /// <param name="Scope">Which keys it takes.</param>
@@ -20,9 +24,6 @@ internal abstract record ListPage(KeyScope Scope, int Selected) : Page(Scope)
 
     /// <summary>What is said where there are no rows.</summary>
     public abstract string EmptyText { get; }
-
-    /// <summary>Why there is nothing new; null if there is.</summary>
-    public string? Problem { get; init; }
 
     /// <summary>True until the first answer.</summary>
     public bool IsLoading { get; init; }
@@ -44,8 +45,8 @@ internal abstract record TextPage(int Top, KeyScope Scope = KeyScope.Text) : Pag
     /// <summary>The lines as they fit into a width.</summary>
     public abstract IReadOnlyList<string> Lines(int width);
 
-    /// <summary>The lines with their colors.</summary>
-    public virtual IReadOnlyList<Cell> Cells(int width) => [.. Lines(width).Select(line => new Cell(line))];
+    /// <summary>The lines, each as spans with their colors.</summary>
+    public virtual IReadOnlyList<Cell[]> Cells(int width) => [.. Lines(width).Select(line => (Cell[])[new Cell(line)])];
 
     public TextPage Move(int lineCount, Room room) =>
         this with { Top = (int)Math.Clamp((long)Top + lineCount, 0, Math.Max(0, Lines(room.Width).Count - room.Height)) };
@@ -99,8 +100,8 @@ internal sealed record HelpPage(bool IsReadOnly, int Top = 0) : TextPage(Top)
             (line, i) => (line.PadRight(width / 2) + lines.ElementAtOrDefault(half + i)).TrimEnd())];
     }
 
-    public override IReadOnlyList<Cell> Cells(int width) =>
-        [.. Lines(width).Select(line => new Cell(line, line.StartsWith(' ') ? Tone.Plain : Tone.Accent))];
+    public override IReadOnlyList<Cell[]> Cells(int width) =>
+        [.. Lines(width).Select(line => (Cell[])[new Cell(line, line.StartsWith(' ') ? Tone.Plain : Tone.Accent)])];
 
     private static IEnumerable<string> Section(IGrouping<string, KeyBinding> section) => section
         .Select(binding => $"  {binding.KeyText.PadRight(KeyColumns)} {binding.Help}")

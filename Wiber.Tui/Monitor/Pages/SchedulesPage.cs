@@ -1,4 +1,6 @@
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Keys;
 
 namespace Wiber.Tui.Monitor.Pages;
@@ -6,8 +8,11 @@ namespace Wiber.Tui.Monitor.Pages;
 /// <summary>The schedules.</summary>
 internal sealed record SchedulesPage(IReadOnlyList<Schedule> Schedules) : FilterablePage(KeyScope.List | KeyScope.Schedules)
 {
+    /// <summary>Null until it is loaded.</summary>
+    public OwnTopics? Own { get; init; }
+
     public IReadOnlyList<Schedule> Rows => Sort(
-        Schedules.Where(schedule => Matches(schedule.Name) || Matches(schedule.Topic)),
+        Schedules.Where(schedule => Matches(schedule.Name) || Matches(TargetOf(schedule)) || Matches(StateOf(schedule).Text)),
         schedule => Order == "next run" ? -schedule.NextRun?.UtcTicks : schedule.LastRun?.UtcTicks);
 
     public Schedule? Chosen => Rows.ElementAtOrDefault(Place);
@@ -16,13 +21,21 @@ internal sealed record SchedulesPage(IReadOnlyList<Schedule> Schedules) : Filter
 
     protected override string Name => "Schedules";
 
-    protected override string NoRowsText => "There are no schedules. `wiber schedule create` creates one.";
+    protected override string NoRowsText => "There are no schedules. Create one: wiber schedule create";
 
     protected override string[] Orders => ["next run", "last run"];
 
-    public SchedulesPage Show(IReadOnlyList<Schedule> schedules)
+    public static Cell StateOf(Schedule schedule) =>
+        schedule.Error is { } error ? new Cell(error.ReplaceLineEndings(" "), Tone.Bad)
+        : schedule.Paused ? new Cell("paused", Tone.Warning)
+        : JobsText.DescribeRuns(schedule) is { HasValue: true } runs ? runs
+        : new Cell("active");
+
+    public string TargetOf(Schedule schedule) => Own?.FindQueue(schedule.Topic) is { } queue ? $"queue {queue}" : $"topic {schedule.Topic}";
+
+    public SchedulesPage Show(IReadOnlyList<Schedule> schedules, OwnTopics? own)
     {
-        SchedulesPage next = this with { Schedules = schedules, IsLoading = false, Problem = null };
+        SchedulesPage next = this with { Schedules = schedules, Own = own, IsLoading = false, Problem = null };
         return next with { Selected = Reselect(Rows, next.Rows, schedule => schedule.Name) };
     }
 }

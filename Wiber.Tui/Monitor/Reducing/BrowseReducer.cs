@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
@@ -13,8 +14,8 @@ internal static class BrowseReducer
     /// <summary>Lists are asked for again so often, in seconds.</summary>
     private const int RefreshSeconds = 2;
 
-    /// <summary>Dead letters are loaded with their payloads.</summary>
-    private const int DeadLetterRefreshSeconds = 10;
+    /// <summary>Dead letters are loaded with their payloads, and a search for a text reads thousands of jobs.</summary>
+    private const int SlowRefreshSeconds = 10;
 
     public static Step Open(MonitorState state, MonitorCommand command)
     {
@@ -28,6 +29,7 @@ internal static class BrowseReducer
             MonitorCommand.BrowseSchedules =>
                 Ask(alone.Open(new SchedulesPage([]) { IsLoading = true }), request => new Effect.LoadSchedules(request)),
             MonitorCommand.BrowseDeadLetters => LoadDeadLetters(alone.Open(new DeadLettersPage([]) { IsLoading = true })),
+            MonitorCommand.BrowseQueues => LoadGroups(alone.Open(new QueuesPage([]) { IsLoading = true })),
             _ => LoadGroups(alone.Open(new GroupsPage([]) { IsLoading = true })),
         };
     }
@@ -39,19 +41,16 @@ internal static class BrowseReducer
             case TopicsPage { Count: > 0 } topics:
                 return OpenTopic(state, topics.Rows[topics.Place].Topic, "");
             case GroupsPage { Count: > 0 } groups:
-                string group = groups.Rows[groups.Place].Group;
-                return LoadGroups(state.Open(new GroupPage(groups.Rows[groups.Place])) with
-                {
-                    LastCommand = CommandTexts.Group(state.Cluster, group),
-                });
+                return OpenGroup(state, groups.Rows[groups.Place]);
+            case QueuesPage or SchedulesPage:
+                return JobReducer.Do(state, MonitorCommand.BrowseJobs);
             case GroupPage { Count: > 0 } opened:
                 return OpenTopic(state, opened.Rows[opened.Place].Topic, "");
             case JobsPage { Chosen: { } job } jobs:
-                return Step.Of(state.Open(new JobDetailPage(job, jobs.WorkerOf(job))), new Effect.LoadOutput(job));
-            case SchedulesPage { Chosen: { } schedule }:
-                return OpenTopic(state, schedule.Topic, "");
+                return Step.Of(state.Open(new JobDetailPage(job, jobs.Queue, state.Zone)), new Effect.LoadOutput(job));
             case RunsPage { Count: > 0 } runs:
-                return JobReducer.OpenRun(state, runs.Rows[runs.Place]);
+                ScheduleRun run = runs.Rows[runs.Place];
+                return run.Queue is null ? OpenTopic(state, run.Job.Topic, $"id={run.Id}") : JobReducer.OpenRun(state, run);
             case DeadLettersPage { Chosen.Message: { } letter }:
                 return state.Open(new MessagePage(letter)) with { LastCommand = CommandTexts.Message(state.Cluster, letter) };
             case TopicPage { Chosen: { } message }:
@@ -60,6 +59,24 @@ internal static class BrowseReducer
                 return state;
         }
     }
+
+    /// <summary>Opens the partitions of the selected queue, or shows or hides what belongs to queues in another list.</summary>
+    public static Step ShowInternals(MonitorState state) => state.Top switch
+    {
+        QueuesPage { Chosen: { } queue } => OpenGroup(state, queue.Group),
+        DeadLettersPage letters => LoadDeadLetters(state.ReplaceTop(letters with { IsUnfolded = !letters.IsUnfolded, Selected = 0 })),
+        FoldedPage list => state.ReplaceTop(list with { IsUnfolded = !list.IsUnfolded, Selected = 0 }),
+        _ => state,
+    };
+
+    /// <summary>Returns the topic of the selected queue or topic, or null.</summary>
+    public static string? FindSelectedTopic(MonitorState state) => state.Top switch
+    {
+        QueuesPage { Chosen.Group.Partitions: [var first, ..] } => first.Topic,
+        JobsPage { Queue.Partitions: [var first, ..] } => first.Topic,
+        TopicsPage { Count: > 0 } topics => topics.Rows[topics.Place].Topic,
+        _ => null,
+    };
 
     public static Step Filter(MonitorState state, TopicPage topic, string filterText) =>
         OpenTopic(state.Close(), topic.Topic, filterText);
@@ -70,8 +87,8 @@ internal static class BrowseReducer
         MonitorState filtered = state.ReplaceTop(list.WithFilter(text));
         return filtered.Top switch
         {
-            GroupsPage => LoadGroups(filtered),
-            JobsPage jobs => JobReducer.Show(filtered, jobs.IsSearch || jobs.Filter.Length == 0 ? jobs with { After = null } : jobs),
+            GroupsPage or QueuesPage => LoadGroups(filtered),
+            JobsPage jobs => JobReducer.Show(filtered, jobs with { After = null }),
             _ => filtered,
         };
     }
@@ -81,7 +98,9 @@ internal static class BrowseReducer
         ? Step.Of(state.ReplaceTop(topic with { IsFollowing = false }), new Effect.StopFollowing())
         : OpenTopic(state.Close(), topic.Topic, topic.FilterText);
 
-    /// <summary>Asks again for a list that is open.</summary>
+    /// <summary>
+    /// Loads the shown page again. It waits for the request in flight: a newer one would discard each slow response, and each timeout.
+    /// </summary>
     public static Step Refresh(MonitorState state)
     {
         if (state.Now.Second % RefreshSeconds != 0)
@@ -89,46 +108,54 @@ internal static class BrowseReducer
             return state;
         }
 
-        return state.Top switch
+        bool isSlowDue = state.Now.Second % SlowRefreshSeconds == 0;
+        return state.Shown switch
         {
-            TopicsPage { IsLoading: false } => Ask(state, request => new Effect.LoadTopics(request)),
-            GroupsPage { IsLoading: false } or GroupPage => LoadGroups(state),
-            JobsPage { Pending: null } jobs => JobReducer.Refresh(state, jobs),
-            SchedulesPage { IsLoading: false } or RunsPage => Ask(state, request => new Effect.LoadSchedules(request)),
-            DeadLettersPage { IsLoading: false } when state.Now.Second % DeadLetterRefreshSeconds == 0 => LoadDeadLetters(state),
-            NotesPage notes => state.ReplaceTop(notes.Show(state.Notes)),
+            NotesPage => state.Update<NotesPage>(notes => notes.Show(state.Notes)),
+            _ when state.FinishedRequest != state.LatestRequest => state,
+            TopicsPage => Ask(state, request => new Effect.LoadTopics(request)),
+            GroupsPage or QueuesPage or GroupPage => LoadGroups(state),
+            JobsPage jobs when jobs.Filter == jobs.Searched && (isSlowDue || jobs.IsSearch || jobs.Filter.Length == 0) => JobReducer.Refresh(state, jobs),
+            JobDetailPage job => Ask(
+                state.Update<JobDetailPage>(page => page with { Request = state.LatestRequest + 1 }), request => new Effect.LoadJob(request, job.Job)),
+            SchedulesPage or RunsPage => Ask(state, request => new Effect.LoadSchedules(request)),
+            DeadLettersPage when isSlowDue => LoadDeadLetters(state),
             _ => state,
         };
     }
 
-    public static Step LoadDeadLetters(MonitorState state) => Ask(state, request => new Effect.LoadDeadLetters(request));
+    public static Step LoadDeadLetters(MonitorState state) =>
+        Ask(state, request => new Effect.LoadDeadLetters(request, state.Shown is FoldedPage { IsUnfolded: true }));
 
     public static Step Take(MonitorState state, MonitorEvent happened) => happened switch
     {
         MonitorEvent.TopicsLoaded loaded when loaded.Request == state.LatestRequest => state.Update<TopicsPage>(
-            view => view.Show(loaded.Topics)),
+            view => view.Show(loaded.Topics, loaded.Own)),
         MonitorEvent.GroupsLoaded loaded when loaded.Request == state.LatestRequest => state
             .Update<GroupsPage>(view => view.Show(loaded.Groups))
+            .Update<QueuesPage>(view => view.Show(loaded.Groups))
             .Update<GroupPage>(view =>
                 loaded.Groups.FirstOrDefault(group => group.Group == view.Group.Group) is { } group
                     ? view.Show(group, loaded.Oldest)
-                    : view with { Problem = "the group no longer exists" }),
+                    : view with { Problem = "it was deleted" }),
         MonitorEvent.SchedulesLoaded loaded when loaded.Request == state.LatestRequest =>
-            state.Update<SchedulesPage>(view => view.Show(loaded.Schedules)).Update<RunsPage>(view => view.Show(loaded.Schedules)),
+            state.Update<SchedulesPage>(view => view.Show(loaded.Schedules, loaded.Own)).Update<RunsPage>(view => view.Show(loaded.Schedules)),
         MonitorEvent.DeadLettersLoaded loaded when loaded.Request == state.LatestRequest =>
-            state.Update<DeadLettersPage>(view => view.Show(loaded.Letters)),
+            state.Update<DeadLettersPage>(view => view.Show(loaded.Letters, loaded.Own)),
         MonitorEvent.JobsLoaded loaded => JobReducer.Take(state, loaded),
+        MonitorEvent.JobLoaded loaded => JobReducer.Take(state, loaded),
         MonitorEvent.MessagesLoaded loaded => Take(state, loaded),
         MonitorEvent.MessageArrived arrived => state.Update<TopicPage>(view =>
             view.Request == arrived.Request && view.IsFollowing ? view.Add(arrived.Message) : view),
         MonitorEvent.LoadFailed failed => state
             .Update<JobsPage>(view =>
                 view.Pending == failed.Request ? view with { Problem = failed.Text, IsLoading = false, Pending = null } : view)
+            .Update<JobDetailPage>(view => view.Request == failed.Request ? view with { Problem = failed.Text } : view)
             .Update<TopicPage>(view =>
                 view.Request == failed.Request
                     ? view with { Problem = failed.Text, IsLoading = false, IsLoadingOlder = false }
                     : view)
-            .Update<FilterablePage>(view => view is not (JobsPage or NotesPage) && failed.Request == state.LatestRequest
+            .Update<FilterablePage>(view => view is not (JobsPage or NotesPage) && ReferenceEquals(view, state.Shown) && failed.Request == state.LatestRequest
                 ? view with { Problem = failed.Text, IsLoading = false }
                 : view),
         _ => state,
@@ -168,10 +195,14 @@ internal static class BrowseReducer
         return Step.Of(opened, new Effect.LoadMessages(request, topic, filter, null));
     }
 
+    private static Step OpenGroup(MonitorState state, GroupDescription group) =>
+        LoadGroups(state.Open(new GroupPage(group)) with { LastCommand = CommandTexts.Group(state.Cluster, group.Group) });
+
     private static Step LoadGroups(MonitorState state) => Ask(state, request => new Effect.LoadGroups(
         request,
-        state.Pages.OfType<GroupsPage>().First().Filter,
-        state.Pages.OfType<GroupPage>().FirstOrDefault()?.Group.Group));
+        state.Pages.OfType<FilterablePage>().First(page => page is GroupsPage or QueuesPage).Filter,
+        state.Pages.OfType<GroupPage>().FirstOrDefault()?.Group.Group,
+        state.Pages.Any(page => page is QueuesPage)));
 
     private static Step Ask(MonitorState state, Func<int, Effect> load)
     {

@@ -13,6 +13,8 @@ namespace Wiber.Tui.Monitor.Reducing;
 /// <summary>Lists a queue's jobs, and cancels or retries the selected one.</summary>
 internal static class JobReducer
 {
+    private const int PromptNameCharsMax = 40;
+
     private static readonly JobStatus?[] States =
     [
         null, JobStatus.Running, JobStatus.Retrying, JobStatus.Dead, JobStatus.Waiting, JobStatus.Postponed, JobStatus.Cancelled,
@@ -21,9 +23,9 @@ internal static class JobReducer
 
     public static Step Do(MonitorState state, MonitorCommand command) => (command, state.Top) switch
     {
-        (MonitorCommand.BrowseJobs, GroupsPage { Count: > 0 } groups) => Open(state, groups.Rows[groups.Place]),
-        (MonitorCommand.BrowseJobs, GroupPage group) => Open(state, group.Group),
-        (MonitorCommand.BrowseJobs, SchedulesPage { Chosen: { } schedule }) => state.Open(new RunsPage(schedule.Name, schedule.RecentRuns)),
+        (MonitorCommand.BrowseJobs, QueuesPage { Chosen: { } queue }) =>
+            Open(state, new JobsPage(queue.Queue) { Queue = queue.Group, State = queue is { Group.Lag: 0, Dead: > 0 } ? JobStatus.Dead : null }),
+        (MonitorCommand.BrowseJobs, SchedulesPage { Chosen: { } schedule }) => state.Open(new RunsPage(schedule)),
         (MonitorCommand.BrowseJobs, ProblemsPage) => OpenProblems(state),
         (MonitorCommand.NextJobState, JobsPage jobs) => ShiftState(state, jobs, 1),
         (MonitorCommand.PreviousJobState, JobsPage jobs) => ShiftState(state, jobs, States.Length - 1),
@@ -33,17 +35,17 @@ internal static class JobReducer
         _ => state,
     };
 
-    /// <summary>Replaces the top page, and loads its jobs. The old rows are dropped, so that no key can act on them.</summary>
+    /// <summary>Replaces the list, and loads its jobs. The old rows are dropped, so that no key can act on them.</summary>
     public static Step Show(MonitorState state, JobsPage jobs) => Refresh(
         state with { LastCommand = CommandTexts.Jobs(state.Cluster, jobs.QueueName, jobs.ToFilter(state.Now)) },
-        jobs with { Loaded = new JobPage { Jobs = [] }, Selected = 0, IsLoading = true, Problem = null });
+        jobs with { Loaded = new JobPage { Jobs = [] }, Searched = jobs.Filter, Selected = 0, IsLoading = true, Problem = null });
 
     public static Step Refresh(MonitorState state, JobsPage jobs)
     {
         int request = state.LatestRequest + 1;
         return Step.Of(
-            state.ReplaceTop(jobs with { Pending = request }) with { LatestRequest = request },
-            new Effect.LoadJobs(request, jobs.QueueName, jobs.ToFilter(state.Now), jobs.After));
+            state.Update<JobsPage>(_ => jobs with { Pending = request }) with { LatestRequest = request },
+            new Effect.LoadJobs(request, jobs.QueueName, jobs.ToFilter(state.Now), jobs.After, jobs.IsSearch ? "" : jobs.Filter));
     }
 
     /// <summary>A problem opens the dead jobs before the counts are known. If there are none, the unfinished jobs have the cause.</summary>
@@ -53,30 +55,38 @@ internal static class JobReducer
             ? Show(state, first with { Queue = loaded.Queue, State = null })
             : state.Update<JobsPage>(page => page.Pending == loaded.Request ? page.Show(loaded.Queue, loaded.Jobs) : page);
 
-    public static Step OpenRun(MonitorState state, ScheduleRun run) => run.Queue is null
-        ? state.Tell(Tone.Warning, $"no queue reads topic {ActionText.Line(run.Job.Topic)}, so this run has no job")
-        : run.Run is not null ? Open(state, new JobsPage(QueueName: null) { Run = run.Id })
+    /// <summary>Shows the open job as it is now, and reads its output again if another attempt has ended.</summary>
+    public static Step Take(MonitorState state, MonitorEvent.JobLoaded loaded)
+    {
+        if (state.Pages.OfType<JobDetailPage>().FirstOrDefault(page => page.Request == loaded.Request) is not { } shown)
+        {
+            return state;
+        }
+
+        bool isSame = JobDetailPage.HaveSameOutput(shown.Job, loaded.Job);
+        MonitorState next = state.Update<JobDetailPage>(page => page with { Job = loaded.Job, Problem = null, Output = isSame ? page.Output : [] });
+        return isSame ? next : Step.Of(next, new Effect.LoadOutput(loaded.Job));
+    }
+
+    public static Step OpenRun(MonitorState state, ScheduleRun run) => run.Run is not null
+        ? Open(state, new JobsPage(QueueName: null) { Run = run.Id })
         : Open(state, (JobsPage)new JobsPage(run.Queue).WithFilter($"run={run.Id}"));
 
     private static Step Open(MonitorState state, JobsPage jobs) => Show(state.Open(jobs), jobs);
 
-    private static Step Open(MonitorState state, GroupDescription group) => group.Jobs is null
-        ? state.Tell(Tone.Warning, $"{ActionText.Line(group.Group)} is a consumer group; only a queue has a job list")
-        : Open(state, new JobsPage(group.Group) { Queue = group, State = group is { Lag: 0, Jobs.Dead: > 0 } ? JobStatus.Dead : null });
-
-    /// <summary>The page has no selection, so the user chooses among several queues in the list of groups.</summary>
+    /// <summary>The page has no selection, so the user chooses among several queues in the list of queues.</summary>
     private static Step OpenProblems(MonitorState state) =>
         (state.Problems ?? []).Where(each => each.Subject == ProblemSubject.Queue).Select(each => each.Finding.Target).Distinct().ToArray()
             is [var queue]
             ? Open(state, new JobsPage(queue) { State = JobStatus.Dead })
-            : BrowseReducer.Open(state, MonitorCommand.BrowseGroups);
+            : BrowseReducer.Open(state, MonitorCommand.BrowseQueues);
 
     private static Step ShiftState(MonitorState state, JobsPage jobs, int steps) =>
         Show(state, jobs with { State = States[(Array.IndexOf(States, jobs.State) + steps) % States.Length], After = null });
 
     private static Step Ask(MonitorState state, MonitorCommand command, QueueJob job)
     {
-        string name = JobsPage.NameOf(job);
+        string name = JobNames.Shorten(JobsPage.NameOf(job), PromptNameCharsMax);
         bool cancels = command == MonitorCommand.CancelJob;
         if (!(cancels ? job.CanCancel : job.CanRetry))
         {

@@ -32,11 +32,11 @@ internal static class MonitorReducer
         MonitorEvent.MessagesCounted counted => state with { Rate = state.Rate.Count(counted.Total, state.Now) },
         MonitorEvent.LogRead read => LogReducer.Read(state, read),
         MonitorEvent.ActionEnded ended => End(state, ended),
-        MonitorEvent.TopicsLoaded or MonitorEvent.GroupsLoaded or MonitorEvent.MessagesLoaded or MonitorEvent.MessageArrived
-            or MonitorEvent.JobsLoaded or MonitorEvent.SchedulesLoaded or MonitorEvent.DeadLettersLoaded
-            or MonitorEvent.LoadFailed => BrowseReducer.Take(state, happened),
+        MonitorEvent.Response response =>
+            BrowseReducer.Take(state with { FinishedRequest = Math.Max(state.FinishedRequest, response.Request) }, happened),
+        MonitorEvent.MessageArrived => BrowseReducer.Take(state, happened),
         MonitorEvent.OutputLoaded loaded =>
-            state.Update<JobDetailPage>(page => page.Job == loaded.Job ? page with { Output = loaded.Lines } : page),
+            state.Update<JobDetailPage>(page => JobDetailPage.HaveSameOutput(page.Job, loaded.Job) ? page with { Output = loaded.Lines } : page),
         MonitorEvent.Told told => state.Tell(told.Tone, told.Text),
         _ => state,
     };

@@ -22,6 +22,7 @@ internal static class PageKeys
             state.Open(new LinePage(LinePurpose.FilterMessages, topic.FilterText)),
         MonitorCommand.Filter when state.Top is FilterablePage list => state.Open(new LinePage(LinePurpose.FilterList, list.Filter)),
         MonitorCommand.Sort when state.Top is FilterablePage list => state.ReplaceTop(list.WithNextOrder()),
+        MonitorCommand.ShowInternals => BrowseReducer.ShowInternals(state),
         MonitorCommand.ToggleFollow when state.Top is TopicPage topic => BrowseReducer.ToggleFollow(state, topic),
         _ => state,
     };

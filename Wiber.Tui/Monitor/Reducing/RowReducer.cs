@@ -7,25 +7,26 @@ using Wiber.Tui.Monitor.State;
 
 namespace Wiber.Tui.Monitor.Reducing;
 
-/// <summary>Acts on the selected group, schedule or dead letter.</summary>
+/// <summary>Acts on the selected queue, group, schedule or dead letter.</summary>
 internal static class RowReducer
 {
     public static Step Do(MonitorState state, MonitorCommand command) => (command, state.Top) switch
     {
         (MonitorCommand.PauseOrResume, GroupsPage { Count: > 0 } groups) => Pause(state, groups.Rows[groups.Place]),
+        (MonitorCommand.PauseOrResume, QueuesPage { Chosen: { } queue }) => Pause(state, queue.Group),
         (MonitorCommand.PauseOrResume, GroupPage group) => Pause(state, group.Group),
-        (MonitorCommand.PauseOrResume, SchedulesPage { Chosen: { } schedule }) => Ask(
+        (MonitorCommand.PauseOrResume, SchedulesPage { Chosen: { } schedule } list) => Ask(
             state,
             $"{(schedule.Paused ? "Resume" : "Pause")} {schedule.Name}?",
-            Describe(schedule),
+            Describe(schedule, list),
             schedule.Paused
                 ? CommandTexts.Named(state.Cluster, "schedule resume", "Resume-WiberSchedule", schedule.Name)
                 : CommandTexts.Named(state.Cluster, "schedule pause", "Suspend-WiberSchedule", schedule.Name),
             new Effect.PauseSchedule(schedule.Name, schedule.Paused)),
-        (MonitorCommand.RunSchedule, SchedulesPage { Chosen: { } schedule }) => Ask(
+        (MonitorCommand.RunSchedule, SchedulesPage { Chosen: { } schedule } list) => Ask(
             state,
             $"Run {schedule.Name} now?",
-            Describe(schedule),
+            Describe(schedule, list),
             CommandTexts.Named(state.Cluster, "schedule run", "Start-WiberSchedule", schedule.Name),
             new Effect.RunSchedule(schedule.Name)),
         (MonitorCommand.SendBack, DeadLettersPage { Chosen: { } letter }) => Ask(
@@ -42,14 +43,19 @@ internal static class RowReducer
         ? state.Open(new QuestionPage(ActionText.Line(question), new Outlook(ActionText.Line(detail)), default, "", text) { RowEffect = effect })
         : Step.Of(state.Tell(text), effect);
 
-    private static Step Pause(MonitorState state, GroupDescription group) => Ask(
-        state,
-        $"{(group.Paused ? "Resume" : "Pause")} {group.Group}?",
-        $"{group.DisplayState}, lag {group.Lag}",
-        group.Paused
-            ? CommandTexts.Named(state.Cluster, "groups resume", "Resume-WiberConsumerGroup", group.Group)
-            : CommandTexts.Named(state.Cluster, "groups pause", "Suspend-WiberConsumerGroup", group.Group),
-        new Effect.PauseGroup(group.Group, group.Paused));
+    private static Step Pause(MonitorState state, GroupDescription group)
+    {
+        (string command, string noun, string backlog) =
+            group.Jobs is null ? ("groups", "ConsumerGroup", $"lag {group.Lag}") : ("queue", "Queue", $"{group.Jobs.Ready} waiting");
+        return Ask(
+            state,
+            $"{(group.Paused ? "Resume" : "Pause")} {group.Group}?",
+            $"{group.DisplayState}, {backlog}",
+            group.Paused
+                ? CommandTexts.Named(state.Cluster, $"{command} resume", $"Resume-Wiber{noun}", group.Group)
+                : CommandTexts.Named(state.Cluster, $"{command} pause", $"Suspend-Wiber{noun}", group.Group),
+            new Effect.PauseGroup(group.Group, group.Paused));
+    }
 
-    private static string Describe(Schedule schedule) => $"{schedule.Cron} ({schedule.TimeZone}) to topic {schedule.Topic}";
+    private static string Describe(Schedule schedule, SchedulesPage list) => $"{schedule.Cron} ({schedule.TimeZone}) to {list.TargetOf(schedule)}";
 }

@@ -95,7 +95,7 @@ internal static class StatusReducer
                 IsolatedFrom = string.Join(',', status.IsolatedFrom ?? []),
                 Slowdown = status.Slowdown,
                 ClockSkewMs = status.ClockSkewMs,
-                DiskBytes = status.Storage?.DiskBytes,
+                DiskBytes = status.Storage?.DiskBytes + status.Storage?.StateBytes,
                 Clock = isClockDue ? status.Clock : node.Clock,
                 ClockAt = isClockDue ? now : node.ClockAt,
                 StartedAt = Steady(node.StartedAt, status, now),

@@ -113,6 +113,8 @@ internal sealed class NameEntry : Entry
 /// <summary>A question with what will be left of the cluster, and the lines that do the same from a shell.</summary>
 internal sealed class QuestionEntry : Entry
 {
+    private const int ButtonColumns = 26;
+
     public QuestionEntry(QuestionPage question, Look look, Action<MonitorEvent> tell)
         : base(tell)
     {
@@ -121,6 +123,8 @@ internal sealed class QuestionEntry : Entry
         {
             Label line = Caption(look.Adapt(text), 1, row);
             line.SetScheme(look.Cell(tone, isRow: false));
+            FrameChanged += (_, _) => line.Text = look.Adapt(
+                TextColumns.Truncate(look.Adapt(text), Math.Max(2, Frame.Width - 1 - (row == 0 ? ButtonColumns + 1 : 0))));
             return line;
         }
 
@@ -128,7 +132,7 @@ internal sealed class QuestionEntry : Entry
             Line(question.Question, 0, Tone.Warning),
             Line(outlook.Text, 1, outlook.IsEnough ? Tone.Plain : Tone.Strong),
             Line(ActionText.Line($"{question.Text.Shell}   {question.Text.Cmdlet}"), 2, Tone.Faint),
-            Choice("Yes (y)", Pos.AnchorEnd(26), MonitorCommand.Accept),
+            Choice("Yes (y)", Pos.AnchorEnd(ButtonColumns), MonitorCommand.Accept),
             Choice("No (n)", Pos.AnchorEnd(12), MonitorCommand.Decline));
     }
 

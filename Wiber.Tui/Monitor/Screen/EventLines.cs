@@ -28,7 +28,7 @@ internal sealed class EventLines(Look look) : Panel(look)
             Note? leader = state.LeaderNote;
             Note note = isTop && leader is not null && state.Notes.IndexOf(leader) < last ? leader : state.Notes[last];
             int column = Write(0, row, ShortText.ExactTime(note.Time) + " ", Tone.Faint);
-            Write(column, row, note.Text, note.Tone);
+            WriteLine(column, row, note.Text, note.Tone);
         }
     }
 

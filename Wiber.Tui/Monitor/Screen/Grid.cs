@@ -9,8 +9,9 @@ namespace Wiber.Tui.Monitor.Screen;
 /// <param name="Title">Its heading.</param>
 /// <param name="IsRight">Numbers stand at the right.</param>
 /// <param name="Rank">Where the width does not do, those of the highest rank are left out first.</param>
-/// <param name="Least">How much the last one needs, which is cut by the edge and not left out.</param>
-internal readonly record struct GridColumn(string Title, bool IsRight = false, int Rank = 0, int Least = 0);
+/// <param name="Least">How much the last one needs of 80 columns; it is truncated and not left out.</param>
+/// <param name="IsName">A name that is too wide keeps the part in which it differs from the others.</param>
+internal readonly record struct GridColumn(string Title, bool IsRight = false, int Rank = 0, int Least = 0, bool IsName = false);
 
 /// <summary>Rows of cells, made when they are shown.</summary>
 internal sealed record GridRows(GridColumn[] Columns, int Count, Func<int, Cell[]> Row);
@@ -18,11 +19,10 @@ internal sealed record GridRows(GridColumn[] Columns, int Count, Func<int, Cell[
 /// <summary>A table that shows the columns that have room.</summary>
 internal sealed class Grid : TableView
 {
-    private const int Gap = 1;
-
     private readonly Look _look;
     private readonly bool _isRow;
     private readonly Source _source = new();
+    private GridLayout _layout = new([], [], 0);
     private (int Top, int Chosen, int Width, Cell[] Cells) _drawn;
 
     public Grid(Look look, bool isRow)
@@ -52,7 +52,8 @@ internal sealed class Grid : TableView
         int height = Math.Max(1, Viewport.Height - 1);
         int top = Math.Clamp(chosen - (height / 2), 0, Math.Max(0, rows.Count - height));
         Cell[][] cells = [.. Enumerable.Range(top, Math.Clamp(rows.Count - top, 0, height)).Select(rows.Row)];
-        int[] shown = Choose(rows.Columns, cells);
+        _layout = new GridLayout(rows.Columns, [.. cells.Select(row => row.Select(cell => _look.Adapt(cell.Text)).ToArray())], Viewport.Width);
+        int[] shown = _layout.Shown;
         Cell[] drawn = [.. cells.SelectMany(row => shown.Select(column => row[column]))];
         bool isSame = (top, chosen, Viewport.Width) == (_drawn.Top, _drawn.Chosen, _drawn.Width) && drawn.SequenceEqual(_drawn.Cells ?? []);
         _drawn = (top, chosen, Viewport.Width, drawn);
@@ -65,7 +66,7 @@ internal sealed class Grid : TableView
 
         if (_source.Rows == 0 || !shown.SequenceEqual(_source.Shown) || !ReferenceEquals(_source.All.Columns, rows.Columns))
         {
-            Style.ColumnStyles = shown.Select((column, i) => (i, StyleOf(rows.Columns[column]))).ToDictionary();
+            Style.ColumnStyles = shown.Select((column, i) => (i, StyleOf(rows.Columns[column], column))).ToDictionary();
         }
 
         Style.ExpandLastColumn = !rows.Columns[shown[^1]].IsRight;
@@ -105,31 +106,14 @@ internal sealed class Grid : TableView
         return true;
     }
 
-    private ColumnStyle StyleOf(GridColumn column) => new()
+    private ColumnStyle StyleOf(GridColumn column, int index) => new()
     {
         Alignment = column.IsRight ? Alignment.End : Alignment.Start,
         MaxWidth = MaxCellWidth,
         TruncationIndicator = "",
-        RepresentationGetter = value => _look.Adapt(((Cell)value).Text),
+        RepresentationGetter = value => _look.Adapt(_layout.Fit(index, _look.Adapt(((Cell)value).Text))),
         ColorGetter = cell => _look.Cell(((Cell)cell.CellValue).Tone, _isRow),
     };
-
-    /// <summary>The columns that have room; the last one is cut by the edge and not left out, unless its rank says so.</summary>
-    private int[] Choose(GridColumn[] columns, Cell[][] cells)
-    {
-        List<int> shown = [.. Enumerable.Range(0, columns.Length)];
-        int Width(int i) => i == columns.Length - 1 && columns[i].Rank == 0
-            ? Math.Max(columns[i].Title.Length, columns[i].Least)
-            : cells.Select(row => TextColumns.Width(_look.Adapt(row[i].Text))).Append(columns[i].Title.Length).Max();
-        int[] widths = [.. shown.Select(Width)];
-        while (shown.Sum(i => widths[i] + Gap) - Gap > Viewport.Width && shown.MaxBy(i => columns[i].Rank) is var least
-            && columns[least].Rank > 0)
-        {
-            shown.Remove(least);
-        }
-
-        return [.. shown];
-    }
 
     private sealed class Source : ITableSource
     {

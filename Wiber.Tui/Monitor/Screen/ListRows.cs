@@ -17,48 +17,50 @@ internal static class ListRows
 
     private static readonly GridColumn[] Topics =
     [
-        new("TOPIC"), new("MESSAGES", true), new("DISK", true, 1), new("PARTITIONS", true, 1), new("RETENTION", true, 2),
+        new("TOPIC", IsName: true), new("MESSAGES", true), new("DISK", true, 1), new("PARTITIONS", true, 1), new("RETENTION", true, 2),
         new("ACKS", false, 2), new("HELD BY", Least: 12),
     ];
 
     private static readonly GridColumn[] Schedules =
     [
-        new("SCHEDULE"), new("CRON", false, 1), new("ZONE", false, 3), new("TOPIC", false, 2), new("NEXT IN", true), new("LAST RUN", true),
-        new("STATE", Least: 30),
+        new("SCHEDULE", IsName: true), new("CRON", false, 3), new("ZONE", false, 4), new("TARGET", false, 1), new("NEXT IN", true),
+        new("LAST RUN", true, 2), new("STATE", Least: 24),
     ];
 
     private static readonly GridColumn[] DeadLetters =
-        [new("FROM"), new("GROUP", false, 1), new("AGE", true), new("ATTEMPTS", true, 2), new("PAYLOAD"), new("ERROR", Least: 28)];
+        [new("FROM", IsName: true), new("GROUP", false, 1), new("AGE", true), new("ATTEMPTS", true, 2), new("PAYLOAD"), new("ERROR", Least: 28)];
 
     private static readonly GridColumn[] Messages =
         [new("OFFSET", true), new("TIME"), new("SENDER", false, 2), new("KEY", false, 1), new("MESSAGE")];
 
     private static readonly GridColumn[] Groups =
-        [new("GROUP"), new("STATE"), new("MEMBERS", true), new("LAG", true), new("TOPICS")];
+        [new("GROUP", IsName: true), new("STATE"), new("MEMBERS", true), new("LAG", true), new("TOPICS")];
 
-    private static readonly GridColumn[] GroupsAndQueues =
+    private static readonly GridColumn[] Queues =
     [
-        new("GROUP"), new("STATE"), new("MEMBERS", true, 1), new("LAG", true), new("WAITING", true), new("RUNNING", true),
-        new("RETRYING", true), new("DEAD", true), new("TOPICS"),
+        new("QUEUE", IsName: true), new("STATUS"), new("WAITING", true), new("RUNNING", true), new("RETRYING", true),
+        new("POSTPONED", true, 1), new("DEAD", true), new("DONE", true), new("WORKERS", true),
     ];
 
     private static readonly GridColumn[] JobColumns =
     [
-        new("JOB"), new("STATE"), new("AGE", true), new("ATTEMPTS", true, 2), new("KEY", false, 5), new("ID", false, 6),
-        new("WORKER", false, 4), new("RETRY IN", true, 3), new("PAYLOAD"), new("LAST ERROR OR PROGRESS", Least: 36),
+        new("JOB", IsName: true), new("STATE"), new("AGE", true), new("ATTEMPTS", true, 2), new("KEY", false, 5),
+        new("WORKER", false, 4), new("RETRY IN", true, 3), new("PAYLOAD", false, 1), new("LAST ERROR OR PROGRESS", Least: 24),
     ];
+
+    private static readonly GridColumn[] RunJobColumns = [new("QUEUE", IsName: true), .. JobColumns];
 
     private static readonly GridColumn[] Runs =
     [
-        new("TIME (UTC)"), new("STATE"), new("DURATION", true), new("JOBS", true), new("DONE", true), new("DEAD", true),
-        new("RUN"),
+        new("TIME"), new("STATE"), new("DURATION", true), new("JOBS", true), new("DONE", true), new("DEAD", true),
+        new("RUN", IsName: true),
     ];
 
     private static readonly GridColumn[] Partitions =
-        [new("TOPIC"), new("PARTITION", true), new("OFFSET", true), new("END", true), new("LAG", true), new("MEMBER")];
+        [new("TOPIC", IsName: true), new("PARTITION", true), new("OFFSET", true), new("END", true), new("LAG", true), new("MEMBER")];
 
     private static readonly GridColumn[] Commands =
-        [new("KEY"), new("COMMAND"), new("DESCRIPTION", false, 3), new("CLI"), new("CMDLET", Least: 24)];
+        [new("KEY"), new("COMMAND"), new("DESCRIPTION", false, 3), new("CLI"), new("CMDLET", Least: 16)];
 
     private static readonly GridColumn[] Notes = [new("TIME"), new("EVENT")];
 
@@ -66,70 +68,27 @@ internal static class ListRows
     {
         TopicsPage topics => Rows(Topics, topics.Rows, Topic),
         TopicPage topic => Rows(Messages, topic.Messages, Message),
-        GroupsPage groups when groups.Groups.Any(group => group.Jobs is not null) =>
-            Rows(GroupsAndQueues, groups.Rows, group => Group(group, Jobs(group.Jobs))),
-        GroupsPage groups => Rows(Groups, groups.Rows, group => Group(group, [])),
+        QueuesPage queues => Rows(Queues, queues.Rows, Queue),
+        GroupsPage groups => Rows(Groups, groups.Rows, Group),
         GroupPage group => Rows(Partitions, group.Rows, partition => Partition(partition, group.MemberOf(partition))),
+        JobsPage { Run: not null } run => Rows(RunJobColumns, run.Rows, job => [new Cell(job.Queue), .. Job(job, run.WorkerOf(job), state.Now)]),
         JobsPage jobs => Rows(JobColumns, jobs.Rows, job => Job(job, jobs.WorkerOf(job), state.Now)),
-        SchedulesPage schedules => Rows(Schedules, schedules.Rows, schedule => Schedule(schedule, state.Now)),
-        RunsPage runs => Rows(Runs, runs.Rows, run => JobsText.ToRow(run, state.Now)),
+        SchedulesPage schedules => Rows(Schedules, schedules.Rows, schedule => Schedule(schedule, schedules.TargetOf(schedule), state.Now)),
+        RunsPage runs => Rows(Runs, runs.Rows, run => SchedulesText.ToRow(run, runs.Zone, state.Now)),
         DeadLettersPage letters => Rows(DeadLetters, letters.Rows, letter => DeadLetter(letter, state.Now)),
         CommandsPage commands => Rows(Commands, commands.Commands, binding => Command(binding, state)),
         _ => Rows(Notes, ((NotesPage)list).Rows, Note),
     };
 
-    /// <summary>The lines between a page's heading and its rows.</summary>
-    public static IReadOnlyList<string> Summary(Page? page, DateTimeOffset now)
-    {
-        if (page is not GroupPage group)
-        {
-            return page switch
-            {
-                JobsPage { Queue: { } queue } => [.. Counts(queue)],
-                JobsPage { Loaded.Run: { } run } => [$"{run.State} after {ShortText.Of(run.Measure(now))}: {run}"],
-                _ => [],
-            };
-        }
-
-        string oldest = "oldest unfinished job: " + (group.Oldest is { } job
-            ? $"{TerminalText.Escape(job.Topic)}[{job.Partition}]@{job.Offset}, "
-                + (Age.Since(job.Timestamp, now) is { } age ? $"{ShortText.Of(age)} old" : Age.Unknown)
-            : group.Group.Lag == 0 ? "none" : "-");
-        return [.. Counts(group.Group), oldest];
-    }
-
-    private static IEnumerable<string> Counts(GroupDescription group)
-    {
-        if (group.Jobs is { } jobs)
-        {
-            string limit = jobs.MaxRunning is { } max ? $" (limit {max})" : "";
-            yield return $"jobs: {jobs.Ready} waiting, {jobs.Running} running{limit}, {jobs.Retrying} retrying, {jobs.Dead} dead";
-            string postponed = jobs.Postponed > 0 ? $"{jobs.Postponed} postponed, " : "";
-            yield return $"      {postponed}{jobs.Done} done, {jobs.Cancelled} cancelled, {jobs.Expired} expired";
-        }
-        else if (group.Expired > 0)
-        {
-            yield return $"unfinished messages that retention removed: {group.Expired}";
-        }
-
-        if (group.Partitions.Sum(partition => partition.Blocked) is > 0 and var blocked)
-        {
-            yield return $"messages that an open transaction blocks: {blocked}";
-        }
-    }
-
-    private static Cell[] Schedule(Schedule schedule, DateTimeOffset now) =>
+    private static Cell[] Schedule(Schedule schedule, string target, DateTimeOffset now) =>
     [
         new Cell(schedule.Name),
         new Cell(Short(schedule.Cron)),
         new Cell(Short(schedule.TimeZone)),
-        new Cell(Short(schedule.Topic)),
+        new Cell(Short(target)),
         new Cell(ShortText.Of(schedule.NextRun - now)),
         new Cell(schedule.LastRun is { } last ? $"{ShortText.Of(now - last)} ago" : "-"),
-        schedule.Error is { } error ? new Cell(ActionText.Line(error), Tone.Bad)
-            : schedule.Paused ? new Cell("paused", Tone.Warning)
-            : JobsText.DescribeRuns(schedule) is { HasValue: true } runs ? runs
-            : new Cell("active"),
+        SchedulesPage.StateOf(schedule),
     ];
 
     private static Cell[] DeadLetter(DeadLetter letter, DateTimeOffset now) =>
@@ -149,7 +108,6 @@ internal static class ListRows
         new Cell(ShortText.Of(Age.Since(job.Time, now))),
         new Cell(job.Attempts == 0 ? "-" : ShortText.Of(job.Attempts)),
         new Cell(Short(job.Key)),
-        new Cell(Short(job.Id)),
         new Cell(Short(worker)),
         new Cell(ShortText.Of(job.NextRetry < now ? TimeSpan.Zero : job.NextRetry - now)),
         new Cell(Short(job.Preview?.ReplaceLineEndings(" "))),
@@ -178,7 +136,7 @@ internal static class ListRows
     [
         new Cell(topic.Topic),
         new Cell(ShortText.Of(topic.MessageCount)),
-        new Cell(ShortText.Bytes(topic.DiskBytes)),
+        Cell.OfBytes(topic.DiskBytes),
         new Cell(ShortText.Of(topic.Partitions.Count)),
         new Cell(topic.RetentionMs == 0 ? "-" : Quantity.Time(topic.RetentionMs)),
         new Cell(topic.Acks),
@@ -194,23 +152,30 @@ internal static class ListRows
         new Cell(listed.Preview),
     ];
 
-    private static Cell[] Group(GroupDescription group, Cell[] jobs) =>
+    private static Cell[] Group(GroupDescription group) =>
     [
         new Cell(group.Group),
-        new Cell(group.DisplayState, group.DisplayState switch { "failing" => Tone.Bad, "stable" or "empty" => Tone.Plain, _ => Tone.Warning }),
+        Status(group.DisplayState),
         new Cell(ShortText.Of(group.Members.Count)),
         Lag(group.Lag),
-        .. jobs,
         new Cell(string.Join(", ", group.Partitions.Select(partition => partition.Topic).Distinct())),
     ];
 
-    private static Cell[] Jobs(QueueJobs? jobs) =>
+    private static Cell[] Queue(QueueSummary queue) =>
     [
-        new Cell(ShortText.Of(jobs?.Ready)),
-        new Cell(ShortText.Of(jobs?.Running)),
-        new Cell(ShortText.Of(jobs?.Retrying), jobs?.Retrying > 0 ? Tone.Warning : Tone.Plain),
-        new Cell(ShortText.Of(jobs?.Dead), jobs?.Dead > 0 ? Tone.Bad : Tone.Plain),
+        new Cell(queue.Queue),
+        Status(queue.Status),
+        new Cell(ShortText.Of(queue.Waiting)),
+        new Cell(ShortText.Of(queue.Running)),
+        new Cell(ShortText.Of(queue.Retrying), queue.Retrying > 0 ? Tone.Warning : Tone.Plain),
+        new Cell(ShortText.Of(queue.Postponed)),
+        new Cell(ShortText.Of(queue.Dead), queue.Dead > 0 ? Tone.Bad : Tone.Plain),
+        new Cell(ShortText.Of(queue.Done)),
+        new Cell(ShortText.Of(queue.Workers)),
     ];
+
+    private static Cell Status(string status) =>
+        new(status, status switch { "failing" => Tone.Bad, "paused" or "unattended" or "rebalancing" => Tone.Warning, _ => Tone.Plain });
 
     private static Cell[] Partition(GroupPartition partition, string member) =>
     [
@@ -227,9 +192,5 @@ internal static class ListRows
     private static Cell Lag(long lag) => new(ShortText.Of(lag), lag > 0 ? Tone.Warning : Tone.Plain);
 
     /// <summary>A text as far as a column gives it room.</summary>
-    private static string Short(string? given, int charsMax = NameCharsMax)
-    {
-        string text = TerminalText.Escape(given ?? "-");
-        return text.Length <= charsMax ? text : text[..(charsMax - 1)] + "~";
-    }
+    private static string Short(string? given, int charsMax = NameCharsMax) => TextColumns.Truncate(TerminalText.Escape(given ?? "-"), charsMax);
 }

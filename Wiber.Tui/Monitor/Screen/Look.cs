@@ -70,7 +70,8 @@ internal sealed class Look
     public string Adapt(string text)
     {
         text = TerminalText.Escape(text);
-        return !IsAscii || Ascii.IsValid(text) ? text : string.Concat(text.EnumerateRunes().Select(rune => rune.IsAscii ? rune.ToString() : "?"));
+        return !IsAscii || Ascii.IsValid(text) ? text : string.Concat(text.EnumerateRunes().Select(rune =>
+            rune.IsAscii ? rune.ToString() : rune.Value == '…' ? "~" : "?"));
     }
 
     /// <summary>Takes the next theme; answers its name.</summary>

@@ -103,7 +103,7 @@ internal sealed class MonitorWindow : Runnable
         _problems.Show(state);
         _events.Show(state);
         _keys.Show(state);
-        if (PagePanel.Of(state) is { } page)
+        if (state.Shown is { } page)
         {
             _page.Show(state, page);
         }
@@ -191,7 +191,7 @@ internal sealed class MonitorWindow : Runnable
         _nodes.Height = Math.Clamp(Frame.Height - bottom - problemRows - LogRowsMin, 2, state.Nodes.Length + 1);
         _events.Y = Pos.AnchorEnd(1 + eventRows);
         _events.Height = eventRows;
-        _page.Visible = PagePanel.Of(state) is not null;
+        _page.Visible = state.Shown is not null;
         _logs.Visible = !_page.Visible;
         _logs.Y = _page.Y = Pos.Bottom(_problems);
         _logs.Height = _page.Height = Dim.Fill(bottom);

@@ -38,7 +38,7 @@ internal static class NodeTable
             Known(ShortText.Of(node.CommitIndex)),
             Known(ShortText.Of(node.AppliedIndex)),
             isKnown && node.Answers && lag > 0 ? new Cell(ShortText.Of(lag), Tone.Warning) : Known(ShortText.Of(lag)),
-            Known(ShortText.Bytes(node.DiskBytes)),
+            Known(Cell.OfBytes(node.DiskBytes).Text),
             isKnown ? Clock(node.Clock, tone, look) : new Cell("-", Tone.Faint),
             node.StartedAt is { } started ? new Cell(ShortText.Of(state.Now - started), tone) : new Cell("-", Tone.Faint),
             new Cell(ShortText.Of(node.Pid)),

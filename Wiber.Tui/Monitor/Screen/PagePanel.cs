@@ -33,7 +33,7 @@ internal sealed class PagePanel : View
 
     public void Show(MonitorState state, Page page)
     {
-        int headRows = 1 + ListRows.Summary(page, state.Now).Count;
+        int headRows = 1 + PageSummary.Of(page, state.Now).Count;
         if (headRows != _headRows)
         {
             _headRows = headRows;
@@ -53,31 +53,27 @@ internal sealed class PagePanel : View
         _page = page;
     }
 
-    /// <summary>The page that is shown: what is asked or written is below it.</summary>
-    internal static Page? Of(MonitorState state) =>
-        state.Pages.FirstOrDefault(page => page is not (LinePage or QuestionPage or PublishPage));
-
     private sealed class PageHead(Look look) : Panel(look)
     {
-        protected override bool HasChanged(MonitorState before, MonitorState now) => !ReferenceEquals(Of(before), Of(now));
+        protected override bool HasChanged(MonitorState before, MonitorState now) => !ReferenceEquals(before.Shown, now.Shown);
 
         protected override void Draw(MonitorState state)
         {
-            switch (Of(state))
+            switch (state.Shown)
             {
                 case ListPage list:
                     WriteHead(0, list.Title, Place(list), isChosen: true);
-                    foreach ((int row, string line) in ListRows.Summary(list, state.Now).Index())
-                    {
-                        Write(0, row + 1, line);
-                    }
-
                     break;
                 case TextPage text:
                     int count = text.Lines(Viewport.Width).Count;
                     string place = string.Create(CultureInfo.InvariantCulture, $"from line {text.Top + 1} of {count}");
                     WriteHead(0, text.Title, count > state.Room.Height ? place : "", isChosen: true);
                     break;
+            }
+
+            foreach ((int row, Cell line) in PageSummary.Of(state.Shown, state.Now).Index())
+            {
+                WriteLine(0, row + 1, line.Text, line.Tone);
             }
         }
 
@@ -87,7 +83,6 @@ internal sealed class PagePanel : View
                 CultureInfo.InvariantCulture, $"{(list.Count == 0 ? 0 : list.Place + 1)} of {list.Count}");
             string standing = list switch
             {
-                { Problem: { } problem, Count: > 0 } => $"{problem}, ",
                 JobsPage jobs => (jobs.After is null ? "" : "N first page, ") + (jobs.Loaded.Next is null ? "" : "n next page, "),
                 TopicPage { IsLoadingOlder: true } => "loading older, ",
                 TopicPage topic => (topic.IsFollowing ? "following, " : "paused, ") + (topic.Before is null ? "" : "older above, "),
@@ -104,23 +99,25 @@ internal sealed class PageText(Look look) : Panel(look)
     /// <summary>The wheel was turned; up is negative.</summary>
     public event Action<int>? Wheeled;
 
-    protected override bool HasChanged(MonitorState before, MonitorState now) =>
-        !ReferenceEquals(PagePanel.Of(before), PagePanel.Of(now));
+    protected override bool HasChanged(MonitorState before, MonitorState now) => !ReferenceEquals(before.Shown, now.Shown);
 
     protected override void Draw(MonitorState state)
     {
-        switch (PagePanel.Of(state))
+        switch (state.Shown)
         {
             case ListPage list:
                 string text = list.Problem ?? (list.IsLoading ? "loading" : list.EmptyText);
-                Write(1, 0, text, list.Problem is null ? Tone.Faint : Tone.Bad);
+                WriteLine(1, 0, text, list.Problem is null ? Tone.Faint : Tone.Bad);
                 break;
             case TextPage page:
-                IReadOnlyList<Cell> lines = page.Cells(Viewport.Width);
+                IReadOnlyList<Cell[]> lines = page.Cells(Viewport.Width);
                 for (int i = 0; i < Viewport.Height && page.Top + i < lines.Count; i++)
                 {
-                    Cell line = lines[page.Top + i];
-                    Write(0, i, line.Text, line.Tone);
+                    int column = 0;
+                    foreach (Cell span in lines[page.Top + i])
+                    {
+                        column = Write(column, i, span.Text, span.Tone);
+                    }
                 }
 
                 break;

@@ -58,12 +58,16 @@ internal abstract class Panel(Look look) : View
         return column + TextColumns.Width(shown);
     }
 
+    /// <summary>Writes text that ends with an ellipsis if it is wider than the rest of the row.</summary>
+    protected void WriteLine(int column, int row, string text, Tone tone = Tone.Plain) =>
+        Write(column, row, TextColumns.Truncate(look.Adapt(text), Math.Max(2, Viewport.Width - column)), tone);
+
     /// <summary>A rule over the whole width with a title in it, and a word at its end.</summary>
     protected void WriteHead(int row, string title, string end, bool isChosen)
     {
         Tone tone = isChosen ? Tone.Accent : Tone.Faint;
         Write(0, row, string.Concat(Enumerable.Repeat(look.Rule, Viewport.Width)), tone);
-        int column = Write(1, row, $" {title} ", isChosen ? Tone.Accent : Tone.Plain, isChosen);
+        int column = Write(1, row, $" {TextColumns.Truncate(title, Math.Max(2, Viewport.Width - 4))} ", isChosen ? Tone.Accent : Tone.Plain, isChosen);
         int endColumn = Viewport.Width - TextColumns.Width(end) - 3;
         if (end.Length > 0 && endColumn >= column)
         {

@@ -12,7 +12,7 @@ internal sealed class ProblemLines(Look look) : Panel(look)
 {
     public event Action? Chosen;
 
-    public static int CountRows(MonitorState state, int screenRows) => PagePanel.Of(state) is ProblemsPage
+    public static int CountRows(MonitorState state, int screenRows) => state.Shown is ProblemsPage
         ? 0
         : Math.Clamp(state.Problems?.Count ?? 0, 1, screenRows switch { < 24 => 1, < 32 => 3, _ => 5 });
 
@@ -25,7 +25,7 @@ internal sealed class ProblemLines(Look look) : Panel(look)
         {
             Cell line = problems.Count == 0 ? ProblemsPage.DescribeEmpty(state.Problems is not null) : ProblemsPage.Describe(problems[row]);
             bool isCrowded = row == Viewport.Height - 1 && problems.Count > Viewport.Height;
-            Write(0, row, isCrowded ? Summarize(problems, row) : line.Text, line.Tone);
+            WriteLine(0, row, isCrowded ? Summarize(problems, row) : line.Text, line.Tone);
         }
     }
 

@@ -2,11 +2,9 @@ using System.Globalization;
 
 namespace Wiber.Tui.Monitor.Screen;
 
-/// <summary>Numbers, times and sizes in few columns.</summary>
+/// <summary>Numbers and times in few columns.</summary>
 internal static class ShortText
 {
-    private static readonly string[] SizeUnits = ["B", "K", "M", "G", "T"];
-
     public static string Of(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "-";
 
     /// <summary>Such as <c>42s</c>, <c>7m</c>, <c>3h05m</c>, <c>12d4h</c>.</summary>
@@ -18,25 +16,6 @@ internal static class ShortText
         { TotalDays: < 1 } hours => string.Create(CultureInfo.InvariantCulture, $"{hours.Hours}h{hours.Minutes:00}m"),
         { } days => string.Create(CultureInfo.InvariantCulture, $"{days.Days}d{days.Hours}h"),
     };
-
-    /// <summary>Bytes in at most five columns, such as <c>1.5M</c>.</summary>
-    public static string Bytes(long? bytes)
-    {
-        if (bytes is not { } left)
-        {
-            return "-";
-        }
-
-        double value = left;
-        int unit = 0;
-        while (value >= 1000 && unit < SizeUnits.Length - 1)
-        {
-            value /= 1024;
-            unit++;
-        }
-
-        return value.ToString(unit == 0 || value >= 10 ? "0" : "0.0", CultureInfo.InvariantCulture) + SizeUnits[unit];
-    }
 
     /// <summary>A number of messages a second.</summary>
     public static string Rate(double perSecond) => perSecond switch

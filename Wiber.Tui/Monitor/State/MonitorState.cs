@@ -78,9 +78,18 @@ internal sealed record MonitorState
     /// <summary>The number of the latest thing that was asked of the cluster for a page; older answers are not taken.</summary>
     public int LatestRequest { get; init; }
 
+    /// <summary>The number of the latest request that has a response or has failed.</summary>
+    public int FinishedRequest { get; init; }
+
+    /// <summary>The time zone of the times of a job. Logs and messages are in UTC, as in the CLI.</summary>
+    public TimeZoneInfo Zone { get; init; } = TimeZoneInfo.Utc;
+
     public bool IsOver { get; init; }
 
     public Page? Top => Pages.IsEmpty ? null : Pages.Peek();
+
+    /// <summary>The page in the place of the logs. A prompt or an input can be on top of it.</summary>
+    public Page? Shown => Pages.FirstOrDefault(page => page is not (LinePage or QuestionPage or PublishPage));
 
     public KeyScope Scope => Top?.Scope ?? KeyScope.Logs;
 

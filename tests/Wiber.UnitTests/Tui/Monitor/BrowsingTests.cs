@@ -136,6 +136,7 @@ public sealed class BrowsingTests
         SampleCluster cluster = SampleCluster.Running().Press('g');
         cluster.Happen(new MonitorEvent.GroupsLoaded(cluster.State.LatestRequest, [SampleCluster.Group("billing", 5)]))
             .Press(KeyCode.Enter);
+        cluster.Happen(new MonitorEvent.GroupsLoaded(cluster.State.LatestRequest, [SampleCluster.Group("billing", 5)]));
         int asked = cluster.Effects.Count(effect => effect is Effect.LoadGroups);
 
         cluster.After(1_000).Happen(new MonitorEvent.Ticked()).After(1_000).Happen(new MonitorEvent.Ticked());

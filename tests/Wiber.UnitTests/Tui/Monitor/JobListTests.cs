@@ -13,6 +13,8 @@ namespace Wiber.UnitTests.Tui.Monitor;
 /// <summary>Goal: the monitor acts on exactly the job that the user chose. Method: keys and responses in, effects out.</summary>
 public sealed class JobListTests
 {
+    internal const string Timeout = "no node responded within 10 s: 127.0.0.1:9101, 127.0.0.1:9102 and 127.0.0.1:9103 refused the connection";
+
     private static readonly GroupDescription Queue = SampleCluster.Queue("render") with
     {
         Paused = false,
@@ -54,6 +56,52 @@ public sealed class JobListTests
     }
 
     [Fact]
+    public void A_text_is_searched_in_all_pages_from_the_first()
+    {
+        SampleCluster cluster = Load(Open(SampleCluster.Running()).Press('n'), "waiting").Press('/').Happen(new MonitorEvent.TextTyped("row-17"));
+        Assert.Equal("Enter searches all pages.", Assert.IsType<JobsPage>(cluster.State.Shown).EmptyText);
+
+        Load(cluster.Write("row-17"));
+
+        Effect.LoadJobs load = cluster.Effects.OfType<Effect.LoadJobs>().Last();
+        Assert.Equal(("row-17", null), (load.Text, load.After));
+        Assert.Equal("No job matches so far. n continues the search.", Assert.IsType<JobsPage>(cluster.State.Top).EmptyText);
+    }
+
+    [Fact]
+    public void An_open_job_stays_current_and_gets_the_output_of_its_new_attempt()
+    {
+        SampleCluster cluster = Open(SampleCluster.Running()).Press('j', KeyCode.Enter).Happen(new MonitorEvent.Ticked());
+        Effect.LoadJob load = Assert.Single(cluster.Effects.OfType<Effect.LoadJob>());
+        var attempt = new JobAttempt { Number = 1, StartedAt = cluster.Now, DurationMs = 5, Host = "gpu-1", ProcessId = 42 };
+        var dead = new QueueJob { Queue = "render", Topic = "videos", Offset = 11, State = "dead", LastAttempt = attempt };
+
+        cluster.Happen(new MonitorEvent.JobLoaded(load.Request, dead))
+            .Happen(new MonitorEvent.OutputLoaded(cluster.Effects.OfType<Effect.LoadOutput>().Last().Job, ["broken"]));
+
+        IReadOnlyList<string> lines = Assert.IsType<JobDetailPage>(cluster.State.Top).Lines(80);
+        Assert.Equal(("running", "state       dead", "broken"), (load.Job.State, lines[1], lines[^1]));
+    }
+
+    [Theory]
+    [InlineData('Q')]
+    [InlineData('g')]
+    [InlineData('a')]
+    public void A_list_says_that_it_is_not_current_when_a_slow_request_fails(char key)
+    {
+        SampleCluster cluster = RowActionTests.Open(SampleCluster.Running(), key).Press('P').Happen(new MonitorEvent.Ticked());
+        int request = cluster.State.LatestRequest;
+
+        cluster.After(10_000).Happen(new MonitorEvent.Ticked()).Happen(new MonitorEvent.LoadFailed(request, Timeout));
+
+        Assert.Equal($"not current: {Timeout}", Assert.Single(PageSummary.Of(cluster.State.Shown, cluster.Now)).Text);
+    }
+
+    [Fact]
+    public void A_message_is_published_to_the_open_queue() =>
+        Assert.Equal("orders", Assert.IsType<PublishPage>(Open(SampleCluster.Running()).Press('p').State.Top).Topic);
+
+    [Fact]
     public void The_details_show_only_the_output_of_their_own_job()
     {
         SampleCluster cluster = Open(SampleCluster.Running()).Press(KeyCode.Enter, 'q', 'j', KeyCode.Enter);
@@ -89,14 +137,14 @@ public sealed class JobListTests
         object[] recentRuns = [new { run.id, time = cluster.Now, job, queue = "split", state = "dead", run }];
         var schedule = new Schedule(JsonSerializer.SerializeToElement(new { name = "nightly", recentRuns }));
 
-        cluster.Happen(new MonitorEvent.SchedulesLoaded(cluster.State.LatestRequest, [schedule])).Press('J', KeyCode.Enter);
+        cluster.Happen(new MonitorEvent.SchedulesLoaded(cluster.State.LatestRequest, [schedule])).Press(KeyCode.Enter, KeyCode.Enter);
         cluster.Happen(new MonitorEvent.JobsLoaded(
             cluster.State.LatestRequest, null, new() { Jobs = [], Run = schedule.RecentRuns[0].Run }));
 
         Effect.LoadJobs load = Assert.Single(cluster.Effects.OfType<Effect.LoadJobs>());
         Assert.Equal((null, "nightly@1"), (load.Queue, load.Filter.Run));
         Assert.EndsWith(
-            ": 3 dead, 98 done", Assert.Single(ListRows.Summary(cluster.State.Top, cluster.Now)), StringComparison.Ordinal);
+            ": 3 dead, 98 done", Assert.Single(PageSummary.Of(cluster.State.Top, cluster.Now)).Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -119,7 +167,7 @@ public sealed class JobListTests
     }
 
     internal static SampleCluster Open(SampleCluster cluster) => Load(
-        cluster.Press('g').Happen(new MonitorEvent.GroupsLoaded(cluster.State.LatestRequest, [Queue])).Press('J'), "retrying", "running", "waiting");
+        cluster.Press('Q').Happen(new MonitorEvent.GroupsLoaded(cluster.State.LatestRequest, [Queue])).Press(KeyCode.Enter), "retrying", "running", "waiting");
 
     private static SampleCluster Load(SampleCluster cluster, params string[] states)
     {

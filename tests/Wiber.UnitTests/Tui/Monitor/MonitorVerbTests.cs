@@ -27,7 +27,7 @@ public sealed class MonitorVerbTests
         ConsoleRun run = await ConsoleRun.OfAsync([]);
 
         Assert.Equal(ExitCode.Usage, run.ExitCode);
-        Assert.Contains("wiber monitor", run.Error, StringComparison.Ordinal);
+        Assert.Contains("  monitor ", run.Error, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -11,8 +11,9 @@ public sealed class RowActionTests
 {
     [Theory]
     [InlineData("gP", "wiber groups pause audit", "PauseGroup { Group = audit, Resumes = False }")]
-    [InlineData("goP", "wiber groups resume render", "PauseGroup { Group = render, Resumes = True }")]
-    [InlineData("goooP", "wiber groups pause audit", "Group = audit")]
+    [InlineData("goP", "wiber groups pause billing", "Group = billing")]
+    [InlineData("QP", "wiber queue resume render", "PauseGroup { Group = render, Resumes = True }")]
+    [InlineData("gooP", "wiber groups pause audit", "Group = audit")]
     [InlineData("aP", "wiber schedule resume export", "PauseSchedule { Name = export, Resumes = True }")]
     [InlineData("aor", "wiber schedule run nightly", "RunSchedule { Name = nightly }")]
     [InlineData("lr", "wiber dead send-back orders.dead 3 --partition 0", "SendBack")]
@@ -44,7 +45,9 @@ public sealed class RowActionTests
             Offset = 41,
         };
         return cluster
-            .Happen(new MonitorEvent.GroupsLoaded(request, [SampleCluster.Group("audit", 0), SampleCluster.Queue("render")]))
+            .Happen(new MonitorEvent.GroupsLoaded(
+                request,
+                key == 'Q' ? [SampleCluster.Queue("render")] : [SampleCluster.Group("audit", 0), SampleCluster.Group("billing", 5)]))
             .Happen(new MonitorEvent.SchedulesLoaded(request, [Create("export", null), Create("nightly", cluster.Now.AddHours(6))]))
             .Happen(new MonitorEvent.DeadLettersLoaded(request, [letter]));
 

@@ -45,12 +45,14 @@ public sealed class ScreenTests
         ["groups"] = cluster => cluster.Press('g').Happen(new MonitorEvent.GroupsLoaded(
             cluster.State.LatestRequest, [SampleCluster.Group("audit", 0), SampleCluster.Group("billing", 1_234)])),
         ["queues"] = cluster => Queues(cluster),
-        ["queue"] = cluster => Queues(cluster).Press(KeyCode.Enter).Happen(new MonitorEvent.GroupsLoaded(
+        ["queue"] = cluster => Queues(cluster).Press('i').Happen(new MonitorEvent.GroupsLoaded(
             cluster.State.LatestRequest,
             [SampleCluster.Queue("render")],
             new Message { Topic = "orders", Partition = 0, Offset = 10, Timestamp = cluster.State.Now.AddSeconds(-125) })),
         ["jobs"] = cluster => JobListTests.Open(cluster),
         ["job"] = cluster => JobListTests.Open(cluster).Press(KeyCode.Enter),
+        ["job-stale"] = cluster => JobListTests.Open(cluster).Press(KeyCode.Enter).Happen(new MonitorEvent.Ticked())
+            .Happen(new MonitorEvent.LoadFailed(cluster.State.LatestRequest, JobListTests.Timeout)),
         ["job-cancel"] = cluster => JobListTests.Open(cluster).Press('x'),
         ["problem-lines"] = cluster => Problems(cluster),
         ["problems"] = cluster => Problems(cluster).Press('!'),
@@ -92,6 +94,22 @@ public sealed class ScreenTests
                 Path.Combine(Folder(), $"{scene}-{width}x{height}.txt"), screen.Play(Scenes[scene]).Text, nameof(ScreenTests)));
     }
 
+    [Theory]
+    [InlineData("good", 80)]
+    [InlineData("good", 120)]
+    [InlineData("bad", 80)]
+    [InlineData("bad", 120)]
+    public void The_default_views_of_a_night_look_as_in_their_file(string night, int width)
+    {
+        using var screen = new MonitorScreen(width, 24);
+
+        // Rows that are empty are omitted.
+        IEnumerable<string> views = new SampleNight(night == "bad").Views.Select(view =>
+            $"# {view.Key}\n{string.Join('\n', screen.Play(view.Value).Text.Split('\n', StringSplitOptions.RemoveEmptyEntries))}\n");
+
+        ScreenFile.Verify(Path.Combine(Folder(), $"{night}-night-{width}.txt"), string.Join('\n', views), nameof(ScreenTests));
+    }
+
     [Fact]
     public void No_size_is_too_small()
     {
@@ -127,8 +145,8 @@ public sealed class ScreenTests
             new ClusterProblem(ClusterFinding.Warning("Queue", queue, "the queue has no worker", "Start a worker."), ProblemSubject.Queue)),
     ]));
 
-    private static SampleCluster Queues(SampleCluster cluster) => cluster.Press('g').Happen(new MonitorEvent.GroupsLoaded(
-        cluster.State.LatestRequest, [SampleCluster.Queue("render"), SampleCluster.Group("shipping", 3)]));
+    private static SampleCluster Queues(SampleCluster cluster) => cluster.Press('Q').Happen(new MonitorEvent.GroupsLoaded(
+        cluster.State.LatestRequest, [SampleCluster.Queue("render")]));
 
     private static SampleCluster Topics(SampleCluster cluster) => cluster.Press('t').Happen(new MonitorEvent.TopicsLoaded(
         cluster.State.LatestRequest, [SampleCluster.Topic("chat", 3), SampleCluster.Topic("orders", 1_200_000, 6) with { HeldBy = "billing" }]));

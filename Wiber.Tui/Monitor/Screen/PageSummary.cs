@@ -1,0 +1,57 @@
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Text;
+using Wiber.Tui.Formatting;
+using Wiber.Tui.Monitor.Pages;
+
+namespace Wiber.Tui.Monitor.Screen;
+
+/// <summary>The lines between a page's heading and its content.</summary>
+internal static class PageSummary
+{
+    public static IReadOnlyList<Cell> Of(Page? page, DateTimeOffset now)
+    {
+        // An empty list shows its problem in the place of its rows.
+        Cell[] staleness = page is { Problem: { } problem } and not ListPage { Count: 0 } ? [new Cell($"not current: {problem}", Tone.Bad)] : [];
+        IEnumerable<string> lines = page switch
+        {
+            GroupPage group => [.. Counts(group.Group), DescribeOldest(group, now)],
+            JobsPage { Queue: { } queue } => Counts(queue),
+            JobsPage { Loaded.Run: { } run } => [$"{run.State} after {ShortText.Of(run.Measure(now))}: {run}"],
+            _ => [],
+        };
+        Cell[] omission = page is FoldedPage { Omission: { } text } ? [new Cell(text, Tone.Faint)] : [];
+        return [.. staleness, .. lines.Select(line => new Cell(line)), .. omission];
+    }
+
+    private static string DescribeOldest(GroupPage page, DateTimeOffset now)
+    {
+        bool isQueue = page.Group.Jobs is not null;
+        return $"oldest unfinished {(isQueue ? "job" : "message")}: " + (page.Oldest is { } oldest
+            ? $"{(isQueue ? JobNames.Of(oldest) : $"{oldest.Topic}[{oldest.Partition}]@{oldest.Offset}")}, "
+                + (Age.Since(oldest.Timestamp, now) is { } age ? $"{ShortText.Of(age)} old" : Age.Unknown)
+            : page.Group.Lag == 0 ? "none" : "-");
+    }
+
+    private static IEnumerable<string> Counts(GroupDescription group)
+    {
+        if (QueueSummary.Of(group) is { } queue)
+        {
+            string limit = queue.Jobs.MaxRunning is { } max ? $" (limit {max})" : "";
+            yield return $"{queue.Waiting} waiting, {queue.Running} running{limit}, {queue.Retrying} retrying, {queue.Dead} dead, {queue.Done} done";
+            (long Count, string State)[] others = [(queue.Postponed, "postponed"), (queue.Jobs.Cancelled, "cancelled"), (queue.Jobs.Expired, "expired")];
+            yield return string.Join(
+                ", ",
+                others.Where(each => each.Count > 0).Select(each => $"{each.Count} {each.State}")
+                    .Append($"{queue.Workers} {(queue.Workers == 1 ? "worker" : "workers")}"));
+        }
+        else if (group.Expired > 0)
+        {
+            yield return $"unfinished messages that retention removed: {group.Expired}";
+        }
+
+        if (group.Partitions.Sum(partition => partition.Blocked) is > 0 and var blocked)
+        {
+            yield return $"messages that an open transaction blocks: {blocked}";
+        }
+    }
+}
